@@ -10,7 +10,8 @@
  * Node, which also replaces itself by the pinned one or, before Node 22.15, runs it as a child. An installed package
  * has no sources: there, `installed.js` continues.
  *
- * Companies install their own certificate authorities in the system. Node trusts them only if this variable was set when it started.
+ * Companies install their own certificate authorities in the system. Node trusts them only if this variable was set
+ * when it started.
  */
 import { spawn } from 'node:child_process';
 import { existsSync, realpathSync } from 'node:fs';

@@ -1,7 +1,7 @@
 /**
  * Starts the command line of an installed package. It runs on the Node that the machine has if that is recent enough.
- * Otherwise the first start fetches the right one through npm into the user's cache folder. Plain JavaScript, because any
- * Node from 20 on may read it. Nothing is written below node_modules.
+ * Otherwise the first start fetches the right one through npm into the user's cache folder. Plain JavaScript, because
+ * any Node from 20 on may read it. Nothing is written below node_modules.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
@@ -65,7 +65,8 @@ async function install(specifier, cache, folder) {
   try {
     mkdirSync(cache, { recursive: true });
     unfinished = mkdtempSync(join(cache, 'new-'));
-    // `--prefix` also moves npm's global configuration, which may name a company's registry, proxy or certificate authorities.
+    // `--prefix` also moves npm's global configuration, which may name a company's registry, proxy or certificate
+    // authorities.
     const globalConfig = execFileSync('npm', ['config', 'get', 'globalconfig'], {
       cwd: unfinished,
       encoding: 'utf8',

@@ -111,7 +111,11 @@ const rules: readonly {
       'gateway/src/e.ts': "import '@grapevine/shared/bff/f.ts';",
       'bff-web/src/g.ts': "import '@grapevine/shared/bff/f.ts';",
     },
-    found: [/^shared\/src\/log\/a\.ts:1: .* config;/, /^shared\/src\/new\/d\.ts: new is in no layer/, /^gateway\/.* bff;/],
+    found: [
+      /^shared\/src\/log\/a\.ts:1: .* config;/,
+      /^shared\/src\/new\/d\.ts: new is in no layer/,
+      /^gateway\/.* bff;/,
+    ],
   },
   {
     name: 'comments are as wide as code',

@@ -1,19 +1,21 @@
 /**
- * The gateway checks the caller's scope before it uses its cache, and all callers with the scope read the same messages, so it can share
- * responses between them. For all other caches, responses are private.
+ * The gateway checks the caller's scope before it uses its cache, and all callers with the scope read the same
+ * messages, so it can share responses between them. For all other caches, responses are private.
  */
 import type { IncomingMessage } from 'node:http';
 import { consistencyHeader, gatewayCacheHeader } from '@grapevine/shared/contracts/headers.ts';
 
-/** Responses depend on the caller and must be revalidated. A 304 has these headers too, because caches take them over. */
+/**
+ * Responses depend on the caller and must be revalidated. A 304 has these headers too, because caches take them over.
+ */
 export const clientCacheHeaders = {
   'cache-control': 'private, no-cache',
   vary: `${consistencyHeader}, accept-encoding`,
 } as const;
 
 /**
- * Seconds for which the gateway may use a stale response while this service is unavailable, which is enough for a restart. The gateway
- * cannot learn meanwhile that a message was erased, so the message stays readable for this time.
+ * Seconds for which the gateway may use a stale response while this service is unavailable, which is enough for a
+ * restart. The gateway cannot learn meanwhile that a message was erased, so the message stays readable for this time.
  */
 const staleIfErrorSeconds = 5;
 /** Seconds for which a message may be cached. Messages never change, but they can be erased. */

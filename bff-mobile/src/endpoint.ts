@@ -10,7 +10,10 @@ import type { z } from 'zod';
 import type { Reply } from './reply.ts';
 import type { UnchangedPages } from './unchanged-pages.ts';
 
-/** One method of one resource. Its route, its checks and its part of the OpenAPI document all derive from this declaration. */
+/**
+ * One method of one resource. Its route, its checks and its part of the OpenAPI document all derive from this
+ * declaration.
+ */
 export interface Endpoint<Query extends z.ZodObject = z.ZodObject, Body = unknown, Result = unknown> {
   readonly method: 'get' | 'post' | 'put' | 'patch' | 'delete';
   /** Path below `/mobile/v1`, in OpenAPI's notation. */

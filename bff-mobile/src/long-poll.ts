@@ -23,8 +23,9 @@ interface Wait extends PollRequest {
 }
 
 /**
- * Returns the first delta with messages or erasures, or an empty one when `waitMs` have passed, the client has disconnected or the service
- * stops. Its token always covers `since`. Throws `NOT_YET` if no node has everything that `required` covers.
+ * Returns the first delta with messages or erasures, or an empty one when `waitMs` have passed, the client has
+ * disconnected or the service stops. Its token always covers `since`. Throws `NOT_YET` if no node has everything that
+ * `required` covers.
  */
 export async function pollDelta(
   feeds: Feeds,
@@ -101,8 +102,8 @@ async function readOn(read: ReadDelta, first: SyncResponse, alarm: PollAlarm): P
 }
 
 /**
- * Reads from a node that already has the event that ended the wait. If there is none, reads from any node: missing messages then come with the
- * next sync.
+ * Reads from a node that already has the event that ended the wait. If there is none, reads from any node: missing
+ * messages then come with the next sync.
  */
 async function readCovered(read: ReadDelta, since: string, consistency: string | undefined): Promise<SyncResponse> {
   try {

@@ -16,7 +16,10 @@ export type Reply<Body> =
 
 /** Smallest response to compress, in bytes; shorter ones fit into one packet anyway. */
 const minCompressedBytes = 1_024;
-/** Brotli quality: compressing a page takes less time than sending it over a mobile network. The highest quality takes a hundred times as long. */
+/**
+ * Brotli quality: compressing a page takes less time than sending it over a mobile network. The highest quality takes a
+ * hundred times as long.
+ */
 const brotliQuality = 5;
 
 /** Compresses with Brotli, gzip or deflate, as the client prefers. */
@@ -37,7 +40,10 @@ export interface TextResponse {
   readonly text: string;
 }
 
-/** Sends a text, or 304 to a read that already has it. Without an ETag in `headers`, it gets a weak one, which holds for all encodings. */
+/**
+ * Sends a text, or 304 to a read that already has it. Without an ETag in `headers`, it gets a weak one, which holds for
+ * all encodings.
+ */
 export function sendText(
   request: BffRequest,
   response: ServerResponse,
@@ -55,7 +61,10 @@ export function sendText(
   else compress(request as Request, response as Response, send);
 }
 
-/** Returns a `Link` to the next page (RFC 8288): the URL of this request with `parameter` set to `cursor`. The last page has none. */
+/**
+ * Returns a `Link` to the next page (RFC 8288): the URL of this request with `parameter` set to `cursor`. The last page
+ * has none.
+ */
 export function nextLink({ originalUrl }: BffRequest, parameter: string, cursor: string | null): Headers {
   if (cursor === null) return {};
   const [path = '', search] = originalUrl.split('?', 2);

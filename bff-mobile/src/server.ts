@@ -28,7 +28,10 @@ export interface ServerPorts extends Omit<ServePorts, 'pages'>, GatewayEndpointP
   readonly tracing?: Tracing | undefined;
 }
 
-/** Creates the server for the mobile API without starting it. The gateway sends complete paths, which begin with `/mobile/v1`. */
+/**
+ * Creates the server for the mobile API without starting it. The gateway sends complete paths, which begin with
+ * `/mobile/v1`.
+ */
 export function createMobileServer(ports: ServerPorts): Server {
   const router = Router();
   // Before the metrics of requests, which long polls would distort.
@@ -58,7 +61,10 @@ function apiRouter(ports: ServerPorts): Router {
 
 const methods = ['get', 'head', 'post', 'put', 'patch', 'delete'] as const;
 
-/** Adds the routes of one resource: its handlers, OPTIONS, and `METHOD_NOT_ALLOWED` for all other methods. GET also handles HEAD. */
+/**
+ * Adds the routes of one resource: its handlers, OPTIONS, and `METHOD_NOT_ALLOWED` for all other methods. GET also
+ * handles HEAD.
+ */
 function addResource(router: Router, path: string, handlers: ReadonlyMap<Endpoint['method'], Middleware>): void {
   const route = router.route(path);
   for (const [method, handler] of handlers) route[method](handler);
@@ -75,7 +81,9 @@ function rejectUnknownPath({ url = '', originalUrl }: BffRequest): never {
   throw unknownPath({ url: originalUrl }, url.startsWith('/topics/') ? ' Write a slash in a topic name as %2F.' : '');
 }
 
-/** Problem documents have the `Vary` of all other responses. Express recognizes an error handler by its four parameters. */
+/**
+ * Problem documents have the `Vary` of all other responses. Express recognizes an error handler by its four parameters.
+ */
 function varyProblems(error: unknown, _request: BffRequest, response: ServerResponse, next: NextFunction): void {
   if (!response.headersSent) response.setHeader('vary', clientCacheHeaders.vary);
   next(error);

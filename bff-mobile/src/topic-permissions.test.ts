@@ -1,6 +1,6 @@
 /**
- * Sends every documented operation as a caller that may not read the topic of a message. A new operation is tried too; if it has other
- * parameters, the test asks for them.
+ * Sends every documented operation as a caller that may not read the topic of a message. A new operation is tried too;
+ * if it has other parameters, the test asks for them.
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';

@@ -16,8 +16,8 @@ interface KnownPage {
 }
 
 /**
- * Knows without a request to a node that a client's copy of a page is still valid. Most reads are of this kind: the gateway asks for
- * every page that it has, and apps refresh more often than topics change.
+ * Knows without a request to a node that a client's copy of a page is still valid. Most reads are of this kind: the
+ * gateway asks for every page that it has, and apps refresh more often than topics change.
  */
 export class UnchangedPages {
   readonly #changes: TopicChanges;
@@ -31,7 +31,10 @@ export class UnchangedPages {
     this.#pages.set(keyOf(identity, request), page);
   }
 
-  /** Returns the headers of the requested page if the client has it, it covers `consistency`, and its topic has not changed since. */
+  /**
+   * Returns the headers of the requested page if the client has it, it covers `consistency`, and its topic has not
+   * changed since.
+   */
   find(identity: Identity, request: BffRequest, consistency: string | undefined): KnownPage['headers'] | undefined {
     const page = this.#pages.get(keyOf(identity, request));
     if (page === undefined || !clientHas(request, page.headers.etag)) return undefined;

@@ -58,7 +58,9 @@ export interface ServerPorts {
   readonly tracing?: Tracing | undefined;
 }
 
-/** Longer than the gateway keeps an idle connection: if this side closed first, a request could meet a closed socket. */
+/**
+ * Longer than the gateway keeps an idle connection: if this side closed first, a request could meet a closed socket.
+ */
 const keepAliveTimeoutMs = 65_000;
 
 export interface RpcServer {

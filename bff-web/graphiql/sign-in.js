@@ -1,6 +1,7 @@
 /**
- * Runs in the page before GraphiQL does, and signs its requests. The token comes from the link that `npm start` prints; without one, or
- * when it is refused, requests wait while a dialog asks for another. A token in GraphiQL's own headers pane takes precedence.
+ * Runs in the page before GraphiQL does, and signs its requests. The token comes from the link that `npm start` prints;
+ * without one, or when it is refused, requests wait while a dialog asks for another. A token in GraphiQL's own headers
+ * pane takes precedence.
  */
 {
   /** The console's, too: one sign-in is enough for a tab. */

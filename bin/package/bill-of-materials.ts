@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import type { NpmPackage } from './bundled-packages.ts';
 
 /**
- * Writes `sbom.cdx.json` to `dist`, in the format CycloneDX 1.6. `npm audit` does not see packages that are bundled, so scanners of
- * vulnerabilities need this list. It has no time and no serial number: equal sources give equal files.
+ * Writes `sbom.cdx.json` to `dist`, in the format CycloneDX 1.6. `npm audit` does not see packages that are bundled, so
+ * scanners of vulnerabilities need this list. It has no time and no serial number: equal sources give equal files.
  */
 export function writeBillOfMaterials(dist: string, product: NpmPackage, bundled: readonly NpmPackage[]): void {
   const byUrl = new Map(bundled.map(componentOf).map((component) => [component.purl, component]));

@@ -16,7 +16,10 @@ import { pathToFileURL } from 'node:url';
 import { bundle } from './bundle.ts';
 import { programEntries } from './program-entries.ts';
 
-/** A cluster that still runs from older bundles may load another part of them, or start a service again. In milliseconds. */
+/**
+ * A cluster that still runs from older bundles may load another part of them, or start a service again. In
+ * milliseconds.
+ */
 const keptMs = 24 * 3_600_000;
 /** Latest bundles that are kept however old they are, 25 MB each. */
 const keptCount = 8;

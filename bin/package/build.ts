@@ -1,9 +1,9 @@
 /**
- * Builds the package that users install, in `dist/`: the services and the command line as JavaScript (Node does not strip types
- * below `node_modules`), the libraries with their type declarations, and the console.
+ * Builds the package that users install, in `dist/`: the services and the command line as JavaScript (Node does not
+ * strip types below `node_modules`), the libraries with their type declarations, and the console.
  *
- * Programs keep their place in the tree, so that they find their files where they do in a checkout. Code that several of them use
- * is in files that they share.
+ * Programs keep their place in the tree, so that they find their files where they do in a checkout. Code that several
+ * of them use is in files that they share.
  */
 import { cpSync, existsSync, globSync, renameSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';

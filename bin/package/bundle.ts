@@ -12,7 +12,10 @@ export interface BundleOptions {
   readonly format?: 'esm' | 'cjs';
   /** Name pattern of files with code that several entries use. */
   readonly shared: string;
-  /** Writes source maps. They name each source by its path in the repository, and contain its text only if `sources` is chosen. */
+  /**
+   * Writes source maps. They name each source by its path in the repository, and contain its text only if `sources` is
+   * chosen.
+   */
   readonly maps?: 'positions' | 'sources';
   /** Expressions that replace global names. */
   readonly define?: Readonly<Record<string, string>>;
@@ -20,7 +23,10 @@ export interface BundleOptions {
   readonly relocate?: (code: string, path: string) => string;
 }
 
-/** Bundles sources of this repository with their libraries, and returns the paths of all files that went in. Throws if rolldown has a warning. */
+/**
+ * Bundles sources of this repository with their libraries, and returns the paths of all files that went in. Throws if
+ * rolldown has a warning.
+ */
 export async function bundle({
   entries,
   dir,

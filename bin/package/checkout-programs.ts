@@ -1,6 +1,6 @@
 /**
- * The programs as they start from a checkout: bundled, because loading their 2,000 source files takes longer than the rest of the start, and
- * more memory.
+ * The programs as they start from a checkout: bundled, because loading their 2,000 source files takes longer than the
+ * rest of the start, and more memory.
  */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -26,8 +26,8 @@ const sources = [
 ];
 
 /**
- * Returns the file of a program, such as `cli/src/main`, to start or import. Builds the bundles first if a source has changed since the last
- * start. If that fails, for example because the checkout is read-only, returns the source.
+ * Returns the file of a program, such as `cli/src/main`, to start or import. Builds the bundles first if a source has
+ * changed since the last start. If that fails, for example because the checkout is read-only, returns the source.
  */
 export function checkoutProgram(name: string): string {
   // Coverage is counted for the files that run.

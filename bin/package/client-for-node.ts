@@ -1,6 +1,7 @@
 /**
- * `grapevine/client` as Node loads it: with a faster `fetch`, and with the WebSocket of the package ws for Node 20, which has none. Modules are
- * loaded on demand, so that this bundle also runs in browsers, to which servers send the file that Node resolves.
+ * `grapevine/client` as Node loads it: with a faster `fetch`, and with the WebSocket of the package ws for Node 20,
+ * which has none. Modules are loaded on demand, so that this bundle also runs in browsers, to which servers send the
+ * file that Node resolves.
  */
 // biome-ignore-all lint/performance: this is an entry of the package.
 import { type ConnectOptions, Grapevine as PortableGrapevine } from '../../client/src/connect.ts';

@@ -18,8 +18,8 @@ const libraries = [
 ] as const;
 
 /**
- * Writes the libraries and their type declarations to `dist`, where `exports` of package.json expects them. Returns the paths of the
- * files that were bundled.
+ * Writes the libraries and their type declarations to `dist`, where `exports` of package.json expects them. Returns the
+ * paths of the files that were bundled.
  */
 export async function buildLibraries(dist: string): Promise<string[]> {
   const bundled: string[] = [];

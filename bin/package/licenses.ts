@@ -4,7 +4,10 @@ import type { InstalledPackage } from './bundled-packages.ts';
 
 const licenseFile = /^(licen[cs]e|notice|copying)/i;
 
-/** Writes `licenses.txt` to `dist`: the notices of the bundled packages. Their licences require that copies include them. */
+/**
+ * Writes `licenses.txt` to `dist`: the notices of the bundled packages. Their licences require that copies include
+ * them.
+ */
 export function writeLicenses(dist: string, packages: readonly InstalledPackage[]): void {
   const notices = new Set(packages.map(noticeOf).sort());
   writeFileSync(join(dist, 'licenses.txt'), [...notices].join(`\n\n${'-'.repeat(80)}\n\n`));

@@ -1,6 +1,7 @@
 /**
- * Loads LMDB's native code from the package that has it for this platform. The build puts this in the place of the module that lmdb
- * uses, so that users need not install lmdb itself: it has an install script, at which pnpm stops and others warn.
+ * Loads LMDB's native code from the package that has it for this platform. The build puts this in the place of the
+ * module that lmdb uses, so that users need not install lmdb itself: it has an install script, at which pnpm stops and
+ * others warn.
  */
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';

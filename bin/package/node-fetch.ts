@@ -1,15 +1,24 @@
-/** The part of `fetch` that the client library uses, on Node's HTTP client. Node's own `fetch` takes almost twice the processor time for a request. */
+/**
+ * The part of `fetch` that the client library uses, on Node's HTTP client. Node's own `fetch` takes almost twice the
+ * processor time for a request.
+ */
 import type { IncomingMessage } from 'node:http';
 import type { FetchInit, FetchResponse } from '../../client/src/transport/json-request.ts';
 
 /** Some firewalls refuse requests without a user agent. */
 const defaultHeaders = { 'accept-encoding': 'gzip', 'user-agent': 'node' };
 
-/** Whether `nodeFetch` is the better choice. Bun and Deno load the same file and have a fast `fetch`; Node before 22.3 cannot load its modules on demand. */
+/**
+ * Whether `nodeFetch` is the better choice. Bun and Deno load the same file and have a fast `fetch`; Node before 22.3
+ * cannot load its modules on demand.
+ */
 export const prefersNodeFetch =
   globalThis.navigator?.userAgent?.startsWith('Node.js') === true && 'getBuiltinModule' in process;
 
-/** Sends a request with the global agent, which keeps connections open and has the settings for proxies and certificates. Follows no redirects. */
+/**
+ * Sends a request with the global agent, which keeps connections open and has the settings for proxies and
+ * certificates. Follows no redirects.
+ */
 export function nodeFetch(url: string, { method, headers, body, signal }: FetchInit): Promise<FetchResponse> {
   const { request } = url.startsWith('https:')
     ? process.getBuiltinModule('node:https')

@@ -25,8 +25,8 @@ export function asTyped(message: string, host: HostProcess): string {
 }
 
 /**
- * Flags of `up` with placeholders for their values; undefined for flags without one. `--json` is missing, because npm has
- * its own.
+ * Flags of `up` with placeholders for their values; undefined for flags without one. `--json` is missing, because npm
+ * has its own.
  */
 const startFlags = { 'base-port': 'PORT', 'data-dir': 'FOLDER', nodes: 'COUNT', config: 'FILE', single: undefined };
 

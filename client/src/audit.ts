@@ -23,8 +23,8 @@ export interface LogHead {
 }
 
 /**
- * Heads and proofs as single nodes have them, unverified. `auditLogs` of `grapevine/verifier` takes this object and verifies them. Needs the
- * scope `cluster:audit` or `cluster:admin`.
+ * Heads and proofs as single nodes have them, unverified. `auditLogs` of `grapevine/verifier` takes this object and
+ * verifies them. Needs the scope `cluster:audit` or `cluster:admin`.
  */
 export class Audit {
   readonly #api: Api;
@@ -51,7 +51,9 @@ export class Audit {
     );
   }
 
-  /** The root of the first `from` entries of a log at a node, and the proof that its first `to` entries begin with them. */
+  /**
+   * The root of the first `from` entries of a log at a node, and the proof that its first `to` entries begin with them.
+   */
   proof(
     node: string,
     origin: string,

@@ -1,4 +1,7 @@
-/** Bodies are text. Bytes are stored in base64, with a header that says so (RFC 2045 section 6). The bridge turns them into bytes again. */
+/**
+ * Bodies are text. Bytes are stored in base64, with a header that says so (RFC 2045 section 6). The bridge turns them
+ * into bytes again.
+ */
 export const encodingHeader = 'content-transfer-encoding';
 
 /** Bytes in one call of `String.fromCharCode`: engines limit the number of arguments. */

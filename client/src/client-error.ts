@@ -74,7 +74,10 @@ export function isRetryable(code: ErrorCode): boolean {
   return (retryableCodes as readonly string[]).includes(code);
 }
 
-/** Makes an error of anything that a server or the platform may have said. The fallbacks are for what has no code or text. */
+/**
+ * Makes an error of anything that a server or the platform may have said. The fallbacks are for what has no code or
+ * text.
+ */
 export function errorFrom(
   said: unknown,
   fallback: string,
@@ -86,7 +89,10 @@ export function errorFrom(
   return new GrapevineError(typeof code === 'string' ? code : fallbackCode, text ?? fallback, seconds);
 }
 
-/** GraphQL errors carry the code in `extensions`, problem documents (RFC 9457) at the top, and errors of Connect in their details. */
+/**
+ * GraphQL errors carry the code in `extensions`, problem documents (RFC 9457) at the top, and errors of Connect in
+ * their details.
+ */
 function fieldsOf(said: unknown): Readonly<Record<string, unknown>> {
   if (typeof said !== 'object' || said === null) return {};
   const { extensions, details, ...fields } = said as Record<string, unknown>;

@@ -66,7 +66,7 @@ import { Presence, type PresenceChange, type PresenceOptions } from './presence/
 import { warnOfUnknown } from './unknown-options.ts';
 import { type SocketSource, Streams } from './transport/streams.ts';
 
-// biome-ignore lint/performance/noBarrelFile: this file is the package's entry, and users need the class to tell errors apart.
+// biome-ignore lint/performance/noBarrelFile: this is the package's entry, and users need the class of its errors.
 export { type ErrorCode, GrapevineError } from './client-error.ts';
 export type { BodyFor, BodyOf, JobPartOf, QueueTypes, TopicTypes } from './declared-types.ts';
 export type { MessageFilter } from './message-filter.ts';
@@ -201,7 +201,10 @@ export class Grapevine {
     throw new TypeError('A client with a token has no session. Call connect() without the option token.');
   }
 
-  /** Like the option `onConnection`, for listeners that come and go. Calls `listener` at once with the current state. Returns a function that ends this. */
+  /**
+   * Like the option `onConnection`, for listeners that come and go. Calls `listener` at once with the current state.
+   * Returns a function that ends this.
+   */
   watchConnection(listener: (error: GrapevineError | undefined) => void): () => void {
     return this.#api.connection.watch(listener);
   }
@@ -225,8 +228,8 @@ export class Grapevine {
   }
 
   /**
-   * Publishes text, bytes (`Uint8Array` or `Blob`), or another value as JSON. Retries safely: the message is stored once. Calls that are made at the same time share requests, and
-   * each has its own result.
+   * Publishes text, bytes (`Uint8Array` or `Blob`), or another value as JSON. Retries safely: the message is stored
+   * once. Calls that are made at the same time share requests, and each has its own result.
    */
   async publish<Name extends string>(
     topic: Name,
@@ -240,8 +243,8 @@ export class Grapevine {
   }
 
   /**
-   * Publishes up to 100 messages in one request. They keep their order. One that is refused does not affect the others: its result has the error.
-   * Only `QUEUE_FULL` also applies to the later ones of its topic. Retries safely.
+   * Publishes up to 100 messages in one request. They keep their order. One that is refused does not affect the others:
+   * its result has the error. Only `QUEUE_FULL` also applies to the later ones of its topic. Retries safely.
    */
   async publishAll<const Names extends readonly string[]>(
     messages: Publications<Names>,
@@ -261,8 +264,9 @@ export class Grapevine {
   }
 
   /**
-   * Messages of a topic that are published after `ready`, or by this client after this call, each exactly once. Reconnects by itself and continues
-   * at any node. Ends with the loop, or with `signal`. Also takes a pattern or a list: `subscribe('rooms/*', { filter: { author: 'ada' } })`.
+   * Messages of a topic that are published after `ready`, or by this client after this call, each exactly once.
+   * Reconnects by itself and continues at any node. Ends with the loop, or with `signal`. Also takes a pattern or a
+   * list: `subscribe('rooms/*', { filter: { author: 'ada' } })`.
    */
   subscribe<Body = unknown, const Name extends Topics = Topics>(
     topics: Name,
@@ -295,7 +299,10 @@ export class Grapevine {
     return followExpirations(this.#transports, topic, read, copies, endedBy(this.#closing.signal, signal));
   }
 
-  /** A page of a topic. It includes everything that this client published before. With `filter: { key }`, it is the history of that key. */
+  /**
+   * A page of a topic. It includes everything that this client published before. With `filter: { key }`, it is the
+   * history of that key.
+   */
   async messages<Body = unknown, Name extends string = string, Options = PageOptions>(
     topic: Name,
     options?: FromOneEnd<Options>,
@@ -317,7 +324,9 @@ export class Grapevine {
     );
   }
 
-  /** The message with this id; undefined if there is none that this client may read. Throws `ERASED` if it was erased. */
+  /**
+   * The message with this id; undefined if there is none that this client may read. Throws `ERASED` if it was erased.
+   */
   async message<Body = unknown>(
     id: string,
     { signal }: Pick<PageOptions, 'signal'> = {},
@@ -326,8 +335,9 @@ export class Grapevine {
   }
 
   /**
-   * Erases a message on all nodes, for good, and returns how many have the erasure on disk. Later reads of this client do not return the message.
-   * With `messages:post`, the earlier versions of its key are erased too. Retries safely. Throws `NOT_FOUND` if there is none that this client may erase.
+   * Erases a message on all nodes, for good, and returns how many have the erasure on disk. Later reads of this client
+   * do not return the message. With `messages:post`, the earlier versions of its key are erased too. Retries safely.
+   * Throws `NOT_FOUND` if there is none that this client may erase.
    */
   async erase(id: string, options: EraseOptions = {}): Promise<{ readonly heldBy: number }> {
     warnOfUnknown(options, 'allVersions', 'acks', 'signal');
@@ -344,8 +354,8 @@ export class Grapevine {
   }
 
   /**
-   * The state of a topic: the newest message of each key. Reads all of it, 100 messages at a time. `changes` of the result keeps it up to
-   * date.
+   * The state of a topic: the newest message of each key. Reads all of it, 100 messages at a time. `changes` of the
+   * result keeps it up to date.
    */
   async state<Body = unknown, Name extends string = string>(
     topic: Name,
@@ -401,7 +411,10 @@ export class Grapevine {
     return sendSignal(this.#transports, this.#signalPace, topic, body, signal);
   }
 
-  /** The signals of a topic from `ready` on. Reconnects by itself, and misses those in between. Ends with the loop, or with `signal`. */
+  /**
+   * The signals of a topic from `ready` on. Reconnects by itself, and misses those in between. Ends with the loop, or
+   * with `signal`.
+   */
   signals<Body = unknown>(topic: string, { signal }: Pick<PageOptions, 'signal'> = {}): Subscription<Signal<Body>> {
     void this.#streams.requireSocket();
     return readSignals(this.#transports, topic, endedBy(this.#closing.signal, signal));
@@ -422,8 +435,8 @@ export class Grapevine {
   }
 
   /**
-   * The work queue of a group. Each message goes to one of its workers. A group that was not defined reads the topic with its own name, so publish
-   * to `invoices` and work on `queue('invoices')`.
+   * The work queue of a group. Each message goes to one of its workers. A group that was not defined reads the topic
+   * with its own name, so publish to `invoices` and work on `queue('invoices')`.
    */
   queue<Group extends string>(
     group: Group,
@@ -433,8 +446,8 @@ export class Grapevine {
   }
 
   /**
-   * Makes all gateways reject credentials and end their streams, such as `revoke({ subject: 'mallory' })`. This cannot be undone. Needs the scope
-   * `cluster:revoke`. Retries safely.
+   * Makes all gateways reject credentials and end their streams, such as `revoke({ subject: 'mallory' })`. This cannot
+   * be undone. Needs the scope `cluster:revoke`. Retries safely.
    */
   revoke(target: RevocationTarget, { signal }: Pick<PageOptions, 'signal'> = {}): Promise<Revoked> {
     return revoke(this.#api, target, this.#call(signal));
@@ -446,9 +459,9 @@ export class Grapevine {
   }
 
   /**
-   * Asks the function for tokens now, for example because the user's permissions have changed. Later calls use the new token, and subscriptions
-   * continue with it. If the function fails, this throws, and the old token stays in use.
-   * If it returns a token of another user, this throws `UNAUTHENTICATED`, and the client stops.
+   * Asks the function for tokens now, for example because the user's permissions have changed. Later calls use the new
+   * token, and subscriptions continue with it. If the function fails, this throws, and the old token stays in use. If
+   * it returns a token of another user, this throws `UNAUTHENTICATED`, and the client stops.
    */
   async renewToken(): Promise<void> {
     this.#streams.switchToken(await this.#api.credentials.renew());

@@ -1,7 +1,7 @@
 /**
- * Every GraphQL document that the library sends. bff-web executes them even if it allows only persisted operations, so none may do more than the
- * caller's scopes allow by the other APIs. Servers of the previous release reject a document with a field or argument that they do not know,
- * even an unused one: a new feature gets a document of its own.
+ * Every GraphQL document that the library sends. bff-web executes them even if it allows only persisted operations, so
+ * none may do more than the caller's scopes allow by the other APIs. Servers of the previous release reject a document
+ * with a field or argument that they do not know, even an unused one: a new feature gets a document of its own.
  */
 import {
   messageAddedOf,
@@ -31,7 +31,10 @@ export const failingDocuments = (): string[] =>
     documents.selectedMessageErased,
   ].map(failingIfExpired);
 
-/** What only the command line and the console send. It is a function, so that the bundles of applications leave them out. */
+/**
+ * What only the command line and the console send. It is a function, so that the bundles of applications leave them
+ * out.
+ */
 export const placedDocuments = () => ({
   page: `query (${pageVariables}) { messages(${pageArguments}) { ${pageOf(placedFields)} } }`,
   messageAdded: messageAddedOf(placedFields),

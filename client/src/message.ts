@@ -27,12 +27,15 @@ export interface Message<Body = unknown> {
 
 export interface PublishOptions {
   /**
-   * What the message is about, such as the id of an order. At most 256 bytes of UTF-8. The newest message of a key is its state; publish empty
-   * text to end it.
+   * What the message is about, such as the id of an order. At most 256 bytes of UTF-8. The newest message of a key is
+   * its state; publish empty text to end it.
    */
   readonly key?: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** When absent: `text/plain; charset=utf-8` for text, the type of a `Blob`, `application/octet-stream` for other bytes, or `application/json`. */
+  /**
+   * When absent: `text/plain; charset=utf-8` for text, the type of a `Blob`, `application/octet-stream` for other
+   * bytes, or `application/json`.
+   */
   readonly contentType?: string;
   /** Makes retries safe. A random one when absent; set it to one that you have stored to retry after a restart. */
   readonly idempotencyKey?: string;
@@ -121,7 +124,10 @@ export function draftOf(topic: string, body: unknown, given: PublishOptions): Dr
   return { contentType: octetStream, ...draft, ...encoding, body: toBase64(body) };
 }
 
-/** A `Buffer` says how JSON represents it, and programs rely on that. So it counts as bytes only with another content type. */
+/**
+ * A `Buffer` says how JSON represents it, and programs rely on that. So it counts as bytes only with another content
+ * type.
+ */
 function isBytes(body: unknown, { contentType = json }: PublishOptions): body is Uint8Array {
   return kindOf(body) === 'Uint8Array' && !('toJSON' in (body as Uint8Array) && jsonTypes.test(contentType));
 }
@@ -200,7 +206,10 @@ function parsedBody(body: string, contentType: string): unknown {
   }
 }
 
-/** At least 122 random bits, in hex. React Native has no `crypto` by itself: there, `Math.random` has to do for telling messages apart. */
+/**
+ * At least 122 random bits, in hex. React Native has no `crypto` by itself: there, `Math.random` has to do for telling
+ * messages apart.
+ */
 export function randomKey(): string {
   // Ten times as fast as the rest. Pages that were not loaded over HTTPS lack it.
   if (globalThis.crypto?.randomUUID !== undefined) return crypto.randomUUID().replaceAll('-', '');

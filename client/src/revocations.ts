@@ -5,7 +5,10 @@ import type { Api, CallOptions } from './transport/api.ts';
 export type RevocationTarget =
   | (Expiry & {
       readonly subject: string;
-      /** Now, by the clock of the tokens' issuer. By that of a node when absent. The same time as `expiresAt` bans the principal until then. */
+      /**
+       * Now, by the clock of the tokens' issuer. By that of a node when absent. The same time as `expiresAt` bans the
+       * principal until then.
+       */
       readonly issuedUntil?: Date;
     })
   | { readonly token: string }

@@ -1,7 +1,7 @@
 /**
- * Returns `value` as a part of a topic name, in the form in which the gateway puts claims into scopes: `users/${topicSegment(id)}/inbox`.
- * Letters, digits, `_` and `-` stay; every other byte of its UTF-8 form becomes `:` and two hexadecimal digits. Throws a `TypeError` for
- * empty text and unpaired surrogates.
+ * Returns `value` as a part of a topic name, in the form in which the gateway puts claims into scopes:
+ * `users/${topicSegment(id)}/inbox`. Letters, digits, `_` and `-` stay; every other byte of its UTF-8 form becomes `:`
+ * and two hexadecimal digits. Throws a `TypeError` for empty text and unpaired surrogates.
  */
 export function topicSegment(value: string): string {
   if (typeof value !== 'string' || !/^\P{Surrogate}+$/u.test(value)) {

@@ -8,7 +8,10 @@ export type Admitted =
   /** Those with the indexes `refused` have none, so nothing may be written. */
   | { readonly refused: readonly number[]; readonly error: GrapevineError };
 
-/** Decides whether there is room for the new messages of a publish. Both methods return undefined if they have nothing to do. */
+/**
+ * Decides whether there is room for the new messages of a publish. Both methods return undefined if they have nothing
+ * to do.
+ */
 export interface Admission {
   /** Resolves when `admit` can decide about these messages. Never rejects. */
   prepare(messages: readonly Draft[]): Promise<unknown> | undefined;

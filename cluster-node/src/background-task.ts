@@ -43,7 +43,9 @@ export class BackgroundTask implements Stoppable {
     }, afterMs);
   }
 
-  /** Brings the next run forward, to `afterMs` from now or from the end of the current one. Does nothing before `start`. */
+  /**
+   * Brings the next run forward, to `afterMs` from now or from the end of the current one. Does nothing before `start`.
+   */
   hurry(afterMs: number): void {
     if (this.#isRunning) this.#hurryMs = afterMs;
     else if (this.#timer !== undefined && this.#hurryMs === undefined) {

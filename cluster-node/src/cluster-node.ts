@@ -166,7 +166,8 @@ export class ClusterNode implements NodeFacade, Stoppable {
       schemas: this.schemas,
       step: (event) => this.#step(event),
       after: (delayMs, run) => {
-        // Node keeps its list of such timers when the last one is cleared, and need not build another for the next publish.
+        // Node keeps its list of such timers when the last one is cleared, and need not build another for the next
+        // publish.
         const timer = setTimeout(run, delayMs).unref();
         return () => clearTimeout(timer);
       },
@@ -205,8 +206,8 @@ export class ClusterNode implements NodeFacade, Stoppable {
   }
 
   /**
-   * Appends records of the nodes to this node's own log, all or none, in the order of the calls. Resolves with the size of the log that
-   * includes them.
+   * Appends records of the nodes to this node's own log, all or none, in the order of the calls. Resolves with the size
+   * of the log that includes them.
    */
   append(records: readonly EntryDraft[]): Promise<number> {
     return this.#publisher.append(records);
@@ -316,7 +317,10 @@ export class ClusterNode implements NodeFacade, Stoppable {
     this.#step({ type: 'hold-log', origin });
   }
 
-  /** Continues a log that was held, in its current state in the store, which ends with `adopted`. No commit of it may be in progress. */
+  /**
+   * Continues a log that was held, in its current state in the store, which ends with `adopted`. No commit of it may be
+   * in progress.
+   */
   resumeLog(origin: string, adopted: readonly CheckedSegment[]): void {
     this.#step({ type: 'log-replaced', origin });
     this.events.emit('logReplaced', origin, adopted);

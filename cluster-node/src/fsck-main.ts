@@ -1,7 +1,7 @@
 /**
- * Checks one data folder. With `--rebuild`, rebuilds its database first. With `--archive JSON`, also checks the archive with this
- * configuration. Prints JSON, one object per line: progress of the rebuild as `{"rebuilt": …, "entries": …}`, and at the end
- * the report. Exits with 0 if the folder is sound, 1 if not, and 2 after invalid arguments.
+ * Checks one data folder. With `--rebuild`, rebuilds its database first. With `--archive JSON`, also checks the archive
+ * with this configuration. Prints JSON, one object per line: progress of the rebuild as `{"rebuilt": …, "entries": …}`,
+ * and at the end the report. Exits with 0 if the folder is sound, 1 if not, and 2 after invalid arguments.
  *
  * This is a separate process because LMDB trusts the structure of its file: if that is damaged, a read may crash the
  * process. Callers therefore treat an exit without a report as damage.

@@ -17,17 +17,19 @@ import { readUnsigned } from './storage/unsigned-commit.ts';
 
 export interface FsckReport {
   readonly origins: readonly OriginReport[];
-  /** Entries of the last commit before a crash that the next start adds to their log. `origins` does not include them. */
+  /**
+   * Entries of the last commit before a crash that the next start adds to their log. `origins` does not include them.
+   */
   readonly unsigned: number;
   /** Descriptions of the problems; empty if the data is sound. Limited to about a hundred. */
   readonly problems: readonly string[];
 }
 
 /**
- * Checks the data folder of a stopped node for consistency: computes every leaf hash, root and signature from the raw entries, then
- * compares tiles, heads and views with them. Changes nothing and never throws: unreadable data is reported as a problem. With `archive`,
- * also checks the bodies in it. Only damage to the structure of the database can crash the process, so run it in a separate one
- * (`fsck-main.ts`).
+ * Checks the data folder of a stopped node for consistency: computes every leaf hash, root and signature from the raw
+ * entries, then compares tiles, heads and views with them. Changes nothing and never throws: unreadable data is
+ * reported as a problem. With `archive`, also checks the bodies in it. Only damage to the structure of the database can
+ * crash the process, so run it in a separate one (`fsck-main.ts`).
  */
 export async function fsck(dataDir: string, archive?: Archive): Promise<FsckReport> {
   const problems = new Problems();

@@ -14,8 +14,9 @@ export function namesJobAuthor({ headers }: Draft): boolean {
 }
 
 /**
- * Removes `grapevine-job-author` unless the message is a redriven dead letter, with the text of that author. It is no error, because workers
- * and bridges publish messages with the headers of others. Throws `NOT_FOUND` if this node lacks the dead letter.
+ * Removes `grapevine-job-author` unless the message is a redriven dead letter, with the text of that author. It is no
+ * error, because workers and bridges publish messages with the headers of others. Throws `NOT_FOUND` if this node lacks
+ * the dead letter.
  */
 export async function withoutFalseAuthor({ views, bodies }: Stored, message: Draft): Promise<Draft> {
   const { [jobAuthorHeader]: claimed, ...headers } = message.headers;

@@ -1,6 +1,7 @@
 /**
- * Copies an archive from NATS to S3. Its arguments are the section `archive` as JSON, and optionally `--quick`. Prints a `MoveReport` as a line of JSON
- * after each object and at the end. Exits with 1 and a message if the move cannot start.
+ * Copies an archive from NATS to S3. Its arguments are the section `archive` as JSON, and optionally `--quick`. Prints
+ * a `MoveReport` as a line of JSON after each object and at the end. Exits with 1 and a message if the move cannot
+ * start.
  */
 import { parseArgs } from 'node:util';
 import { archive as archiveSchema } from '@grapevine/shared/config/archive-schema.ts';

@@ -38,8 +38,9 @@ export interface NodeFacade {
    */
   publish(author: string, request: PublishRequest): Promise<PublishOutcome>;
   /**
-   * Requests that all nodes erase the messages `ids` and their copies (`Views.copiesOf`), also nodes that receive them later. Once this
-   * resolves, this node does not return them any more. Nodes that have or receive any of `versions` erase them too. Throws like `publish`.
+   * Requests that all nodes erase the messages `ids` and their copies (`Views.copiesOf`), also nodes that receive them
+   * later. Once this resolves, this node does not return them any more. Nodes that have or receive any of `versions`
+   * erase them too. Throws like `publish`.
    */
   erase(
     requester: string,

@@ -73,8 +73,8 @@ export interface PublisherParts {
 const diskTimeoutMs = 15_000;
 
 /**
- * Longest wait for acknowledgements of another node's message that turned out to own the key, in milliseconds. Two nodes already have
- * it; the next rounds of gossip report the others.
+ * Longest wait for acknowledgements of another node's message that turned out to own the key, in milliseconds. Two
+ * nodes already have it; the next rounds of gossip report the others.
  */
 const ownerHoldersMs = 1_000;
 
@@ -92,7 +92,9 @@ export class Publisher {
     this.#parts = parts;
   }
 
-  /** Publishes the messages whose idempotency keys are new, all or none. `request` has passed `publishRequestSchema`. */
+  /**
+   * Publishes the messages whose idempotency keys are new, all or none. `request` has passed `publishRequestSchema`.
+   */
   publish(author: string, request: PublishRequest, admission?: Admission): Promise<PublishOutcome> {
     const draftOf = (message: Draft, index: number): EntryDraft => this.#draftOf(author, message, index);
     const messages = request.messages.map((message) => this.#parts.schemas?.withStoredType(message) ?? message);
@@ -106,7 +108,10 @@ export class Publisher {
     return this.#write(record.author, [record], concern, () => record);
   }
 
-  /** Appends entries to this node's own log, all or none, in the order of the calls. Resolves with the size that includes them. */
+  /**
+   * Appends entries to this node's own log, all or none, in the order of the calls. Resolves with the size that
+   * includes them.
+   */
   async append(drafts: readonly EntryDraft[]): Promise<number> {
     const { placements } = await this.#submit(drafts, { acks: 1, timeoutMs: 0, isRecord: true });
     return (placements.at(-1)?.seq ?? -1) + 1;
@@ -189,7 +194,10 @@ export class Publisher {
     return plan;
   }
 
-  /** Applies the rules of this node and of the topic. An error has the message's `index`, so that the sender can leave it out. */
+  /**
+   * Applies the rules of this node and of the topic. An error has the message's `index`, so that the sender can leave
+   * it out.
+   */
   #draftOf(author: string, message: Draft, index: number): EntryDraft {
     try {
       const body = Buffer.from(message.body);
@@ -235,8 +243,8 @@ export class Publisher {
   }
 
   /**
-   * Replaces each message that has lost its idempotency key by the one that owns it. Another node may have accepted the same key at the
-   * same time; every node then shows only the first of these messages in topic order.
+   * Replaces each message that has lost its idempotency key by the one that owns it. Another node may have accepted the
+   * same key at the same time; every node then shows only the first of these messages in topic order.
    */
   async #withOwners(
     author: string,
@@ -282,8 +290,9 @@ export class Publisher {
   }
 
   /**
-   * Publishes from two turns of the event loop reach the replica together, and so share a commit. Clients that got their responses together
-   * send their next requests together, but the first of these takes longer to handle than the others to arrive.
+   * Publishes from two turns of the event loop reach the replica together, and so share a commit. Clients that got
+   * their responses together send their next requests together, but the first of these takes longer to handle than the
+   * others to arrive.
    */
   #enqueue(order: PublishOrder): void {
     if (this.#queue.length === 0) setImmediate(() => setImmediate(() => this.#flush()));

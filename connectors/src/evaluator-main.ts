@@ -1,4 +1,7 @@
-/** The process in which connectors evaluate JSONata, one message at a time. It ends with its parent, or when it exceeds a limit. */
+/**
+ * The process in which connectors evaluate JSONata, one message at a time. It ends with its parent, or when it exceeds
+ * a limit.
+ */
 import { once } from 'node:events';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
 import { type Evaluation, limitSignals } from './expressions/evaluation.ts';

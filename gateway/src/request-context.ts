@@ -86,7 +86,10 @@ export class RequestContext {
     for (const run of this.onFinished) run();
   }
 
-  /** Marks the response as a stream, or the request as a long poll, that `endStream` ends. The caller's credential is checked until it has ended. */
+  /**
+   * Marks the response as a stream, or the request as a long poll, that `endStream` ends. The caller's credential is
+   * checked until it has ended.
+   */
   beginStream(endStream: WatchedStream['endStream']): void {
     this.endStream = endStream;
     if (this.finished) return;
@@ -155,7 +158,8 @@ export interface EdgeResponse {
 }
 
 /**
- * Express middleware for one aspect of a request: it calls `next`, sends a response, or throws the error for the client. A step that has
- * waited calls `next` only if the request is not `finished`: what later steps count would never be released. `server.ts` lists all steps.
+ * Express middleware for one aspect of a request: it calls `next`, sends a response, or throws the error for the
+ * client. A step that has waited calls `next` only if the request is not `finished`: what later steps count would never
+ * be released. `server.ts` lists all steps.
  */
 export type Step = (request: EdgeRequest, response: EdgeResponse, next: () => void) => void | Promise<void>;

@@ -13,7 +13,10 @@ import type { Appender } from './append.ts';
 /** More than 64 publishers can have queued. */
 const maxQueueBytes = 1024 * 1024;
 
-/** The node's own path from a draft to the disk: encodes, hashes and signs it, and adds it to the tree and all views. Without HTTP and gossip. */
+/**
+ * The node's own path from a draft to the disk: encodes, hashes and signs it, and adds it to the tree and all views.
+ * Without HTTP and gossip.
+ */
 export class NodeAppender implements Appender {
   readonly #store: NodeStore;
   readonly #writer: Writer;

@@ -14,7 +14,10 @@ const tokenKey = { kid: 'hs', secret: hmacKey };
 /** Above what the load reaches, because all requests come from one address. */
 const rate = { perSecond: 10_000_000, burst: 10_000_000 };
 
-/** Each cell is one process with a node and its BFFs, whose own gateway is idle. The same clients are divided among the cells. */
+/**
+ * Each cell is one process with a node and its BFFs, whose own gateway is idle. The same clients are divided among the
+ * cells.
+ */
 export const cells: Benchmark = {
   name: 'cells',
   title: `REST publish with a key through one gateway, ${clients} clients, one node per cell`,

@@ -39,7 +39,10 @@ const inFlight = 64;
 const warmUpMessages = 1_000;
 /** Wait after the last delivery, in milliseconds, because duplicates still arrive then. */
 const settleMs = 250;
-/** If no message arrives for this many milliseconds, the missing ones are lost: gossipsub forgets messages after three heartbeats. */
+/**
+ * If no message arrives for this many milliseconds, the missing ones are lost: gossipsub forgets messages after three
+ * heartbeats.
+ */
 const standstillMs = 5_000;
 
 const { way, nodes, messages, bodyBytes } = workerData as GossipRun;

@@ -15,9 +15,9 @@ const ways: readonly { readonly name: string; readonly way: GossipWay }[] = [
 ];
 
 /**
- * Measures the time until messages published at one node are on all nodes. Ours is the real node (core, views, signatures, sealed UDP
- * on loopback) with a store in memory, because the rival keeps messages in memory too. Only the numbers of copies and bytes are
- * valid on other machines; times are compared as ratios.
+ * Measures the time until messages published at one node are on all nodes. Ours is the real node (core, views,
+ * signatures, sealed UDP on loopback) with a store in memory, because the rival keeps messages in memory too. Only the
+ * numbers of copies and bytes are valid on other machines; times are compared as ratios.
  */
 export const gossip: Benchmark = {
   name: 'gossip',

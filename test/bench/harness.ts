@@ -9,15 +9,18 @@ export interface Contender {
   /** What depends on this machine. It is shown after the name. */
   readonly detail?: string;
   /**
-   * Runs this part of the task once, and returns one number for each of its figures. The parts together have all figures of the benchmark,
-   * in order.
+   * Runs this part of the task once, and returns one number for each of its figures. The parts together have all
+   * figures of the benchmark, in order.
    */
   run(part: number): Promise<readonly number[]>;
 }
 
 /** A goal for our implementation. */
 export interface Target {
-  /** A contender's name: `must` and `aim` are then ratios that ours has to reach. Without it, they are limits for our own figure. */
+  /**
+   * A contender's name: `must` and `aim` are then ratios that ours has to reach. Without it, they are limits for our
+   * own figure.
+   */
   readonly against?: string;
   readonly must: number;
   readonly aim?: number;
@@ -131,7 +134,8 @@ async function oneRound(contenders: readonly Contender[], parts: number, round: 
   const figures = contenders.map((): number[] => []);
   for (let part = 0; part < parts; part++) {
     for (let turn = 0; turn < contenders.length; turn++) {
-      // Each part starts with another contender than before, so that none always runs after the same rival has heated up the machine.
+      // Each part starts with another contender than before, so that none always runs after the same rival has heated
+      // up the machine.
       const i = (round + part + turn) % contenders.length;
       const run = await contenders[i]?.run(part);
       figures[i]?.push(...(run ?? []));

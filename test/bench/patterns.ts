@@ -8,10 +8,16 @@ import { putLoad } from './publish-path/load.ts';
 import { pageRequest, publishRequest, topic } from './publish-path/requests.ts';
 
 const patterns = 100;
-/** Few, so that the cost of checking and signing each caller every ten seconds is spread over many requests, as on a busy server. */
+/**
+ * Few, so that the cost of checking and signing each caller every ten seconds is spread over many requests, as on a
+ * busy server.
+ */
 const callers = 10;
 const clients = 16;
-/** Duration of one measurement. The rounds are short, so that other work on the machine affects both kinds of callers alike. */
+/**
+ * Duration of one measurement. The rounds are short, so that other work on the machine affects both kinds of callers
+ * alike.
+ */
 const seconds = 3;
 const warmUpSeconds = 4;
 const withoutPatterns = 'callers without patterns';

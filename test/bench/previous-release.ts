@@ -12,7 +12,10 @@ const release = 'release 0.2.0';
 /** A request may take a quarter more CPU time than with the release. */
 const budget = { against: release, must: 0.8, aim: 1 };
 const clients = 64;
-/** Duration of one measurement in seconds, and requests of each kind after which the compilers of all processes have optimized their code. */
+/**
+ * Duration of one measurement in seconds, and requests of each kind after which the compilers of all processes have
+ * optimized their code.
+ */
 const complete = { seconds: 3, warmUpRequests: 20_000 };
 const short = { seconds: 2, warmUpRequests: 5_000 };
 

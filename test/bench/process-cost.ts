@@ -6,7 +6,9 @@ import { join } from 'node:path';
 const tickMicroseconds = 10_000;
 const bytesPerMb = 1_000_000;
 
-/** CPU time of all threads of a process, its own and the kernel's on its behalf (proc_pid_stat(5), fields 14 and 15). */
+/**
+ * CPU time of all threads of a process, its own and the kernel's on its behalf (proc_pid_stat(5), fields 14 and 15).
+ */
 export function cpuMicroseconds(pid: number | undefined): number {
   return microsecondsIn(`/proc/${pid}/stat`, 14);
 }

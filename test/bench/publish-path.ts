@@ -10,7 +10,10 @@ import type { Stack } from './publish-path/stack.ts';
 import { startUsualStack, usualStack } from './publish-path/usual-stack.ts';
 import { installRivals } from './rivals.ts';
 
-/** Duration of one measurement in seconds, and requests of each kind after which the compilers of all processes have optimized their code. */
+/**
+ * Duration of one measurement in seconds, and requests of each kind after which the compilers of all processes have
+ * optimized their code.
+ */
 const usual = { seconds: 2, warmUpRequests: 30_000 };
 const short = { seconds: 1, warmUpRequests: 2_000 };
 /** The first requests can take seconds on a busy machine. */
@@ -81,8 +84,8 @@ export const publishPath: Benchmark = {
     const contenders: Contender[] = [];
     for (const stack of stacks) contenders.push(await contenderOf(stack));
     return {
-      // Both stacks get the same load within a few seconds. Otherwise, one would be idle for most of a minute before its first figure, and
-      // the machine could have changed.
+      // Both stacks get the same load within a few seconds. Otherwise, one would be idle for most of a minute before
+      // its first figure, and the machine could have changed.
       parts: variants.length + 1,
       contenders,
       close: async () => {

@@ -12,7 +12,10 @@ import type { Benchmark } from './harness.ts';
 const sharedMessages = 20_000;
 const differences = 1_000;
 const bodyBytes = 256;
-/** Negentropy's published figures: ranges and ids in both directions, for sets of 1,000,000, without the events themselves. */
+/**
+ * Negentropy's published figures: ranges and ids in both directions, for sets of 1,000,000, without the events
+ * themselves.
+ */
 export const negentropyBytes = 35_000;
 const negentropy = 'negentropy, as published';
 
@@ -41,7 +44,10 @@ export interface Traffic {
   moving: number;
 }
 
-/** Measures the traffic from the end of the partition until both nodes have the same messages. The same on every machine. */
+/**
+ * Measures the traffic from the end of the partition until both nodes have the same messages. The same on every
+ * machine.
+ */
 export async function reconcileSimulated(seed: number): Promise<Traffic> {
   const world = new ObservedWorld(seed);
   const [a, b] = world.pair;

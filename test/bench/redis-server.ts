@@ -19,7 +19,10 @@ interface RedisModule {
 /** Deadline for the server's first response, in milliseconds. */
 const startMs = 10_000;
 
-/** A Redis server that syncs its append-only file before it responds. It listens on a Unix socket, its fastest connection. */
+/**
+ * A Redis server that syncs its append-only file before it responds. It listens on a Unix socket, its fastest
+ * connection.
+ */
 export class RedisServer {
   readonly path: string;
   readonly client: RedisClient;

@@ -53,7 +53,10 @@ ${reports.flatMap(rowsOf).join('\n')}
 `;
 }
 
-/** Returns `document` with new rows for the benchmarks in `reports`, and a line above the table that says when they are from. */
+/**
+ * Returns `document` with new rows for the benchmarks in `reports`, and a line above the table that says when they are
+ * from.
+ */
 export function updatedDocument(document: string, reports: readonly Report[], machine: Machine, at: string): string {
   const commands = [...new Set(reports.map(commandOf))];
   const replaced = reports.flatMap(({ name }) => [false, true].map((isQuick) => commandOf({ name, isQuick })));

@@ -28,7 +28,9 @@ export interface StreamClient {
   receive(count: number): Promise<void>;
 }
 
-/** One node, with its own clients, through the gateway as services use it. JetStream has one server, and file storage. */
+/**
+ * One node, with its own clients, through the gateway as services use it. JetStream has one server, and file storage.
+ */
 export const services: Benchmark = {
   name: 'services',
   title: `streams of messages of ${body.length} B, one client`,
@@ -101,7 +103,10 @@ function contender(name: string, client: StreamClient, published: number, receiv
   };
 }
 
-/** Publishes with a generated client, as in docs/services.md, and receives with the client library, which uses the same API. */
+/**
+ * Publishes with a generated client, as in docs/services.md, and receives with the client library, which uses the same
+ * API.
+ */
 class OurClients implements StreamClient {
   readonly #messages: Client<typeof Messages>;
   readonly #library: Grapevine;

@@ -55,7 +55,8 @@ async function contender(count: number, folder: string): Promise<Contender> {
     environment,
   });
   await fill(family.folder(1), { messages: count, topics, body });
-  // The messages are from a node that was replaced. So all five can start with them and need not copy them from each other.
+  // The messages are from a node that was replaced. So all five can start with them and need not copy them from each
+  // other.
   rmSync(join(family.folder(1), 'origin.key'));
   for (let number = 2; number <= nodeCount; number++)
     cpSync(family.folder(1), family.folder(number), { recursive: true });

@@ -13,7 +13,10 @@ const pauseMs = 20;
 /** Messages that warm up the compiler of each process before the measurement. */
 const warmUpMessages = 300;
 
-/** From the start of a publish at one node until every node's stream has delivered the message. Real processes, real disks. */
+/**
+ * From the start of a publish at one node until every node's stream has delivered the message. Real processes, real
+ * disks.
+ */
 export const visible: Benchmark = {
   name: 'visible',
   title: `published at one of ${nodeCount} nodes until all nodes show it, gossip every ${intervalMs} ms`,

@@ -17,7 +17,10 @@ export interface Section {
 
 type Place = Omit<Section, 'otherPaths'>;
 
-/** Returns the sections from top to bottom. Options that several places have, such as those of `tls`, are only listed at the first. */
+/**
+ * Returns the sections from top to bottom. Options that several places have, such as those of `tls`, are only listed at
+ * the first.
+ */
 export function configSections(): readonly Section[] {
   const root = z.toJSONSchema(configSchema, { io: 'input', unrepresentable: 'any' });
   const listed = new Map<string, Section>();

@@ -1,4 +1,7 @@
-/** `node test/docs/main.ts`: writes the pages of docs/ that are printed from code, and from what a cluster says of itself. */
+/**
+ * `node test/docs/main.ts`: writes the pages of docs/ that are printed from code, and from what a cluster says of
+ * itself.
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startCluster, stopCluster } from '../e2e/cluster.ts';

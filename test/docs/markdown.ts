@@ -9,7 +9,10 @@ export function codeBlock(language: string, text: string): string {
   return text === '' ? '' : `\`\`\`${language}\n${text}\n\`\`\``;
 }
 
-/** Escapes what Markdown would take for emphasis or HTML in plain text, such as `rooms/*` and `<key>`. Leaves code as it is. */
+/**
+ * Escapes what Markdown would take for emphasis or HTML in plain text, such as `rooms/*` and `<key>`. Leaves code as it
+ * is.
+ */
 export function prose(text: string): string {
   return text.replace(/```[\s\S]*?```|`[^`]*`|[*<]/g, (found) => (found.length === 1 ? `\\${found}` : found));
 }

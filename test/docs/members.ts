@@ -8,7 +8,10 @@ export interface Shape {
   readonly bases: readonly ts.Node[];
 }
 
-/** The members of a base that is not `exported` count as its own, because how the source divides them is of no use to a reader. */
+/**
+ * The members of a base that is not `exported` count as its own, because how the source divides them is of no use to a
+ * reader.
+ */
 export function shapeOf({ declaration, isTypeOnly }: Export, exported: ReadonlySet<Declaration>): Shape {
   if (!ts.isInterfaceDeclaration(declaration) && !ts.isClassDeclaration(declaration)) return { members: [], bases: [] };
   const clause = declaration.heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword);
@@ -45,7 +48,10 @@ function keepsNames({ typeArguments }: ts.ExpressionWithTypeArguments, base: ts.
   return base.typeParameters?.every(({ name }, index) => typeArguments?.[index]?.getText() === name.text) ?? true;
 }
 
-/** Hides private members, the `name` and `message` that errors override, and what needs a class that users cannot import. */
+/**
+ * Hides private members, the `name` and `message` that errors override, and what needs a class that users cannot
+ * import.
+ */
 function isShown(member: ts.ClassElement | ts.TypeElement, isTypeOnly: boolean): boolean {
   const flags = ts.getCombinedModifierFlags(member);
   const needsValue = ts.isConstructorDeclaration(member) || (flags & ts.ModifierFlags.Static) !== 0;

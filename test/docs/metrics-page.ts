@@ -22,7 +22,10 @@ const sections = [
   { title: 'Bridge', process: 'bridge' },
 ] as const;
 
-/** Settings with which a cluster has a process of every kind. Nothing is ever sent to the endpoint, and nothing listens where the route leads. */
+/**
+ * Settings with which a cluster has a process of every kind. Nothing is ever sent to the endpoint, and nothing listens
+ * where the route leads.
+ */
 export async function everyProcess(): Promise<Readonly<Record<string, string>>> {
   const endpoint = { url: 'https://receiver.invalid/', topics: ['unused'], secrets: [`whsec_${'a'.repeat(32)}`] };
   const nats = { servers: [`nats://127.0.0.1:${await lastingPort()}`], stream: 'UNUSED' };

@@ -1,11 +1,15 @@
-/** Declarations as their users see them: without bodies, private members and the names inside destructured parameters. */
+/**
+ * Declarations as their users see them: without bodies, private members and the names inside destructured parameters.
+ */
 import ts from 'typescript';
 import type { Declaration } from './declarations.ts';
 
 /** The width at which the project's code is formatted. */
 const lineWidth = 120;
 
-/** A class or interface is only its first line, with the given `bases`. It is empty if it would only repeat the name. */
+/**
+ * A class or interface is only its first line, with the given `bases`. It is empty if it would only repeat the name.
+ */
 export function signatureOf(node: Declaration | ts.SignatureDeclaration, bases: readonly ts.Node[] = []): string {
   const name = node.name?.getText() ?? '';
   if (ts.isTypeAliasDeclaration(node)) return node.getText().replace(/^export |;$/g, '');

@@ -16,8 +16,8 @@ export interface CommandResult {
 }
 
 /**
- * Starts the `grapevine` of `checkout` with `args`. Its environment is this process's plus `environment`, without Grapevine's settings
- * and the variable with which the test runner marks its children.
+ * Starts the `grapevine` of `checkout` with `args`. Its environment is this process's plus `environment`, without
+ * Grapevine's settings and the variable with which the test runner marks its children.
  */
 export function spawnGrapevine(
   args: readonly string[],

@@ -59,8 +59,8 @@ export class NodeApi {
   }
 
   /**
-   * Publishes as a user that a BFF has authenticated. Throws unless the node accepted the message. `acknowledged` is whether
-   * as many nodes as requested have it.
+   * Publishes as a user that a BFF has authenticated. Throws unless the node accepted the message. `acknowledged` is
+   * whether as many nodes as requested have it.
    */
   async publish(
     body: PublishRequestInput,
@@ -108,7 +108,10 @@ export class NodeApi {
     return Array.fromAsync(this.walk(name));
   }
 
-  /** Yields every message of a topic, in topic order, and has one page of them in memory. `attempt` loads a page, for example repeatedly. */
+  /**
+   * Yields every message of a topic, in topic order, and has one page of them in memory. `attempt` loads a page, for
+   * example repeatedly.
+   */
   async *walk(
     name: string,
     attempt: <Page>(load: () => Promise<Page>) => Promise<Page> = (load) => load(),
@@ -184,8 +187,8 @@ export function untilRootsEqual(nodes: readonly NodeApi[], deadlineMs?: number):
 }
 
 /**
- * Reads the same from every node while all have the same root, before and after. A client that has given up leaves a request behind,
- * which a busy node may carry out much later.
+ * Reads the same from every node while all have the same root, before and after. A client that has given up leaves a
+ * request behind, which a busy node may carry out much later.
  */
 export function readSettled<Found>(
   nodes: readonly NodeApi[],

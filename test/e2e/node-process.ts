@@ -18,7 +18,9 @@ import { NodeApi } from './node-api.ts';
 import { endWithThisProcess } from './started-processes.ts';
 
 const entryPoint = checkoutProgram('cluster-node/src/main');
-/** Deadline for a start, in milliseconds: the node reads the journal and the indexes, which is slow on a busy machine. */
+/**
+ * Deadline for a start, in milliseconds: the node reads the journal and the indexes, which is slow on a busy machine.
+ */
 const readyMs = 120_000;
 
 export interface NodeFamilyOptions {
@@ -30,7 +32,9 @@ export interface NodeFamilyOptions {
   readonly hostOf?: (number: number) => string;
   /** Further settings, such as `GRAPEVINE_LOG__LEVEL`. */
   readonly environment?: Readonly<Record<string, string>>;
-  /** A command that prepares the environment of the node with this data folder and then executes its further arguments. */
+  /**
+   * A command that prepares the environment of the node with this data folder and then executes its further arguments.
+   */
   readonly wrapper?: (folder: string) => readonly [string, ...string[]];
 }
 
@@ -52,7 +56,10 @@ export class NodeFamily implements AsyncDisposable {
     return family;
   }
 
-  /** Starts node `number`, from 1, and waits until it is ready. Nodes 1 and 2 are the seeds of all. `settings` are only for this node. */
+  /**
+   * Starts node `number`, from 1, and waits until it is ready. Nodes 1 and 2 are the seeds of all. `settings` are only
+   * for this node.
+   */
   async start(number: number, settings: Readonly<Record<string, string>> = {}): Promise<NodeProcess> {
     const child = this.#spawn(number, 'inherit', settings);
     const signer = new IdentitySigner(readIdentityKey(this.#keyFile, 'node-identity'), 'node', systemClock);
@@ -94,8 +101,8 @@ export class NodeFamily implements AsyncDisposable {
     const child = spawn(command, args, {
       env: { ...Object.fromEntries(inherited), ...settings },
       stdio: ['ignore', log, stderr],
-      // Linux divides the processor among sessions first (sched(7), autogroup), and each service of a supervisor has its own. In the session
-      // of the test, nodes would get too little time beside those to respond to health checks.
+      // Linux divides the processor among sessions first (sched(7), autogroup), and each service of a supervisor has
+      // its own. In the session of the test, nodes would get too little time beside those to respond to health checks.
       detached: true,
     });
     closeSync(log);

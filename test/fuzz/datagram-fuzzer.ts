@@ -21,7 +21,9 @@ const reassemblyBytes = 4 * 1024 * 1024;
 
 export interface Case {
   readonly datagram: Uint8Array;
-  /** Whether the sender has the cluster's key and sealed the datagram correctly. Then only its content can be invalid. */
+  /**
+   * Whether the sender has the cluster's key and sealed the datagram correctly. Then only its content can be invalid.
+   */
   readonly authentic: boolean;
 }
 

@@ -1,6 +1,6 @@
 /**
- * A long run: `node test/fuzz/datagrams.ts --count 1000000 --seed 1`. Ends with status 1 when memory grows or a check fails, and
- * then prints the seed and number of the datagram.
+ * A long run: `node test/fuzz/datagrams.ts --count 1000000 --seed 1`. Ends with status 1 when memory grows or a check
+ * fails, and then prints the seed and number of the datagram.
  */
 import process from 'node:process';
 import { parseArgs } from 'node:util';

@@ -8,7 +8,10 @@ export class Mutator {
     this.#random = random;
   }
 
-  /** Returns `bytes` unchanged, truncated, extended, with wrong bits or bytes, or joined with the end of `other`; always a new array. */
+  /**
+   * Returns `bytes` unchanged, truncated, extended, with wrong bits or bytes, or joined with the end of `other`; always
+   * a new array.
+   */
   mutate(bytes: Uint8Array, other: Uint8Array): Uint8Array {
     switch (this.#random.below(7)) {
       case 0:

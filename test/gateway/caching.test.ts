@@ -56,7 +56,10 @@ const inFlight = async (): Promise<number> => {
 };
 const waitInFlight = (count: number): Promise<boolean> =>
   until(`${count} are in flight`, async () => (await inFlight()) === count, patientMs);
-/** A request whose client can disconnect. A reset is noticed immediately; a client that closes its side may still wait for the response. */
+/**
+ * A request whose client can disconnect. A reset is noticed immediately; a client that closes its side may still wait
+ * for the response.
+ */
 const leaving = (path: string): { leave(): void } => {
   const outgoing = httpRequest(gateway.url + path).on('error', () => {});
   outgoing.end();

@@ -1,4 +1,6 @@
-/** The contract of bff-web's `ClientSocket`, as clients behind a real gateway see it: on a link, and through a tunnel. */
+/**
+ * The contract of bff-web's `ClientSocket`, as clients behind a real gateway see it: on a link, and through a tunnel.
+ */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { describe, test } from 'node:test';

@@ -8,7 +8,10 @@ import { until } from '../fixtures/until.ts';
 
 const switching = 'HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n';
 
-/** Starts a gateway with instances of a BFF. They begin streams, and hold other requests. `first` is the one that gets a request first. */
+/**
+ * Starts a gateway with instances of a BFF. They begin streams, and hold other requests. `first` is the one that gets a
+ * request first.
+ */
 async function start(t, count, intervalMs) {
   const instances = await Promise.all(Array.from({ length: count }, () => startRecordingUpstream()));
   const state = { first: undefined, missedChecks: 0, respond: undefined, socket: undefined };

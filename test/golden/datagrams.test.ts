@@ -1,6 +1,6 @@
 /**
- * The exact bytes of datagrams. A failure here means that nodes of this version and of the one before it do not understand
- * each other any more: raise the version byte, or take the change back.
+ * The exact bytes of datagrams. A failure here means that nodes of this version and of the one before it do not
+ * understand each other any more: raise the version byte, or take the change back.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * The exact bytes of the records of the work queues. Every node keeps them for ever, so a failure here means that nodes would
- * forget what is settled: raise the version, and keep reading the old one.
+ * The exact bytes of the records of the work queues. Every node keeps them for ever, so a failure here means that nodes
+ * would forget what is settled: raise the version, and keep reading the old one.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

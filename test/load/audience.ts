@@ -26,7 +26,9 @@ interface Delivery {
 
 /** Subscribers that begin at the same time. */
 const beginAtOnce = 50;
-/** Connections for the HTTP requests of all subscribers. One for each would exceed this process's limit on open files. */
+/**
+ * Connections for the HTTP requests of all subscribers. One for each would exceed this process's limit on open files.
+ */
 const httpConnections = 1_000;
 /** Messages that are recorded, so that a long run fits into memory. */
 const maxRecorded = 50_000;

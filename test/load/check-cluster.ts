@@ -68,8 +68,8 @@ export async function checkRoots(client: WebClient): Promise<Check> {
 }
 
 /**
- * Reads back every topic that the run wrote to, and checks that no acknowledged message is missing or duplicated. Both checks fail
- * when a page gets no response within `pageMs` milliseconds.
+ * Reads back every topic that the run wrote to, and checks that no acknowledged message is missing or duplicated. Both
+ * checks fail when a page gets no response within `pageMs` milliseconds.
  */
 export async function checkMessages(
   gateway: string,

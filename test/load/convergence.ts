@@ -6,7 +6,9 @@ import { bodyOf, type Published } from './published.ts';
 export interface Convergence {
   /** When it was published, in seconds from the start of the run. */
   readonly at: number;
-  /** Until every node had it on disk and the publisher knew, in milliseconds; null after a timeout or a failed publish. */
+  /**
+   * Until every node had it on disk and the publisher knew, in milliseconds; null after a timeout or a failed publish.
+   */
   readonly ms: number | null;
 }
 
@@ -29,8 +31,9 @@ export interface ConvergenceOptions {
 }
 
 /**
- * Publishes a message at intervals until `signal` aborts. Each must be acknowledged by every node. Returns how long that took.
- * A node acknowledges what it has on disk with its next pull, so this is an upper bound of the time until readers find it there.
+ * Publishes a message at intervals until `signal` aborts. Each must be acknowledged by every node. Returns how long
+ * that took. A node acknowledges what it has on disk with its next pull, so this is an upper bound of the time until
+ * readers find it there.
  */
 export async function watchConvergence(options: ConvergenceOptions, signal: AbortSignal): Promise<Convergence[]> {
   const { client, topic, nodes, published, seconds, now } = options;

@@ -6,7 +6,10 @@ export interface Exchange {
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string;
-  /** Processes the response. Returns an error code if it is not the expected one: the API's own, or `HTTP_` and the status. */
+  /**
+   * Processes the response. Returns an error code if it is not the expected one: the API's own, or `HTTP_` and the
+   * status.
+   */
   judge(status: number, body: string): string | undefined;
 }
 
@@ -21,7 +24,10 @@ export interface Outcome {
   readonly failure: string | undefined;
 }
 
-/** Sends requests in an open or a closed loop. Resolves after the duration or when `signal` aborts, once all its requests have ended. */
+/**
+ * Sends requests in an open or a closed loop. Resolves after the duration or when `signal` aborts, once all its
+ * requests have ended.
+ */
 export type Generator = (
   next: () => Exchange,
   onOutcome: (outcome: Outcome) => void,

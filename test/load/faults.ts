@@ -15,9 +15,14 @@ export interface Fault {
   readonly to: number;
 }
 
-/** Pause before the first fault and between two, in milliseconds: long enough to show that the cluster has recovered. */
+/**
+ * Pause before the first fault and between two, in milliseconds: long enough to show that the cluster has recovered.
+ */
 const calmMs = [1_000, 4_000] as const;
-/** How long a node is stopped or the network drops datagrams, in milliseconds. A killed node is down until it has restarted. */
+/**
+ * How long a node is stopped or the network drops datagrams, in milliseconds. A killed node is down until it has
+ * restarted.
+ */
 const troubleMs = [1_500, 4_000] as const;
 
 export interface FaultOptions {

@@ -18,7 +18,8 @@ const interruptedCode = 130;
 /** The first Ctrl-C ends the load and continues with the report; the second one ends the report too. */
 const stop = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-  // Replaces the handlers of the end-to-end tests, whose clusters are used here: they would end the process immediately.
+  // Replaces the handlers of the end-to-end tests, whose clusters are used here: they would end the process
+  // immediately.
   process.removeAllListeners(signal);
   process.on(signal, () => {
     if (stop.signal.aborted) process.exit(interruptedCode);

@@ -18,14 +18,17 @@ export interface OpenLoopOptions {
   readonly random: Random;
   /** How long to wait for the last responses after everything is sent, in milliseconds. */
   readonly drainMs?: number;
-  /** Called with the delay between the due time of a request and its sending, in milliseconds: shows whether the generator keeps up. */
+  /**
+   * Called with the delay between the due time of a request and its sending, in milliseconds: shows whether the
+   * generator keeps up.
+   */
   readonly onLateness: (ms: number) => void;
 }
 
 /**
- * Sends requests at times that are drawn in advance (a Poisson process), however slow the responses are, like many independent
- * people. A latency counts from the moment at which the request was due. So waiting is not hidden when the cluster or this
- * program stalls ("coordinated omission", Gil Tene).
+ * Sends requests at times that are drawn in advance (a Poisson process), however slow the responses are, like many
+ * independent people. A latency counts from the moment at which the request was due. So waiting is not hidden when the
+ * cluster or this program stalls ("coordinated omission", Gil Tene).
  */
 export function openLoop({
   url,
@@ -60,8 +63,8 @@ export function openLoop({
       }
       await delay(tickMs);
     }
-    // The timeout of a request starts only when it gets a connection. Behind a hanging target, waiting requests would therefore time
-    // out one after another, and take many times as long as one.
+    // The timeout of a request starts only when it gets a connection. Behind a hanging target, waiting requests would
+    // therefore time out one after another, and take many times as long as one.
     const drained = new AbortController();
     await Promise.race([Promise.all(pending), delay(drainMs, undefined, { signal: drained.signal })]);
     drained.abort();

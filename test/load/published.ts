@@ -2,9 +2,9 @@
 const maxRemembered = 500_000;
 
 /**
- * Messages that the cluster acknowledged: after the run, each must exist exactly once. They are identified by idempotency key, not
- * by id: when a node dies and the publish is retried at another one, both may have accepted it, and then all nodes return one
- * of the two.
+ * Messages that the cluster acknowledged: after the run, each must exist exactly once. They are identified by
+ * idempotency key, not by id: when a node dies and the publish is retried at another one, both may have accepted it,
+ * and then all nodes return one of the two.
  */
 export class Published {
   readonly #keysByTopic = new Map<string, Set<string>>();

@@ -91,7 +91,10 @@ export async function runLoad(run: LoadRun, signal: AbortSignal): Promise<LoadRe
   return report(run, { at, took, recorder, lateness, convergence, faults, checks, interrupted: signal.aborted });
 }
 
-/** Starts the subscribers of the scenario, if it has any. Those of a remote cluster share its token, because its keys are not known. */
+/**
+ * Starts the subscribers of the scenario, if it has any. Those of a remote cluster share its token, because its keys
+ * are not known.
+ */
 async function gatherAudience(
   { options, target, onEvent }: LoadRun,
   { topics, prefix }: Workload,
@@ -106,8 +109,8 @@ async function gatherAudience(
 }
 
 /**
- * Causes faults in the temporary cluster as the options say. `under` has the current faults, `faults` the past ones. Returns a failed
- * check when a fault could not be ended, so that the rest of the run is still reported.
+ * Causes faults in the temporary cluster as the options say. `under` has the current faults, `faults` the past ones.
+ * Returns a failed check when a fault could not be ended, so that the rest of the run is still reported.
  */
 async function breakTarget(
   { options, target, random, onEvent }: LoadRun,

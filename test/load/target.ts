@@ -29,7 +29,9 @@ const withoutRateLimits = {
   GRAPEVINE_GATEWAY__RATE_LIMIT__PRINCIPAL: '{ perSecond: 1000000, burst: 1000000 }',
   GRAPEVINE_GATEWAY__RATE_LIMIT__ADDRESS: '{ perSecond: 1000000, burst: 1000000 }',
 };
-/** The host by which the nodes know each other when a proxy is between them. (On Linux, all of 127.0.0.0/8 is loopback.) */
+/**
+ * The host by which the nodes know each other when a proxy is between them. (On Linux, all of 127.0.0.0/8 is loopback.)
+ */
 const proxyHost = '127.0.1.1';
 
 /** The cluster that runs from `dataDir`; undefined when none does. */
@@ -40,7 +42,10 @@ export async function runningTarget(dataDir: string): Promise<Target | undefined
   return { url: gateway, tokens, dataDir, description: `the running cluster at ${gateway}` };
 }
 
-/** Starts a cluster in a temporary folder. With `dropsDatagrams`, the nodes communicate through a proxy. `settings` are additional ones. */
+/**
+ * Starts a cluster in a temporary folder. With `dropsDatagrams`, the nodes communicate through a proxy. `settings` are
+ * additional ones.
+ */
 export async function startOwnTarget(
   dropsDatagrams: boolean,
   settings: Readonly<Record<string, string>> = {},

@@ -38,7 +38,10 @@ const mixes = {
 export type Scenario = keyof typeof mixes;
 export const scenarios = Object.keys(mixes) as readonly Scenario[];
 
-/** Number of topics that a run writes to: enough that no topic has everything, few enough that each gets several messages. */
+/**
+ * Number of topics that a run writes to: enough that no topic has everything, few enough that each gets several
+ * messages.
+ */
 const topicCount = 8;
 /** Number of simulated phones, each of which syncs from its last position. */
 const phoneCount = 64;

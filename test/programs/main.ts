@@ -1,4 +1,7 @@
-/** `npm run install:programs` installs the programs that the long tests need; with `-- --bench`, those of the benchmarks. */
+/**
+ * `npm run install:programs` installs the programs that the long tests need; with `-- --bench`, those of the
+ * benchmarks.
+ */
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { Installer, InstallFailure } from './installer.ts';

@@ -8,7 +8,10 @@ import { root } from './test-files.ts';
 const report = 'test/output/lcov.info';
 const notProduct = ['**/*.test.ts', '**/*.fixture.ts', '**/testing/**', '**/generated/**'];
 
-/** Runs test files in Node's own runner, which prints the lines of the product that they never reach. Returns whether they passed. */
+/**
+ * Runs test files in Node's own runner, which prints the lines of the product that they never reach. Returns whether
+ * they passed.
+ */
 export function runWithCoverage(files: readonly string[]): boolean {
   mkdirSync(join(root, 'test/output'), { recursive: true });
   const flags = [

@@ -44,7 +44,9 @@ export class FileReport {
   }
 }
 
-/** Prints the files that took most processor time, which on a machine with few cores decides how long the suite takes. */
+/**
+ * Prints the files that took most processor time, which on a machine with few cores decides how long the suite takes.
+ */
 export function printMostExpensive(reports: readonly FileReport[]): void {
   if (reports.length <= listedFiles) return;
   const total = reports.reduce((sum, report) => sum + report.processorSeconds, 0);

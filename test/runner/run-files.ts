@@ -7,12 +7,15 @@ export interface Tally {
   readonly failures: readonly string[];
 }
 
-/** Test files that are still to be run. A worker runs those of its first list, then those of the next. Workers can share lists. */
+/**
+ * Test files that are still to be run. A worker runs those of its first list, then those of the next. Workers can share
+ * lists.
+ */
 export type WorkerLists = readonly string[][];
 
 /**
- * Runs test files, one per worker at the same time. Prints one line per file, and what failed in full. A file that takes longer than
- * `timeoutMs` is ended and counts as failed.
+ * Runs test files, one per worker at the same time. Prints one line per file, and what failed in full. A file that
+ * takes longer than `timeoutMs` is ended and counts as failed.
  */
 export async function runTestFiles(
   workers: readonly WorkerLists[],

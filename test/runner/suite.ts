@@ -5,18 +5,22 @@ import { runTestFiles, type Tally } from './run-files.ts';
 import type { TestFiles } from './test-files.ts';
 
 /**
- * For one test file, in milliseconds. On an idle machine each takes seconds, or a minute or two where clusters start and stop; on a busy one
- * many times as long. Only a file that hangs comes to this.
+ * For one test file, in milliseconds. On an idle machine each takes seconds, or a minute or two where clusters start
+ * and stop; on a busy one many times as long. Only a file that hangs comes to this.
  */
 const timeoutMs = 900_000;
 
-/** Runs test files, as many at a time as the machine bears. Returns whether they passed, and with them the `checks` that run meanwhile. */
+/**
+ * Runs test files, as many at a time as the machine bears. Returns whether they passed, and with them the `checks` that
+ * run meanwhile.
+ */
 export async function runSuite(files: TestFiles, checks: readonly Promise<Tally>[] = []): Promise<boolean> {
   const { unit, endToEnd, alone } = files;
   // Builds the bundles, which otherwise each of the first clusters would do.
   if (endToEnd.length + alone.length > 0) checkoutProgram('cli/src/main');
 
-  // Tests wait more than they compute, so it takes several workers to keep two cores busy. More than four clusters would starve each other.
+  // Tests wait more than they compute, so it takes several workers to keep two cores busy. More than four clusters
+  // would starve each other.
   const workers = [
     [endToEnd, unit],
     [endToEnd, unit],

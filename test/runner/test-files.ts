@@ -38,7 +38,10 @@ const saturating = [
 /** `long`: the files named `*.long.test.ts`. `short`: all other `*.test.ts` files. */
 export type Suite = 'short' | 'long';
 
-/** The files of a suite whose path contains one of `filters` (any, without filters), relative to the root and in the order to run them. */
+/**
+ * The files of a suite whose path contains one of `filters` (any, without filters), relative to the root and in the
+ * order to run them.
+ */
 export function findTestFiles(suite: Suite, filters: readonly string[]): TestFiles {
   const all = globSync('**/*.test.ts', { cwd: root, exclude: ['**/node_modules/**', 'test/output/**', 'data/**'] })
     .filter((file) => file.endsWith('.long.test.ts') === (suite === 'long'))

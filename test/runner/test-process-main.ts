@@ -19,7 +19,8 @@ process.on('disconnect', () => {
   process.exit();
 });
 process.on('message', async (file: string) => {
-  // Node ends a run when the event loop is empty. A file that leaves a socket open therefore hangs, as it would in a process of its own.
+  // Node ends a run when the event loop is empty. A file that leaves a socket open therefore hangs, as it would in a
+  // process of its own.
   process.channel?.unref();
   const before = processorSeconds();
   const success = await runFile(file);
@@ -59,7 +60,8 @@ function processorSeconds(): number {
   const { user, system } = process.cpuUsage();
   const own = (user + system) / 1e6;
   if (process.platform !== 'linux') return own;
-  // proc_pid_stat(5): fields 16 and 17, in hundredths of a second. Field 2 is a name in parentheses, which may contain spaces.
+  // proc_pid_stat(5): fields 16 and 17, in hundredths of a second. Field 2 is a name in parentheses, which may contain
+  // spaces.
   const fields = readFileSync('/proc/self/stat', 'utf8').split(') ').at(-1)?.split(' ') ?? [];
   return own + (Number(fields[13]) + Number(fields[14])) / 100;
 }

@@ -12,14 +12,15 @@ const stopMs = 10_000;
  */
 const silenceAfterFailureMs = 120_000;
 /**
- * By default, V8 collects the whole heap, with the modules of all earlier files, after every 64 MB of buffers. That takes a quarter of the
- * time of tests with a store. With these flags, it waits until heap and buffers have grown by hundreds of megabytes.
+ * By default, V8 collects the whole heap, with the modules of all earlier files, after every 64 MB of buffers. That
+ * takes a quarter of the time of tests with a store. With these flags, it waits until heap and buffers have grown by
+ * hundreds of megabytes.
  */
 const execArgv = ['--external-memory-accounted-in-global-limit', '--initial-old-space-size=400'];
 
 /**
- * Runs test files one after another in a child process, so that they load and optimize the modules that they share only once. A file
- * that fails, crashes or hangs may leave anything behind, so the next one gets a new process.
+ * Runs test files one after another in a child process, so that they load and optimize the modules that they share only
+ * once. A file that fails, crashes or hangs may leave anything behind, so the next one gets a new process.
  */
 export class TestProcess implements Disposable {
   #child: ChildProcess | undefined;
@@ -58,8 +59,8 @@ export class TestProcess implements Disposable {
       cwd: root,
       execArgv,
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
-      // Linux divides the processor among sessions first (sched(7), autogroup). In one session, all tests together would get as much time as
-      // one service of a cluster.
+      // Linux divides the processor among sessions first (sched(7), autogroup). In one session, all tests together
+      // would get as much time as one service of a cluster.
       detached: true,
     });
     for (const stream of [child.stdout, child.stderr]) {

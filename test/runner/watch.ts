@@ -7,8 +7,9 @@ import { listProjectFiles } from '../tidy/project-files.ts';
 const settleMs = 200;
 
 /**
- * Yields the folders in which TypeScript files have been saved, relative to `root`. What changes while the caller is busy comes next, at
- * once. Watches only the project's folders: those below node_modules would exceed the system's limit of watches.
+ * Yields the folders in which TypeScript files have been saved, relative to `root`. What changes while the caller is
+ * busy comes next, at once. Watches only the project's folders: those below node_modules would exceed the system's
+ * limit of watches.
  */
 export async function* changedFolders(root: string): AsyncGenerator<string[]> {
   const changed = new Set<string>();

@@ -4,8 +4,8 @@ import { type Settings, usualSettings } from './plan/plan.ts';
 import { World } from './world.ts';
 
 /**
- * So small that a pull has room for only two records beside the sender's own: a cluster of a hundred then behaves like one of a
- * thousand with 1,400 bytes.
+ * So small that a pull has room for only two records beside the sender's own: a cluster of a hundred then behaves like
+ * one of a thousand with 1,400 bytes.
  */
 const smallDatagrams = { maxDatagramBytes: 576, oddDatagramBytes: 576 };
 /** Share of all datagrams that are lost, including those to the seeds at the start. */

@@ -27,7 +27,9 @@ export interface NetworkCounts {
   bytes: number;
 }
 
-/** A network of datagrams between numbered nodes. It loses, delays, reorders, duplicates and cuts off, all by one seed. */
+/**
+ * A network of datagrams between numbered nodes. It loses, delays, reorders, duplicates and cuts off, all by one seed.
+ */
 export class Network {
   readonly counts: NetworkCounts = { sent: 0, lost: 0, cutOff: 0, duplicated: 0, delivered: 0, bytes: 0 };
   weather: NetworkWeather = fairWeather;

@@ -32,8 +32,8 @@ export function rulesOf({ eraseAfterSeconds, maxBytes }: RuleSettings): Retentio
 }
 
 /**
- * Whether clients erase messages of `topic`. After the newest message of a key was erased, a node that was away can have an older one that
- * others have removed, so nodes may differ until the next message of the key.
+ * Whether clients erase messages of `topic`. After the newest message of a key was erased, a node that was away can
+ * have an older one that others have removed, so nodes may differ until the next message of the key.
  */
 export function isErasable(settings: Settings, topic: string): boolean {
   return settings.eraseAfterSeconds === 0 || topic !== stateTopic;

@@ -13,8 +13,8 @@ export interface Signatures {
 export const ed25519Signatures: Signatures = { verifier: nodeHeadVerifier, signer: signerFromKey };
 
 /**
- * Hashes instead of signatures, a hundred times cheaper. The public key is enough to forge them, but nothing in a simulation
- * does so. A flipped bit still makes them invalid.
+ * Hashes instead of signatures, a hundred times cheaper. The public key is enough to forge them, but nothing in a
+ * simulation does so. A flipped bit still makes them invalid.
  */
 export const cheapSignatures: Signatures = {
   verifier: {

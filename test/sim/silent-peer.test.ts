@@ -20,7 +20,10 @@ it('a peer that advertises entries but never sends them hardly delays the others
   assert.ok(withLiar <= honest + 100, `a message took ${withLiar} ms to get around, ${honest} ms without the liar`);
 });
 
-/** The longest time that one of many messages took to reach all nodes but the third, which sends no entries if `isSilent`. */
+/**
+ * The longest time that one of many messages took to reach all nodes but the third, which sends no entries if
+ * `isSilent`.
+ */
 async function slowestSpreadMs(isSilent: boolean): Promise<number> {
   const world = new PeacefulWorld({
     ...usualSettings,

@@ -274,7 +274,8 @@ export class SimProcess {
       this.#world.situations.reached('closed log grew');
     }
     this.#world.unsettle();
-    // Immediately: the end of the write has waited in the event loop already, and no event may come between a failure and the replica.
+    // Immediately: the end of the write has waited in the event loop already, and no event may come between a failure
+    // and the replica.
     const finish = (event: ReplicaEvent): void => {
       try {
         this.step(event);

@@ -19,8 +19,8 @@ export interface ScrubEnvironment {
 }
 
 /**
- * The node's own scrub, quarantine and repair in simulated time. The scrubber's pacing is left out, because its timers are
- * real.
+ * The node's own scrub, quarantine and repair in simulated time. The scrubber's pacing is left out, because its timers
+ * are real.
  */
 export class SimScrub {
   readonly #node: ScrubEnvironment;

@@ -22,7 +22,9 @@ const chunkBytes = 8 * 1024;
 /** Share of chunks at which a connection breaks without a fault. */
 const breakage = 0.02;
 
-/** A catch-up stream from another node's disk, in simulated time. A cut connection breaks immediately or hangs forever. */
+/**
+ * A catch-up stream from another node's disk, in simulated time. A cut connection breaks immediately or hangs forever.
+ */
 export class SimStream {
   readonly #effect: CatchUpEffect;
   readonly #server: SimNode;

@@ -17,8 +17,8 @@ import { firstPort, portOf } from './sim-process.ts';
 import { Trace } from './trace.ts';
 
 /**
- * Time advances in whole ticks, each a power of two of a millisecond. Clocks with different starts then differ by exactly
- * that, and a process that wakes at a requested time finds that it has been reached.
+ * Time advances in whole ticks, each a power of two of a millisecond. Clocks with different starts then differ by
+ * exactly that, and a process that wakes at a requested time finds that it has been reached.
  */
 const ticksPerMs = 1_024;
 

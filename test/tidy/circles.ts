@@ -1,6 +1,9 @@
 import { isProduct, type SourceTree } from './source-tree.ts';
 
-/** No file of the product imports itself through others. Imports of types count too, because a reader has to follow them as well. */
+/**
+ * No file of the product imports itself through others. Imports of types count too, because a reader has to follow them
+ * as well.
+ */
 export function checkCircles(tree: SourceTree): string[] {
   const problems: string[] = [];
   const finished = new Set<string>();

@@ -76,7 +76,9 @@ const bannedInCores: readonly { readonly pattern: RegExp; readonly instead: stri
   { pattern: /\bfetch\(|\bconsole\.\w/, instead: 'return an effect; cluster-node.ts carries it out' },
 ];
 
-/** Cores use no clock, randomness or timers. Neither they nor the files that they load import Node's modules for I/O. */
+/**
+ * Cores use no clock, randomness or timers. Neither they nor the files that they load import Node's modules for I/O.
+ */
 export function checkCores(tree: SourceTree): string[] {
   const problems: string[] = [];
   for (const file of productIn(cores, tree)) {

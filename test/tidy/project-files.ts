@@ -1,7 +1,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, matchesGlob } from 'node:path';
 
-/** Returns the paths of the files that `.gitignore` does not exclude, relative to `root`. Needs no git, so it also works in an unpacked archive. */
+/**
+ * Returns the paths of the files that `.gitignore` does not exclude, relative to `root`. Needs no git, so it also works
+ * in an unpacked archive.
+ */
 export function listProjectFiles(root: string): string[] {
   const lines = readFileSync(join(root, '.gitignore'), 'utf8').split(/\r?\n/);
   const patterns = ['.git', ...lines.filter((line) => line !== '' && !line.startsWith('#'))].map((line) =>

@@ -8,8 +8,8 @@ import { decodeToken, joinTokens } from '@grapevine/shared/contracts/positions/c
 import type { Parameter } from '../endpoint.ts';
 
 /**
- * Longest accepted consistency token in characters, enough for 279 origins. The BFF sends it to a node in the URL, and URL and headers together
- * are limited to 16 KiB.
+ * Longest accepted consistency token in characters, enough for 279 origins. The BFF sends it to a node in the URL, and
+ * URL and headers together are limited to 16 KiB.
  */
 const maxTokenLength = 8_192;
 
@@ -37,14 +37,17 @@ export const earlierToken: Parameter = {
     'Consistency token from an earlier response. The token of this response covers everything that it covers.',
 };
 
-/** Returns the consistency token that the response must cover; undefined if the request has none. Throws `INVALID_ARGUMENT` for an invalid one. */
+/**
+ * Returns the consistency token that the response must cover; undefined if the request has none. Throws
+ * `INVALID_ARGUMENT` for an invalid one.
+ */
 export function requiredConsistency({ headers }: IncomingMessage): string | undefined {
   return parseInput(tokenHeaderSchema, headers[consistencyHeader], consistencyHeader);
 }
 
 /**
- * Returns a function that joins the response's token with that of `request`, so that a client that always sends its last token never reads
- * an older state. Call it before anything is stored, because it throws for an invalid token.
+ * Returns a function that joins the response's token with that of `request`, so that a client that always sends its
+ * last token never reads an older state. Call it before anything is stored, because it throws for an invalid token.
  */
 export function tokenJoiner(request: IncomingMessage): (token: string) => string {
   const required = requiredConsistency(request);

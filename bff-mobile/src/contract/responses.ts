@@ -1,4 +1,6 @@
-/** Parts of responses that several endpoints have. To save data on phones, fields with their default value are omitted. */
+/**
+ * Parts of responses that several endpoints have. To save data on phones, fields with their default value are omitted.
+ */
 import { z } from 'zod';
 
 export const size = z.int().min(0);

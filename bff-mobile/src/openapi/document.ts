@@ -23,7 +23,9 @@ const tags = [
 /** Version of the API. The first number is part of the path; the second one increases with every addition. */
 const apiVersion = '1.2';
 
-/** Returns the OpenAPI 3.1 document of the mobile API, generated from the schemas that validate requests and responses. */
+/**
+ * Returns the OpenAPI 3.1 document of the mobile API, generated from the schemas that validate requests and responses.
+ */
 export function openApiDocument(): Json {
   const schemas = new Map<string, z.ZodType>([['Problem', problemSchema]]);
   for (const { body, responses } of endpoints) {
@@ -149,12 +151,14 @@ function jsonSchema(schema: z.ZodType, io: 'input' | 'output'): Json {
       if (made.format === 'date-time' || made.type === 'integer') delete made.pattern;
       if (made.maximum === Number.MAX_SAFE_INTEGER) delete made.maximum;
       if (made.minimum === Number.MIN_SAFE_INTEGER) delete made.minimum;
-      // Later versions may add fields to responses, so clients must accept unknown ones. Types of values, as in `headers`, are kept.
+      // Later versions may add fields to responses, so clients must accept unknown ones. Types of values, as in
+      // `headers`, are kept.
       if (io === 'output' && Object.keys(made.additionalProperties ?? {}).length === 0)
         delete made.additionalProperties;
       // Property names are always text, and some code generators lose the type of the values because of this keyword.
       delete made.propertyNames;
-      // Code generators make fields with a default required, although requests may omit them. So the description contains the default.
+      // Code generators make fields with a default required, although requests may omit them. So the description
+      // contains the default.
       if (io === 'input' && path.length > 0 && made.default !== undefined) {
         const value = typeof made.default === 'string' ? made.default : JSON.stringify(made.default);
         made.description = [made.description, `Default: \`${value}\`.`].filter(Boolean).join(' ');

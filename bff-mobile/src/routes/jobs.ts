@@ -14,7 +14,10 @@ import { size } from '../contract/responses.ts';
 import { content, endpoint, type Parameter } from '../endpoint.ts';
 import { groupOf, groupParameter, queueErrors } from './queues.ts';
 
-/** Proxies, including the gateway, abort requests without a response after 30 s, and the group may have to find its owner first. */
+/**
+ * Proxies, including the gateway, abort requests without a response after 30 s, and the group may have to find its
+ * owner first.
+ */
 const maxWaitSeconds = 20;
 
 export const jobParameter: Parameter = {

@@ -124,7 +124,9 @@ export const outboxEndpoints = [
   }),
 ];
 
-/** An error does not name the item's position: its result has that, and callers of the library never see the requests. */
+/**
+ * An error does not name the item's position: its result has that, and callers of the library never see the requests.
+ */
 function slotOf(input: unknown): Slot {
   try {
     return { item: parseInput(outboxItemSchema, input, 'message', codeOf) };
@@ -139,9 +141,9 @@ function codeOf(issues: readonly z.core.$ZodIssue[]): ErrorCode {
 }
 
 /**
- * Publishes all valid items in one batch, so that one origin stores them in order. If a node rejects the batch because of some messages, these
- * get the error, and the others are published again. Throws if the cluster accepts no messages; the client can then retry the whole
- * request.
+ * Publishes all valid items in one batch, so that one origin stores them in order. If a node rejects the batch because
+ * of some messages, these get the error, and the others are published again. Throws if the cluster accepts no messages;
+ * the client can then retry the whole request.
  */
 async function deliver(
   cluster: ClusterClient,

@@ -5,7 +5,10 @@ import { bodyErrors } from '../contract/errors.ts';
 import { content, endpoint } from '../endpoint.ts';
 import { topicOf, topicParameter } from './topic-messages.ts';
 
-/** Proxies, including the gateway, abort requests without a response after 30 s, and the wait may take some seconds to begin. */
+/**
+ * Proxies, including the gateway, abort requests without a response after 30 s, and the wait may take some seconds to
+ * begin.
+ */
 const maxWaitSeconds = 20;
 
 const signalsSchema = z.object({

@@ -17,7 +17,9 @@ import { ifNoneMatch, limitSchema } from '../contract/requests.ts';
 import { content, endpoint } from '../endpoint.ts';
 import { pollDelta } from '../long-poll.ts';
 
-/** Longest `wait` of a sync in seconds. Proxies, including the gateway, abort requests without a response after 30 s. */
+/**
+ * Longest `wait` of a sync in seconds. Proxies, including the gateway, abort requests without a response after 30 s.
+ */
 const maxWaitSeconds = 25;
 
 const syncQuerySchema = z.strictObject({

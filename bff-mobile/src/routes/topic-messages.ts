@@ -16,7 +16,10 @@ import { next } from '../contract/responses.ts';
 import { type Call, content, type EndpointPorts, endpoint, type Parameter } from '../endpoint.ts';
 import { nextLink, type Reply } from '../reply.ts';
 
-/** `?before=end` starts at the newest message and reads backward. Cursors have at least 40 characters, so none is equal to this text. */
+/**
+ * `?before=end` starts at the newest message and reads backward. Cursors have at least 40 characters, so none is equal
+ * to this text.
+ */
 const endOfTopic = 'end';
 
 export const topicParameter: Parameter = {
@@ -137,7 +140,8 @@ async function readPage<Body>(
   const next = earlier ?? later ?? null;
   const { digest } = page.topic;
   const headers = {
-    // The digest identifies the topic's messages, and the URL the part of them on this page. So the ETag needs no hash of the body.
+    // The digest identifies the topic's messages, and the URL the part of them on this page. So the ETag needs no hash
+    // of the body.
     etag: `W/"${digest}"`,
     [consistencyHeader]: token,
     ...nextLink(request, isBackward ? 'before' : 'after', next),

@@ -169,7 +169,9 @@ function spoil(value: unknown, at: number, other: unknown): unknown {
   return { ...value, [names[at % names.length] ?? 'more']: other };
 }
 
-/** Percent-encodes a text. Lone surrogates, which have no encoding, become invalid UTF-8, and some `%` are not encoded. */
+/**
+ * Percent-encodes a text. Lone surrogates, which have no encoding, become invalid UTF-8, and some `%` are not encoded.
+ */
 function encoded(text: string): string {
   if (text === '%' || text === '%00') return text;
   return text.isWellFormed() ? encodeURIComponent(text) : `${encodeURIComponent(text.toWellFormed())}%ff`;

@@ -23,8 +23,8 @@ interface Described {
 }
 
 /**
- * Sends random requests, generated from the OpenAPI document, to every operation. Throws if a response is a 5xx or differs from the document;
- * the error contains the smallest request that causes it.
+ * Sends random requests, generated from the OpenAPI document, to every operation. Throws if a response is a 5xx or
+ * differs from the document; the error contains the smallest request that causes it.
  */
 export async function fuzzRest(mobile: MobileUnderTest, { seed, runs }: FuzzOptions): Promise<void> {
   const { id, token } = await mobile.publish('a/b', 'x', { key: 'k', headers: { a: 'b' } });

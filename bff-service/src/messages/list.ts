@@ -16,7 +16,9 @@ import { countThatFits } from '../rpc/response-size.ts';
 import { callerOf } from '../rpc/rpc-call.ts';
 import { messageView } from './message-fields.ts';
 
-/** `before` with this value starts at the newest message. Cursors have at least 40 characters, so none is equal to it. */
+/**
+ * `before` with this value starts at the newest message. Cursors have at least 40 characters, so none is equal to it.
+ */
 const endOfTopic = 'end';
 
 const querySchema = z.object({

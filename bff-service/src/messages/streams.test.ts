@@ -194,14 +194,16 @@ async function nextMessage(stream) {
 }
 
 test('a subscriber that does not read gets SLOW_READER', async (t) => {
-  // The shared service may still have streams of other tests. The limit is also the time to read the error, which a busy machine needs.
+  // The shared service may still have streams of other tests. The limit is also the time to read the error, which a
+  // busy machine needs.
   const own = await startServiceUnderTest(3, { slowReaderMs: 10_000 });
   t.after(() => own.stop());
   const topic = 'flood';
   const { consistencyToken: since } = await own.messages().list({ topic });
   const body = 'x'.repeat(100_000);
   for (let i = 0; i < 10; i++) await own.messages().publish({ message: { topic, body } });
-  // The clients of the library read ahead. This one does not read at all, so the flow control of HTTP/2 stops the service.
+  // The clients of the library read ahead. This one does not read at all, so the flow control of HTTP/2 stops the
+  // service.
   const session = connect(own.url);
   try {
     const request = Buffer.from(JSON.stringify({ topic, since }));

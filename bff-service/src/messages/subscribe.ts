@@ -16,8 +16,8 @@ interface SubscribeEvent {
 }
 
 /**
- * Returns messages as they arrive, and heartbeats while there are none, whose tokens cover what was skipped. Throws `UNAVAILABLE` when the service stops, and
- * `SLOW_READER` if the client falls behind; `cut` closes its connection.
+ * Returns messages as they arrive, and heartbeats while there are none, whose tokens cover what was skipped. Throws
+ * `UNAVAILABLE` when the service stops, and `SLOW_READER` if the client falls behind; `cut` closes its connection.
  */
 export async function* subscribe(
   ports: StreamPorts,

@@ -43,7 +43,10 @@ export function presenceService(ports: Ports): ServiceImpl<typeof PresenceServic
   };
 }
 
-/** Returns the items of a reader, whose first one comes at once, and heartbeats while there are none. Throws `UNAVAILABLE` when the service stops. */
+/**
+ * Returns the items of a reader, whose first one comes at once, and heartbeats while there are none. Throws
+ * `UNAVAILABLE` when the service stops.
+ */
 async function* withHeartbeats<Item>(
   { closing, heartbeatMs }: Ports,
   reader: Reader<Item>,

@@ -10,7 +10,10 @@ interface CancellationView {
   readonly fencingToken: bigint;
 }
 
-/** Time between two requests of a stream after one without a cancellation, in milliseconds. Owners of release 0.2.0 respond immediately. */
+/**
+ * Time between two requests of a stream after one without a cancellation, in milliseconds. Owners of release 0.2.0
+ * respond immediately.
+ */
 const pauseMs = 1_000;
 
 /** Returns cancellations as soon as there are any. Throws `UNAVAILABLE` when the service stops. */
@@ -33,7 +36,10 @@ export async function waitForCancellations(
   }
 }
 
-/** Yields cancellations until `worker.signal` is aborted. Errors are ignored, because the calls for jobs report those that last. */
+/**
+ * Yields cancellations until `worker.signal` is aborted. Errors are ignored, because the calls for jobs report those
+ * that last.
+ */
 export async function* followCancellations(
   ports: StreamPorts,
   worker: Caller & { readonly signal: AbortSignal },

@@ -2,7 +2,10 @@ import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
 import type { Job } from '@grapevine/shared/contracts/queues/queue-api.ts';
 
-/** Releases jobs that their worker will never see, also if it has left. If that fails, they wait until their leases end, which counts as an attempt. */
+/**
+ * Releases jobs that their worker will never see, also if it has left. If that fails, they wait until their leases end,
+ * which counts as an attempt.
+ */
 export async function handBack(
   cluster: ClusterClient,
   worker: Caller,

@@ -10,7 +10,10 @@ export function statusView({ atMs = 0, ...status }: JobStatus): MessageInitShape
   return { id, state, attempts, why, untilMs: BigInt(atMs), reason, progress, result };
 }
 
-/** Yields the statuses of jobs until all have ended, and heartbeats while none changes. Throws `UNAVAILABLE` when the service stops. */
+/**
+ * Yields the statuses of jobs until all have ended, and heartbeats while none changes. Throws `UNAVAILABLE` when the
+ * service stops.
+ */
 export async function* watchJobs(
   { cluster, closing, heartbeatMs }: StreamPorts,
   caller: Caller,

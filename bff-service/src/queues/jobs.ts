@@ -72,7 +72,10 @@ function settlementOf({
   throw new GrapevineError('INVALID_ARGUMENT', `outcome: found ${outcome}, expected a value of Outcome.`);
 }
 
-/** A result that cannot be stored fails its job, and not the settlements of the others. Another attempt would return the same. */
+/**
+ * A result that cannot be stored fails its job, and not the settlements of the others. Another attempt would return the
+ * same.
+ */
 function doneWith(receipt: string, result: string): SettleRequestInput['settlements'][number] {
   if (result === '') return { outcome: 'done', receipt };
   const problem = jsonTextProblem(result, limits.resultBytes);

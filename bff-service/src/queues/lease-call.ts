@@ -2,13 +2,19 @@ import { hash } from 'node:crypto';
 import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import { z } from 'zod';
 
-/** Has a worker's id for a `Lease` request. It is not in the body, because bff-service of release 0.2.0 refuses unknown fields. */
+/**
+ * Has a worker's id for a `Lease` request. It is not in the body, because bff-service of release 0.2.0 refuses unknown
+ * fields.
+ */
 export const leaseRequestHeader = 'Grapevine-Lease-Request';
 
 /** Long enough for any usual form of a random id. */
 export const leaseRequestIdSchema = z.string().min(1).max(128);
 
-/** Returns the nodes' id for a worker's `Lease` request. It depends on the principal, so that nobody can abandon the requests of others. */
+/**
+ * Returns the nodes' id for a worker's `Lease` request. It depends on the principal, so that nobody can abandon the
+ * requests of others.
+ */
 export function leaseCallOf({ identity }: Caller, group: string, requestId: string): string {
   return hash('sha256', JSON.stringify([identity.subject, group, requestId])).slice(0, 16);
 }

@@ -7,7 +7,8 @@ import { handBack } from './hand-back.ts';
 const jobsWithinMs = 1_000;
 
 /**
- * Leases jobs. Returns none if the worker has left or the service stops meanwhile. Jobs that are on their way by then are handed back.
+ * Leases jobs. Returns none if the worker has left or the service stops meanwhile. Jobs that are on their way by then
+ * are handed back.
  */
 export async function waitForJobs(
   { cluster, clock, closing }: StreamPorts,

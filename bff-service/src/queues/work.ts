@@ -14,10 +14,10 @@ import { waitForJobs } from './wait-for-jobs.ts';
 type Response = MessageInitShape<typeof WorkResponseSchema>;
 
 /**
- * Delivers jobs while the client has credits, and settles those that it reports. What it reports during a call to the nodes is settled
- * together by the next one. A client without open credits gets its next jobs with the confirmation: this takes one call instead of two. The
- * client is read no faster than it reads. The stream ends after the client has ended its side and its settlements are confirmed. Throws
- * `UNAVAILABLE` when the service stops.
+ * Delivers jobs while the client has credits, and settles those that it reports. What it reports during a call to the
+ * nodes is settled together by the next one. A client without open credits gets its next jobs with the confirmation:
+ * this takes one call instead of two. The client is read no faster than it reads. The stream ends after the client has
+ * ended its side and its settlements are confirmed. Throws `UNAVAILABLE` when the service stops.
  */
 export async function* work(
   ports: StreamPorts,
@@ -30,8 +30,8 @@ export async function* work(
   const writer = writable.getWriter();
   const ended = new AbortController();
   const signals = [ended.signal, closing, ...(caller.signal === undefined ? [] : [caller.signal])];
-  // The gateway's deadline applies only to the begin of the response. Calls with settlements are not cancelled when the worker leaves: the
-  // jobs that they lease could not be handed back.
+  // The gateway's deadline applies only to the begin of the response. Calls with settlements are not cancelled when the
+  // worker leaves: the jobs that they lease could not be handed back.
   const client = { ...caller, deadlineMs: undefined, signal: undefined };
   const worker = { ...client, signal: AbortSignal.any(signals) };
   const credits = new Credits();

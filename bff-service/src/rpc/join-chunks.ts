@@ -7,8 +7,8 @@ const maxBytes = 64 * 1024;
 const maxChunks = 1_024;
 
 /**
- * Joins chunks that are there at the same moment. Each message of a stream is a chunk, and writing it costs this service, the gateway and the
- * client more than the message itself.
+ * Joins chunks that are there at the same moment. Each message of a stream is a chunk, and writing it costs this
+ * service, the gateway and the client more than the message itself.
  */
 export async function* joinChunks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
   const incoming = new ReadAhead(chunks, {

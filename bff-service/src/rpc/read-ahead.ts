@@ -7,8 +7,8 @@ export interface ReadAheadLimits<Item> {
 }
 
 /**
- * Reads a source ahead of its consumer, so that the next items are there as soon as the consumer is ready for them. A source that delivers
- * faster is read only as fast as its items are taken.
+ * Reads a source ahead of its consumer, so that the next items are there as soon as the consumer is ready for them. A
+ * source that delivers faster is read only as fast as its items are taken.
  */
 export class ReadAhead<Item> {
   readonly #limits: ReadAheadLimits<Item>;
@@ -25,8 +25,8 @@ export class ReadAhead<Item> {
   }
 
   /**
-   * Returns as many of the waiting items as `count` says, at least one; none when the source has ended or `stop` was called. Throws the error
-   * of the source after its last item.
+   * Returns as many of the waiting items as `count` says, at least one; none when the source has ended or `stop` was
+   * called. Throws the error of the source after its last item.
    */
   async take(count: (waiting: readonly Item[]) => number): Promise<readonly Item[]> {
     while (this.#waiting.length === 0 && !this.#isOver) await this.#change();

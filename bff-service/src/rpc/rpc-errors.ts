@@ -43,7 +43,10 @@ const protocolErrors: Partial<Record<Code, ErrorCode>> = {
   [Code.Unimplemented]: 'UNSUPPORTED_MEDIA_TYPE',
 };
 
-/** Longest message in characters. Some quote the request, and gRPC sends them twice in trailers, whose size clients limit. */
+/**
+ * Longest message in characters. Some quote the request, and gRPC sends them twice in trailers, whose size clients
+ * limit.
+ */
 const maxMessage = 1_200;
 
 /** Returns the message that describes `error` in the details of a response. */
@@ -59,7 +62,9 @@ export function errorDetail(error: GrapevineError, requestId = ''): ErrorDetail 
   });
 }
 
-/** Converts any thrown value into the error for the client. Unexpected errors become the `cause`, which is never sent. */
+/**
+ * Converts any thrown value into the error for the client. Unexpected errors become the `cause`, which is never sent.
+ */
 export function connectErrorOf(thrown: unknown, requestId?: string): ConnectError {
   if (thrown instanceof ConnectError) {
     addDetail(thrown, requestId);

@@ -40,12 +40,14 @@ export interface RpcHandlerOptions {
   readonly observe: (method: string, call: RpcCall, request: IncomingMessage, response: ServerResponse) => void;
 }
 
-/** Shorter responses are not compressed. Without its body, a message takes about 500 bytes, which hardly get shorter. */
+/**
+ * Shorter responses are not compressed. Without its body, a message takes about 500 bytes, which hardly get shorter.
+ */
 const compressMinBytes = 1_536;
 
 /**
- * Serves calls in the protocols Connect, gRPC-Web and gRPC. Unlike the adapter of the library, it verifies the gateway's signature before it
- * reads the body, and its errors for unsuitable requests say what is wrong.
+ * Serves calls in the protocols Connect, gRPC-Web and gRPC. Unlike the adapter of the library, it verifies the
+ * gateway's signature before it reads the body, and its errors for unsuitable requests say what is wrong.
  */
 export function rpcHandler(options: RpcHandlerOptions): (request: IncomingMessage, response: ServerResponse) => void {
   const { verifier, clock } = options;
@@ -56,7 +58,8 @@ export function rpcHandler(options: RpcHandlerOptions): (request: IncomingMessag
     const { requestId } = call;
     context.signal.addEventListener('abort', () => {
       const { reason } = context.signal;
-      // The library raises errors itself, for example for a malformed message. It aborts the signal before it sends them.
+      // The library raises errors itself, for example for a malformed message. It aborts the signal before it sends
+      // them.
       if (!(reason instanceof ConnectError)) return;
       addDetail(reason, requestId);
       call.error = reason;
@@ -83,7 +86,8 @@ export function rpcHandler(options: RpcHandlerOptions): (request: IncomingMessag
     acceptCompression: [compressionGzip, compressionBrotli],
     compressMinBytes,
     readMaxBytes: options.maxRequestBytes,
-    // A misspelt field, such as an idempotency key, must not be ignored. Scripts find every field, also with its default value.
+    // A misspelt field, such as an idempotency key, must not be ignored. Scripts find every field, also with its
+    // default value.
     jsonOptions: { ignoreUnknownFields: false, alwaysEmitImplicit: true },
     interceptors: [presentErrors(clock)],
     requestGate: admit,
@@ -127,8 +131,8 @@ export function rpcHandler(options: RpcHandlerOptions): (request: IncomingMessag
 }
 
 /**
- * Returns the catalogue's HTTP status for an error of Connect. The protocol's own ones are above 500 for some errors that clients cause, such as a
- * short timeout, and gateways avoid an instance with many of these.
+ * Returns the catalogue's HTTP status for an error of Connect. The protocol's own ones are above 500 for some errors
+ * that clients cause, such as a short timeout, and gateways avoid an instance with many of these.
  */
 function statusOf({ error }: RpcCall, ofProtocol: number): number {
   return error?.cause instanceof GrapevineError ? error.cause.status : ofProtocol;

@@ -4,15 +4,15 @@ import type { Socket } from 'node:net';
 import { offerHttp2 } from '@grapevine/shared/http/offer-http2.ts';
 
 /**
- * How much of the requests may be on its way, for each stream and for the whole connection. Node's default of 64 KB would limit a stream of
- * messages from another data centre to a few megabytes per second.
+ * How much of the requests may be on its way, for each stream and for the whole connection. Node's default of 64 KB
+ * would limit a stream of messages from another data centre to a few megabytes per second.
  */
 const streamWindowBytes = 256 * 1024;
 const connectionWindowBytes = 4 * 1024 * 1024;
 
 /**
- * Serves HTTP/2, which gRPC needs, on the port of `server` too. The returned function asks clients to use another connection for their next
- * calls; connections close after their last call.
+ * Serves HTTP/2, which gRPC needs, on the port of `server` too. The returned function asks clients to use another
+ * connection for their next calls; connections close after their last call.
  */
 export function serveHttp2(server: Server, app: RequestListener): () => void {
   const sessions = new Set<ServerHttp2Session>();

@@ -1,8 +1,9 @@
 import { Code, ConnectError } from '@connectrpc/connect';
 
 /**
- * Returns the responses of a stream, and throws `DEADLINE_EXCEEDED` as soon as the client's timeout has passed. The library only aborts `signal`
- * then: a method that ends because of it would report success, and one that waits for the next request would stay open.
+ * Returns the responses of a stream, and throws `DEADLINE_EXCEEDED` as soon as the client's timeout has passed. The
+ * library only aborts `signal` then: a method that ends because of it would report success, and one that waits for the
+ * next request would stay open.
  */
 export async function* untilDeadline<Item>(
   responses: AsyncIterable<Item>,

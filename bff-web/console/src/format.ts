@@ -75,7 +75,10 @@ export function excerpt(text: string, length: number): string {
   return text.length > length ? `${printable(text.slice(0, length))}…` : printable(text);
 }
 
-/** Control and format characters except tab and line feed. They include characters that change the text direction or have no width. */
+/**
+ * Control and format characters except tab and line feed. They include characters that change the text direction or
+ * have no width.
+ */
 const deceptive = /(?![\t\n])[\p{Cc}\p{Cf}\u2028\u2029]/gu;
 
 /** Enough of a message's id to tell it from the others on a page. */

@@ -11,14 +11,17 @@ import { type CompiledQuery, compileQuery, isCompiledQuery } from 'graphql-jit';
 import type { Plugin } from 'graphql-yoga';
 import { directivesOf } from '../limits/document-limits.ts';
 
-/** Executions after which an operation is compiled. Compiling takes as long as tens of executions, so it is not worth it for rare ones. */
+/**
+ * Executions after which an operation is compiled. Compiling takes as long as tens of executions, so it is not worth it
+ * for rare ones.
+ */
 const worthCompiling = 3;
 
 type Run = CompiledQuery['query'];
 
 /**
- * Executes queries and mutations by graphql-js, and compiles frequent ones to JavaScript, with the same results. Compiled code is removed
- * together with its document in Yoga's cache.
+ * Executes queries and mutations by graphql-js, and compiles frequent ones to JavaScript, with the same results.
+ * Compiled code is removed together with its document in Yoga's cache.
  */
 export function useCompiledQueries(): Plugin {
   const known = new WeakMap<OperationDefinitionNode, { executions: number; run?: Run | undefined }>();

@@ -11,14 +11,15 @@ const maxDocuments = 1_000;
 const maxCharacters = 8 * 1024 * 1024;
 
 /**
- * Most characters and lines of a document whose errors have locations. Each location is found by counting lines from the start, and one error can
- * have hundreds.
+ * Most characters and lines of a document whose errors have locations. Each location is found by counting lines from
+ * the start, and one error can have hundreds.
  */
 const maxLocated = { characters: 32_768, lines: 1_000 };
 
 /**
- * Parses and validates documents within their limits, and caches the results. It replaces Yoga's cache, which limits only the number of
- * documents, whatever their size, and builds a key from the names of all validation rules for every request.
+ * Parses and validates documents within their limits, and caches the results. It replaces Yoga's cache, which limits
+ * only the number of documents, whatever their size, and builds a key from the names of all validation rules for every
+ * request.
  */
 export function useDocuments(limits: DocumentLimits & Pick<BffWebConfig, 'maxTokens'>): Plugin {
   const rules = [...specifiedRules, ...limitRules(limits)];

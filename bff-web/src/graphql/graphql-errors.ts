@@ -29,7 +29,10 @@ export type ReportError = (code: ErrorCode, cause?: unknown) => void;
 /** The request whose errors are reported. */
 export type ReportFor = (requestId: string | undefined) => ReportError;
 
-/** Converts `error` to a GraphQL error. Its `extensions` contain the code, whether it is retryable, and `retryAfter` in whole seconds if known. */
+/**
+ * Converts `error` to a GraphQL error. Its `extensions` contain the code, whether it is retryable, and `retryAfter` in
+ * whole seconds if known.
+ */
 export function graphQLErrorOf(error: GrapevineError, place?: GraphQLError): GraphQLError {
   return new GraphQLError(brief(error.message), {
     ...placeOf(place),
@@ -56,9 +59,9 @@ export function presentResult(result: ExecutionResult, type: ResultType, report:
 }
 
 /**
- * Returns the status of a result whose first error has this code, following the GraphQL over HTTP specification. Only with the type
- * `application/graphql-response+json` do clients recognize a GraphQL result with an error status. They treat other JSON with an error status
- * as a network failure, and clients of event streams would then retry a mutation.
+ * Returns the status of a result whose first error has this code, following the GraphQL over HTTP specification. Only
+ * with the type `application/graphql-response+json` do clients recognize a GraphQL result with an error status. They
+ * treat other JSON with an error status as a network failure, and clients of event streams would then retry a mutation.
  */
 function statusOf(code: ErrorCode, { data }: ExecutionResult, type: ResultType): number {
   const isOfRequest =

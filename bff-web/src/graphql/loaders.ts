@@ -5,7 +5,10 @@ import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import DataLoader from 'dataloader';
 
-/** Loaders of one request, which fetch repeated objects only once. Objects that the consistency token covers are never reported as missing. */
+/**
+ * Loaders of one request, which fetch repeated objects only once. Objects that the consistency token covers are never
+ * reported as missing.
+ */
 export interface Loaders {
   /** Messages by id, in batches; `undefined` if no node has the message. Throws `ERASED` for erased ones. */
   readonly messages: DataLoader<string, Message | undefined>;

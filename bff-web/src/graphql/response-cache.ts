@@ -37,7 +37,10 @@ const overheadBytes = 1_000;
 /** Approximate memory of each origin of a page, in its token and its vector. */
 const originBytes = 150;
 
-/** Caches responses until one of the topics changes from which they were built. The least recently used ones are evicted first. */
+/**
+ * Caches responses until one of the topics changes from which they were built. The least recently used ones are evicted
+ * first.
+ */
 export class ResponseCache {
   readonly #standing: Standing;
   readonly #responses = new LRUCache<string, CachedResponse>({
@@ -74,8 +77,8 @@ function bytesOf({ json, states }: CachedResponse, key: string): number {
 }
 
 /**
- * Caches the responses to queries that depend only on topics, and serves them before their document is parsed. List it after the operation
- * checks: a response is cached only if its query passed them.
+ * Caches the responses to queries that depend only on topics, and serves them before their document is parsed. List it
+ * after the operation checks: a response is cached only if its query passed them.
  */
 export function useResponseCache(
   cache: ResponseCache,
@@ -130,7 +133,10 @@ function isCacheable({ schema, document, operationName }: ExecutionArgs): boolea
   return cacheable.getOrInsertComputed(document, () => standsWithTopics(schema, document));
 }
 
-/** Returns a result that Yoga sends as `json`, with the `extensions` that other plugins give it, instead of serializing its data again. */
+/**
+ * Returns a result that Yoga sends as `json`, with the `extensions` that other plugins give it, instead of serializing
+ * its data again.
+ */
 function serializedAs(
   json: string,
   result: ExecutionResult,

@@ -49,7 +49,8 @@ export function createGraphQLServer(parts: YogaParts): Yoga {
       useSharedResults(parts),
       useHttpResults(parts.reportFor, parts.streams, config.slowReaderMs),
     ],
-    // Our plugins read bodies, cache documents and convert errors. The gateway handles CORS, and the router serves pages.
+    // Our plugins read bodies, cache documents and convert errors. The gateway handles CORS, and the router serves
+    // pages.
     parserAndValidationCache: false,
     multipart: false,
     maxRequestBodySize: false,

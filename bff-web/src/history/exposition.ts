@@ -73,7 +73,9 @@ function labelsOf(text: string): Record<string, string> {
   return Object.fromEntries([...text.matchAll(labelPattern)].map(([, name, value]) => [name, value]));
 }
 
-/** Returns the increase of a counter. A smaller value means that the process has restarted and the counter began at 0. */
+/**
+ * Returns the increase of a counter. A smaller value means that the process has restarted and the counter began at 0.
+ */
 export function growth(before: number, now: number): number {
   return now >= before ? now - before : now;
 }
@@ -89,8 +91,8 @@ export function joinBuckets(one: Buckets, other: Buckets): Buckets {
 }
 
 /**
- * Returns the quantile `q`, assuming that observations are distributed evenly within their bucket; `null` if there are none. Observations above
- * all bounds count as the last bound.
+ * Returns the quantile `q`, assuming that observations are distributed evenly within their bucket; `null` if there are
+ * none. Observations above all bounds count as the last bound.
  */
 export function quantile(buckets: Buckets, q: number): number | null {
   const sorted = [...buckets].sort(([a], [b]) => a - b);

@@ -1,6 +1,9 @@
 import type { ConsistencyVerdict } from '@grapevine/shared/bff/cluster-client/operators/consistency-report.ts';
 
-/** Statistics of the cluster and its gateway for one interval; values are `null` if they are unknown or nothing happened. */
+/**
+ * Statistics of the cluster and its gateway for one interval; values are `null` if they are unknown or nothing
+ * happened.
+ */
 export interface Figures {
   /** End of the interval, in milliseconds since 1970. */
   readonly atMs: number;

@@ -28,8 +28,8 @@ const cacheRequests = 'grapevine_gateway_cache_requests_total';
 const hits: ReadonlySet<string> = new Set(['hit', 'stale', 'revalidated', 'collapsed']);
 
 /**
- * Returns the statistics of all gateways together between two scrapes that are `seconds` apart. Ignores gateways that responded to only one
- * of them. Returns `null` if no gateway responded to both.
+ * Returns the statistics of all gateways together between two scrapes that are `seconds` apart. Ignores gateways that
+ * responded to only one of them. Returns `null` if no gateway responded to both.
  */
 export function gatewayFigures(
   before: readonly ProcessScrape[],

@@ -7,7 +7,10 @@ import { type ServiceReport, servicesIn } from './service-list.ts';
 const scrapeMs = 2_000;
 /** Limit for the metrics of one gateway: ten times as much as one with hundreds of instances exposes. */
 const maxExpositionBytes = 4 * 1024 * 1024;
-/** A list of services is reused for this many milliseconds, so that consoles and commands cause at most one scrape in that time. */
+/**
+ * A list of services is reused for this many milliseconds, so that consoles and commands cause at most one scrape in
+ * that time.
+ */
 const reuseMs = 1_000;
 
 /** Reads the metrics of all gateways, and of the BFFs that they know. */

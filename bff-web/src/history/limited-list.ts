@@ -11,7 +11,10 @@ export interface LimitedReport {
 /** More than an operator reads. */
 export const maxLimited = 100;
 
-/** Returns who is being limited, most refusals first. `own` are the metrics of this process, which `others` may contain again. */
+/**
+ * Returns who is being limited, most refusals first. `own` are the metrics of this process, which `others` may contain
+ * again.
+ */
 export function limitedIn(own: Exposition, others: readonly Exposition[]): LimitedReport[] {
   const found = new Map<string, LimitedReport>();
   for (const exposed of [own, ...others.filter((other) => processOf(other) !== processOf(own))]) {

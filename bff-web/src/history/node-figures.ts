@@ -23,7 +23,10 @@ const silence: NodeFigures = {
   unsettledJobs: null,
 };
 
-/** Returns the nodes' statistics between two scrapes that are `seconds` apart. Ignores nodes that responded to only one of them. */
+/**
+ * Returns the nodes' statistics between two scrapes that are `seconds` apart. Ignores nodes that responded to only one
+ * of them.
+ */
 export function nodeFigures(
   before: readonly ProcessScrape[],
   now: readonly ProcessScrape[],

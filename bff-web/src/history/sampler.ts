@@ -21,11 +21,17 @@ export interface SamplerOptions {
   readonly ring: FigureRing;
 }
 
-/** Milliseconds until the first sample: short, so that a console that is opened at the start of the cluster soon has data. */
+/**
+ * Milliseconds until the first sample: short, so that a console that is opened at the start of the cluster soon has
+ * data.
+ */
 const firstSampleMs = 1_000;
 /** Milliseconds between two samples while they are being read. */
 const sampleMs = 5_000;
-/** The same after they have not been read for this long. Samples would otherwise be a quarter of all work in an idle cluster. */
+/**
+ * The same after they have not been read for this long. Samples would otherwise be a quarter of all work in an idle
+ * cluster.
+ */
 const unreadSampleMs = 60_000;
 /** Timeout for the metrics of one process in milliseconds. Slower processes are missing in the sample. */
 const scrapeMs = 2_000;
@@ -109,7 +115,10 @@ export class Sampler implements Stoppable {
   }
 }
 
-/** Returns undefined if a process does not respond or sends invalid metrics. The consistency report shows which nodes are unreachable. */
+/**
+ * Returns undefined if a process does not respond or sends invalid metrics. The consistency report shows which nodes
+ * are unreachable.
+ */
 async function unlessSilent(metrics: Promise<string>): Promise<string | undefined> {
   try {
     return await metrics;

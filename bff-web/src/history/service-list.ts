@@ -29,8 +29,8 @@ const inFlight = 'grapevine_gateway_upstream_in_flight';
 const maxInstances = 64;
 
 /**
- * Returns all gateways, and the BFFs that they know. `urls` are the metrics endpoints of the gateways, `scrapes` the metrics of those that
- * responded at `atMs`.
+ * Returns all gateways, and the BFFs that they know. `urls` are the metrics endpoints of the gateways, `scrapes` the
+ * metrics of those that responded at `atMs`.
  */
 export function servicesIn(urls: readonly string[], scrapes: readonly ProcessScrape[], atMs: number): ServiceReport[] {
   const gateways = urls.map((url) => gatewayReport(url, scrapes.find(({ process }) => process === url)?.exposed, atMs));

@@ -38,7 +38,10 @@ function negotiate(accept: string): AcceptedTypes {
   throw notAcceptable(`application/json, application/graphql-response+json or ${eventStream}`, accept);
 }
 
-/** Returns the one of `types` that the client prefers. Parameters such as a charset or a protocol version do not exclude a type. */
+/**
+ * Returns the one of `types` that the client prefers. Parameters such as a charset or a protocol version do not exclude
+ * a type.
+ */
 export function preferredType<Type extends string>(accept: string, types: readonly Type[]): Type | undefined {
   const type = negotiator({ accept: accept.replace(parameter, '') }).accepts([...types]);
   return types.find((one) => one === type);

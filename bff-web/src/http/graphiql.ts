@@ -64,8 +64,9 @@ const compressors = {
 type Encoding = keyof typeof compressors;
 
 /**
- * Serves GraphiQL to browsers that open the GraphQL URL. The page is static and needs no token, but its requests do. It has nine megabytes,
- * mostly the editor, and two megabytes when compressed. Each encoding is created once, at the first request for it.
+ * Serves GraphiQL to browsers that open the GraphQL URL. The page is static and needs no token, but its requests do. It
+ * has nine megabytes, mostly the editor, and two megabytes when compressed. Each encoding is created once, at the first
+ * request for it.
  */
 export function graphiqlPage(endpoint: string): Middleware {
   const pages = new Map<Encoding, Promise<Buffer>>();

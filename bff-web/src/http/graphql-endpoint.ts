@@ -43,8 +43,9 @@ export function serveGraphQL(yoga: Yoga, verifier: IdentityVerifier, clock: Cloc
 }
 
 /**
- * Returns a function that adds a token to the response, which must cover everything that the request's token covers. So a client that always sends
- * its last token never reads an older state. The request's token is not added: it can name many logs that a node now names together.
+ * Returns a function that adds a token to the response, which must cover everything that the request's token covers. So
+ * a client that always sends its last token never reads an older state. The request's token is not added: it can name
+ * many logs that a node now names together.
  */
 function tokenReporter(response: ServerResponse): (token: string) => void {
   let earlier: string | undefined;

@@ -10,8 +10,9 @@ import { eventStream } from './accepted-types.ts';
 const mediaTypes = ['application/json', 'application/graphql+json'];
 
 /**
- * Reads the body of a POST as `readJson` does, and checks the consistency header. A request that is not GraphQL over HTTP gets a problem
- * document. A client of event streams gets the error as an event instead, because it would retry a request with an error status.
+ * Reads the body of a POST as `readJson` does, and checks the consistency header. A request that is not GraphQL over
+ * HTTP gets a problem document. A client of event streams gets the error as an event instead, because it would retry a
+ * request with an error status.
  */
 export function useHttpParams(maxBytes: number): Plugin<GraphContext, HttpContext> {
   return {
@@ -41,7 +42,10 @@ async function readRequest(request: IncomingMessage, maxBytes: number): Promise<
   );
 }
 
-/** Returns the members that GraphQL over HTTP defines; servers must ignore all others. Yoga checks all of them but the operation's name. */
+/**
+ * Returns the members that GraphQL over HTTP defines; servers must ignore all others. Yoga checks all of them but the
+ * operation's name.
+ */
 function paramsIn({ query, variables, operationName, extensions }: GraphQLParams): GraphQLParams {
   if (operationName != null && typeof operationName !== 'string') {
     throw new GrapevineError('BAD_REQUEST', `Expected operationName to be a string, found ${typeof operationName}.`);

@@ -15,7 +15,9 @@ export interface Subscriber extends ReadTimeout {
 /** Results for one client. `return` ends their source, even while waiting for the next result. */
 export type SubscriberResults = TimedItems<ExecutionResult>;
 
-/** Returns results like `withReadTimeout`. For a client that reads too slowly, the last one is the error `SLOW_READER`. */
+/**
+ * Returns results like `withReadTimeout`. For a client that reads too slowly, the last one is the error `SLOW_READER`.
+ */
 export function subscriberResults(
   results: AsyncIterable<ExecutionResult>,
   { present, ...timeout }: Subscriber,

@@ -19,7 +19,9 @@ const maxRootFields = 30;
 /** Directives of one document. Clients need few, and each costs time whenever its field is executed. */
 const maxDirectives = 50;
 
-/** Validation rules that limit the size of a document. Its cost depends on variables and is checked before execution. */
+/**
+ * Validation rules that limit the size of a document. Its cost depends on variables and is checked before execution.
+ */
 export function limitRules(limits: DocumentLimits): readonly ValidationRule[] {
   const rules: ValidationRule[] = [
     noPrototypeNames,
@@ -46,7 +48,10 @@ function atMost(what: string, limit: number, measure: (document: DocumentNode) =
   });
 }
 
-/** Nesting depth of fields. Introspection does not count: the schema limits it, and tools use deep introspection queries. */
+/**
+ * Nesting depth of fields. Introspection does not count: the schema limits it, and tools use deep introspection
+ * queries.
+ */
 function depthOf(document: DocumentNode): number {
   const depth = folded(document, (name, depthBelow) => (name.startsWith('__') ? 0 : 1 + depthBelow), Math.max);
   return operationsOf(document).reduce((deepest, set) => Math.max(deepest, depth(set)), 0);
@@ -83,9 +88,9 @@ export function directivesOf(document: DocumentNode): number {
 }
 
 /**
- * Computes a number for a selection set. `field` combines a field's name with the value of its children, and `join` combines siblings. Each
- * fragment is computed only once; otherwise, fragments that spread each other twice would take exponential time. Cycles count as 0, because
- * another rule rejects them.
+ * Computes a number for a selection set. `field` combines a field's name with the value of its children, and `join`
+ * combines siblings. Each fragment is computed only once; otherwise, fragments that spread each other twice would take
+ * exponential time. Cycles count as 0, because another rule rejects them.
  */
 function folded(
   document: DocumentNode,

@@ -19,8 +19,9 @@ export interface CheckedContext {
 }
 
 /**
- * Checks an operation before it is executed: the caller must have the scopes of all root fields, the cost must not exceed `maxCost`, and the
- * variables must be valid. If the operation is rejected, the response contains only this error, so that it can have its own HTTP status.
+ * Checks an operation before it is executed: the caller must have the scopes of all root fields, the cost must not
+ * exceed `maxCost`, and the variables must be valid. If the operation is rejected, the response contains only this
+ * error, so that it can have its own HTTP status.
  */
 export function useOperationChecks(maxCost: number, metrics: WebMetrics): Plugin<GraphContext & CheckedContext> {
   /** Returns the cost of an operation, or why it is rejected. */
@@ -68,7 +69,10 @@ export function withCost(result: ExecutionResult, { extensions }: GraphQLParams,
   return extensions?.['cost'] === true ? { ...result, extensions: { cost } } : result;
 }
 
-/** Returns the cost of an operation. Throws `FORBIDDEN` if the caller lacks a scope, and `QUERY_TOO_COMPLEX` above `maxCost`. */
+/**
+ * Returns the cost of an operation. Throws `FORBIDDEN` if the caller lacks a scope, and `QUERY_TOO_COMPLEX` above
+ * `maxCost`.
+ */
 function allowedCost(planned: PlannedOperation, identity: Identity, maxCost: number): number {
   for (const field of rootFieldsOf(planned)) {
     const { scope } = rulesOf(field);
@@ -79,7 +83,10 @@ function allowedCost(planned: PlannedOperation, identity: Identity, maxCost: num
   throw new GrapevineError('QUERY_TOO_COMPLEX', `Expected a cost of at most ${maxCost}, found ${cost}.`);
 }
 
-/** Executors report each unknown member of a variable with a copy of all its members, which takes quadratic time. This stops at the first. */
+/**
+ * Executors report each unknown member of a variable with a copy of all its members, which takes quadratic time. This
+ * stops at the first.
+ */
 function firstInvalidVariable({ schema, operation, variables }: PlannedOperation): GraphQLError | undefined {
   return getVariableValues(schema, operation.variableDefinitions ?? [], variables, { maxErrors: 1 }).errors?.[0];
 }

@@ -37,8 +37,8 @@ const knownCosts = new WeakMap<OperationDefinitionNode, KnownCost>();
 const knownRootFields = new WeakMap<OperationDefinitionNode, readonly GraphQLField<unknown, unknown>[]>();
 
 /**
- * Computes the cost of an operation. Every field costs 1 or the value in its rules, and fields below a page count once per requested item.
- * This limits the work for one request.
+ * Computes the cost of an operation. Every field costs 1 or the value in its rules, and fields below a page count once
+ * per requested item. This limits the work for one request.
  */
 export function costOf(planned: PlannedOperation): number {
   const { operation, variables } = planned;
@@ -116,7 +116,10 @@ function collectRootFields(planned: PlannedOperation): readonly GraphQLField<unk
   return [...names].flatMap((name) => type?.getFields()[name] ?? []);
 }
 
-/** Whether responses of the document's operations can change only if one of the topics changes from which pages were read. */
+/**
+ * Whether responses of the document's operations can change only if one of the topics changes from which pages were
+ * read.
+ */
 export function standsWithTopics(schema: GraphQLSchema, document: DocumentNode): boolean {
   let stands = true;
   const types = new TypeInfo(schema);

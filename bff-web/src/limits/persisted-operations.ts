@@ -22,8 +22,9 @@ export function usePersistedOperations(persisted: PersistedOperations): Plugin {
 }
 
 /**
- * Documents that clients identify by their SHA-256 instead of sending them. They come from a file, which is created when the clients are built,
- * or clients register them by sending a document once with its hash (automatic persisted queries).
+ * Documents that clients identify by their SHA-256 instead of sending them. They come from a file, which is created
+ * when the clients are built, or clients register them by sending a document once with its hash (automatic persisted
+ * queries).
  */
 export class PersistedOperations {
   readonly #fixed: ReadonlyMap<string, string>;
@@ -31,7 +32,10 @@ export class PersistedOperations {
   readonly #only: boolean;
   readonly #registered = new LRUCache<string, string>({ max: maxRegistered });
 
-  /** With `only`, no documents but those of the file and of the client library may be executed. Throws `CONFIG_INVALID` for an invalid file. */
+  /**
+   * With `only`, no documents but those of the file and of the client library may be executed. Throws `CONFIG_INVALID`
+   * for an invalid file.
+   */
   constructor({ file, only }: { readonly file?: string | undefined; readonly only: boolean }) {
     this.#fixed = file === undefined ? new Map() : readDocuments(file);
     this.#allowedTexts = new Set([
@@ -44,9 +48,9 @@ export class PersistedOperations {
   }
 
   /**
-   * Returns `request`, whose members need not be validated yet, with the document for its hash. Throws `PERSISTED_QUERY_NOT_FOUND` for an
-   * unknown hash, `OPERATION_NOT_ALLOWED` for a document that is not allowed, and `BAD_REQUEST` for a malformed
-   * hash or one that does not match the document.
+   * Returns `request`, whose members need not be validated yet, with the document for its hash. Throws
+   * `PERSISTED_QUERY_NOT_FOUND` for an unknown hash, `OPERATION_NOT_ALLOWED` for a document that is not allowed, and
+   * `BAD_REQUEST` for a malformed hash or one that does not match the document.
    */
   resolve(request: GraphQLParams): GraphQLParams {
     const named: unknown = request.extensions?.['persistedQuery'];

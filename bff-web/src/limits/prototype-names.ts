@@ -1,8 +1,9 @@
 import { type ASTVisitor, GraphQLError, type NameNode, type ValidationContext } from 'graphql';
 
 /**
- * A validation rule that rejects aliases and variables with the name `__proto__`. Results and variables are objects, in which this name sets
- * the prototype, so executors would lose the value. GraphQL reserves names with two leading underscores anyway.
+ * A validation rule that rejects aliases and variables with the name `__proto__`. Results and variables are objects, in
+ * which this name sets the prototype, so executors would lose the value. GraphQL reserves names with two leading
+ * underscores anyway.
  */
 export function noPrototypeNames(context: ValidationContext): ASTVisitor {
   const check = (name: NameNode | undefined): void => {

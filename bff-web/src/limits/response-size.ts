@@ -14,12 +14,15 @@ const mostBytesPerCharacter = 6;
 const countedBytes = 256 * 1024;
 /** Fields whose size the author of an event chooses. */
 const largeFields: ReadonlySet<string> = new Set(['body', 'headers', 'state', 'result']);
-/** Places in an event at which an end user may select one of `largeFields`. A change of presence has states in two lists. */
+/**
+ * Places in an event at which an end user may select one of `largeFields`. A change of presence has states in two
+ * lists.
+ */
 const maxPlaces = 3;
 
 /**
- * Limits the bytes of a response, which the cost of an operation does not show. A result is measured before it is serialized: until then,
- * aliases share their texts. List it before the response cache, which serializes.
+ * Limits the bytes of a response, which the cost of an operation does not show. A result is measured before it is
+ * serialized: until then, aliases share their texts. List it before the response cache, which serializes.
  */
 export function useResponseSize(maxBytes: number, shares: Shares): Plugin<GraphContext> {
   return {
@@ -79,7 +82,9 @@ function sizeOf(data: unknown, most: number, sizeOfText: (text: string) => numbe
   return size;
 }
 
-/** Returns a large field that events would contain too often. The cost limit has bounded what the fragments expand to. */
+/**
+ * Returns a large field that events would contain too often. The cost limit has bounded what the fragments expand to.
+ */
 function repeatedField({ document, operationName }: ExecutionArgs): string | undefined {
   const fragments = fragmentsOf(document);
   const places = new Map<string, Set<string>>();

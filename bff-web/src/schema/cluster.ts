@@ -15,9 +15,15 @@ import { ServiceType } from './service.ts';
 
 /** Cost of a request to every node for its heads. */
 const reportCost = 50;
-/** Milliseconds between two checks for `clusterChanged`. Together with the timeout below, changes are reported within two seconds. */
+/**
+ * Milliseconds between two checks for `clusterChanged`. Together with the timeout below, changes are reported within
+ * two seconds.
+ */
 const pollMs = 500;
-/** Timeout of a check in milliseconds. A node that does not respond in time is reported as unreachable until the next check. */
+/**
+ * Timeout of a check in milliseconds. A node that does not respond in time is reported as unreachable until the next
+ * check.
+ */
 const nodeTimeoutMs = 1_000;
 
 /** The cluster within one GraphQL document: nodes and their consistency come from the same report. */

@@ -48,7 +48,9 @@ export const MessageConnectionType = builder.objectRef<MessagePage>('MessageConn
   }),
 });
 
-/** Returns one page of `topic`. Throws `INVALID_TOPIC`, `INVALID_ARGUMENT`, `INVALID_CURSOR`, or the cluster's error. */
+/**
+ * Returns one page of `topic`. Throws `INVALID_TOPIC`, `INVALID_ARGUMENT`, `INVALID_CURSOR`, or the cluster's error.
+ */
 export async function readMessages(topic: string, args: PageArguments, context: GraphContext): Promise<MessagePage> {
   const asked = readMessagePage(args);
   const consistency = asked.consistency ?? context.consistency;

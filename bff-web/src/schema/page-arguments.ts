@@ -56,7 +56,10 @@ export function readToken(token: Optional<string>): string | undefined {
   return token;
 }
 
-/** Returns the cursor of a topic. It contains the name, which is the position in the list, and is encoded to keep it opaque. */
+/**
+ * Returns the cursor of a topic. It contains the name, which is the position in the list, and is encoded to keep it
+ * opaque.
+ */
 export function topicCursor(name: string): string {
   return toBase64Url(new TextEncoder().encode(name));
 }

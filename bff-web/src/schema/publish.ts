@@ -92,7 +92,8 @@ async function publish(inputs: readonly Input[], context: GraphContext): Promise
   const { consistency } = context;
   const token = joinTokens(written, consistency === undefined ? undefined : decodeToken(consistency));
   context.reportToken(token);
-  // The first message with a key may have just arrived from another node. With the token, only a node that has it responds.
+  // The first message with a key may have just arrived from another node. With the token, only a node that has it
+  // responds.
   const { messages: earlier } = createLoaders(context.cluster, asReader(context.caller), written);
   const payloads = results.map(async (result, i): Promise<PublishPayload> => {
     const message = await messageOf(result, messages[i], context.caller.identity, earlier);
@@ -121,7 +122,10 @@ function readBatch(inputs: readonly PublishInput[]): readonly Input[] {
   return parseInput(batchSchema, inputs.map(withoutNulls), 'input');
 }
 
-/** Returns the stored message. For a repeated idempotency key, this is the first message with the key, which must be fetched. */
+/**
+ * Returns the stored message. For a repeated idempotency key, this is the first message with the key, which must be
+ * fetched.
+ */
 async function messageOf(
   result: PublishResult,
   draft: Draft | undefined,
@@ -144,7 +148,9 @@ function asReader(caller: Caller): Caller {
   return { ...caller, identity: { subject: caller.identity.subject, scopes: ['messages:read'] } };
 }
 
-/** Returns `message`. Throws `FORBIDDEN` if this credential of its author allows neither reading nor writing its topic. */
+/**
+ * Returns `message`. Throws `FORBIDDEN` if this credential of its author allows neither reading nor writing its topic.
+ */
 function requireAccess(message: Message, identity: Identity): Message {
   const { topic } = message;
   if (topicScopes.some((scope) => topicAccess(identity, scope).allows(topic))) return message;

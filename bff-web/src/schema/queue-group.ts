@@ -124,11 +124,17 @@ const QueueGroupPageType = builder.objectRef<GroupPage>('QueueGroupPage').implem
   }),
 });
 
-/** Changes of work queues require this scope for the group, together with `messages:read` for its topics. Nodes check both. */
+/**
+ * Changes of work queues require this scope for the group, together with `messages:read` for its topics. Nodes check
+ * both.
+ */
 export const queueRules: FieldRules = { scope: operations.defineGroup.scope };
 /** The same for reads. */
 export const inspectionRules: FieldRules = { scope: operations.inspectGroup.scope };
-/** Milliseconds for which a list waits for the owners of its groups. One that hangs must not hide the groups of the others. */
+/**
+ * Milliseconds for which a list waits for the owners of its groups. One that hangs must not hide the groups of the
+ * others.
+ */
 const ownersMs = 2_000;
 /** A node counts what each group has not settled. */
 const countingCost = 10;

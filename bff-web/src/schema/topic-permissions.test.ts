@@ -1,6 +1,6 @@
 /**
- * Tries every root field of the schema, with everything that can be selected below it, as a caller that may not read the topic of a
- * message. A new field is tried too; if it needs arguments, the test asks for them.
+ * Tries every root field of the schema, with everything that can be selected below it, as a caller that may not read
+ * the topic of a message. A new field is tried too; if it needs arguments, the test asks for them.
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';

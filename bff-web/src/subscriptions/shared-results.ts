@@ -16,8 +16,9 @@ export type EncodedResult = ExecutionResult & { readonly stringify?: () => strin
 type Execution = EncodedResult | Promise<EncodedResult>;
 
 /**
- * Runs subscriptions by graphql-js, and without the request's deadline: that applies only to the first byte of the response. An event is
- * executed and encoded once for all subscribers that get the same object and have selected the same fields.
+ * Runs subscriptions by graphql-js, and without the request's deadline: that applies only to the first byte of the
+ * response. An event is executed and encoded once for all subscribers that get the same object and have selected the
+ * same fields.
  */
 export function useSharedResults(sources: GraphSources): Plugin<GraphContext> {
   const recent = new RecentResults();
@@ -36,7 +37,10 @@ export function useSharedResults(sources: GraphSources): Plugin<GraphContext> {
   };
 }
 
-/** Each execution gets a context of its own, because the caches of its loaders would grow as long as a subscription lasts. */
+/**
+ * Each execution gets a context of its own, because the caches of its loaders would grow as long as a subscription
+ * lasts.
+ */
 function subscribeWith(recent: RecentResults, createContext: () => GraphContext) {
   return async (unchecked: ExecutionArgs): Promise<ExecutionResult | AsyncIterable<ExecutionResult>> => {
     const args = validateSubscriptionArgs({ ...unchecked, contextValue: undefined });

@@ -17,7 +17,10 @@ export interface OperationParts {
   readonly shares: Shares;
 }
 
-/** Starts an operation of a WebSocket with Yoga's schema, context and plugins. Never rejects: errors are returned as a result. */
+/**
+ * Starts an operation of a WebSocket with Yoga's schema, context and plugins. Never rejects: errors are returned as a
+ * result.
+ */
 export async function startOperation(
   { yoga, persisted, shares }: OperationParts,
   payload: SubscribePayload,
@@ -49,7 +52,10 @@ export async function startOperation(
   }
 }
 
-/** The gateway's limits for requests do not see what a WebSocket carries, so queries and most mutations must not use one. */
+/**
+ * The gateway's limits for requests do not see what a WebSocket carries, so queries and most mutations must not use
+ * one.
+ */
 function requireOverSocket(planned: PlannedOperation): void {
   const fields = rootFieldsOf(planned);
   if (fields.length > 0 && fields.every((field) => rulesOf(field).overSocket === true)) return;

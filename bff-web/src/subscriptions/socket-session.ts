@@ -32,7 +32,9 @@ export interface SessionParts extends OperationParts {
 const initTimeoutMs = 10_000;
 /** Every result repeats the id of its operation. Clients use counters or UUIDs. */
 const maxIdLength = 1_024;
-/** Levels of arrays and objects in a ping. Its pong repeats them, and `JSON.stringify` throws if there are thousands. */
+/**
+ * Levels of arrays and objects in a ping. Its pong repeats them, and `JSON.stringify` throws if there are thousands.
+ */
 const maxPingDepth = 64;
 
 /** Why a connection is closed, with code and reason. */
@@ -58,8 +60,8 @@ interface Operation {
 }
 
 /**
- * The server's side of `graphql-transport-ws` on one WebSocket (PROTOCOL.md of graphql-ws). The library's own server would encode every
- * result again for each subscriber.
+ * The server's side of `graphql-transport-ws` on one WebSocket (PROTOCOL.md of graphql-ws). The library's own server
+ * would encode every result again for each subscriber.
  */
 export class SocketSession implements SocketListener {
   readonly #socket: ClientSocket;

@@ -234,7 +234,10 @@ describe('subscriptions', () => {
 });
 
 describe('the client of graphql-sse', () => {
-  /** Operations over event streams, with the client that applications use. It repeats a request whose status is an error. */
+  /**
+   * Operations over event streams, with the client that applications use. It repeats a request whose status is an
+   * error.
+   */
 
   let web: WebUnderTest;
   let client: Client;

@@ -178,7 +178,10 @@ export function arbitraryRequest(schema: GraphQLSchema, known: Known): fc.Arbitr
   });
 }
 
-/** Generates a broken request body: a valid one with missing, repeated or inserted text, or with other values for its members. */
+/**
+ * Generates a broken request body: a valid one with missing, repeated or inserted text, or with other values for its
+ * members.
+ */
 export function brokenRequest(valid: fc.Arbitrary<ArbitraryRequest>): fc.Arbitrary<string> {
   const piece = fc.oneof(
     fc.constantFrom('{', '}', '(', '"', '"""', '$', '...', '@skip', ' on ', 'null', '\u0000', '#'),

@@ -25,7 +25,10 @@ const scalars: Readonly<Record<string, (value: unknown) => boolean>> = {
   JSON: () => true,
 };
 
-/** Throws unless `data` matches the schema for the document's only operation: fields, types, and no null for non-null fields. */
+/**
+ * Throws unless `data` matches the schema for the document's only operation: fields, types, and no null for non-null
+ * fields.
+ */
 export function checkData(schema: GraphQLSchema, document: DocumentNode, data: unknown): void {
   const operation = document.definitions.find((node) => node.kind === Kind.OPERATION_DEFINITION);
   const root = operation && schema.getRootType(operation.operation);

@@ -24,8 +24,9 @@ interface Reply {
 const repetitions = 4;
 
 /**
- * Sends random documents: valid ones, whose responses must match the schema and be equal when they are repeated, and broken ones. Throws if a response is a
- * 5xx, violates the schema, or has an error without a code; the error contains the request.
+ * Sends random documents: valid ones, whose responses must match the schema and be equal when they are repeated, and
+ * broken ones. Throws if a response is a 5xx, violates the schema, or has an error without a code; the error contains
+ * the request.
  */
 export async function fuzzGraphQL(web: WebUnderTest, { seed, runs }: FuzzOptions): Promise<void> {
   const id = await publish(web);
@@ -65,8 +66,9 @@ async function checkValid(web: WebUnderTest, request: ArbitraryRequest): Promise
 }
 
 /**
- * Returns what must be equal in two responses. Which resolver finishes first decides the order of the errors, and which of them are listed below
- * an object that a failed non-null field has made null. Such an error is compared only if `other` lists it too.
+ * Returns what must be equal in two responses. Which resolver finishes first decides the order of the errors, and which
+ * of them are listed below an object that a failed non-null field has made null. Such an error is compared only if
+ * `other` lists it too.
  */
 function comparable(reply: Reply, other: Reply): object {
   const { status, body } = reply;

@@ -42,7 +42,9 @@ const remedies: Partial<Record<ErrorCode, string>> = {
   UPSTREAM_TIMEOUT: ' Try again in a moment.',
 };
 
-/** Turns an error of the client library into one that tells the user of a command what to do. Returns others unchanged. */
+/**
+ * Turns an error of the client library into one that tells the user of a command what to do. Returns others unchanged.
+ */
 export function errorForUser(error: Error, gateway: string): Error {
   if (error instanceof TransportError) return transportErrorForUser(error, gateway);
   if (!(error instanceof LibraryError)) return error;

@@ -4,7 +4,10 @@ import { fakeGateway, runCommand, sendJson } from './command.fixture.ts';
 
 const ids = ['a', 'b', 'c', 'd'].map((digit) => digit.repeat(64));
 
-/** Runs `erase` against a gateway with one message per page: two by ada, and a redriven copy of hers. Returns what was erased. */
+/**
+ * Runs `erase` against a gateway with one message per page: two by ada, and a redriven copy of hers. Returns what was
+ * erased.
+ */
 async function erase(args, options = {}) {
   const erased = [];
   await using gateway = await fakeGateway(({ path, body }, response) => {

@@ -117,7 +117,9 @@ function queryOf({ acks, timeout }: PublishOptions): string {
   return query.size === 0 ? '' : `?${query}`;
 }
 
-/** A header cannot carry control characters, and loses the spaces at its ends, which would make different keys equal. */
+/**
+ * A header cannot carry control characters, and loses the spaces at its ends, which would make different keys equal.
+ */
 function parseIdempotencyKey(text: string): string {
   if (!/\p{Cc}|^ | $/u.test(text)) return text;
   throw new InvalidArgumentError('Expected no control characters, and no space at the start or end.');

@@ -25,7 +25,9 @@ const messageSchema = z.looseObject({
 });
 const eventSchema = z.object({ consistencyToken: z.string(), message: messageSchema });
 
-/** The topic's current position. The command reads it itself, so that it fails at once if the gateway is unreachable. */
+/**
+ * The topic's current position. The command reads it itself, so that it fails at once if the gateway is unreachable.
+ */
 const positionSchema = z.object({ messages: z.object({ consistencyToken: z.string() }) });
 
 const queries = { ofTopic: placedDocuments().messageAdded, ofSelection: placedDocuments().selectedMessageAdded };

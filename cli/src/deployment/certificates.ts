@@ -52,8 +52,8 @@ export class CertificateAuthority {
   }
 
   /**
-   * Makes sure that `dir` has a certificate of this authority for all `hosts` (`tls.pem` and `tls.key`) that is valid for at
-   * least 275 more days. Returns false if it had one already.
+   * Makes sure that `dir` has a certificate of this authority for all `hosts` (`tls.pem` and `tls.key`) that is valid
+   * for at least 275 more days. Returns false if it had one already.
    */
   async ensureCertificate(dir: string, hosts: readonly string[]): Promise<boolean> {
     const [pem, keyPem] = [await readIfExists(`${dir}/tls.pem`), await readIfExists(`${dir}/tls.key`)];

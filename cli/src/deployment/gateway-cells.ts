@@ -20,7 +20,9 @@ export function readGatewayCells({ host }: Context, folder: string): GatewayCell
   return undefined;
 }
 
-/** Warns if a gateway would reject a credential that names `cell`. It is no error, because the cell may be added later. */
+/**
+ * Warns if a gateway would reject a credential that names `cell`. It is no error, because the cell may be added later.
+ */
 export function warnOfUnknownCell({ stderr }: Context, gateway: GatewayCells | undefined, cell?: string): void {
   const cells = Object.entries(gateway?.cells ?? {});
   const isKnown = cells.some(([name, options]) =>

@@ -17,7 +17,10 @@ const sections: Readonly<Record<Role, readonly string[]>> = {
 
 const introduction = ` Written by \`grapevine init\`. Your changes are kept: later runs only update the addresses of other hosts.
  Paths are relative to this folder if a service is started with it, as in \`grapevine node --config FOLDER\`.`;
-/** A running gateway rejects a file that is the beginning of the one before, as it would be after the removal of its last cell or BFF. */
+/**
+ * A running gateway rejects a file that is the beginning of the one before, as it would be after the removal of its
+ * last cell or BFF.
+ */
 const lastLine = ' `grapevine init` ends the file with a comment, so that it never looks cut off.';
 
 /** The certificate of the host, and the authority that issued those of all hosts. */
@@ -25,8 +28,8 @@ const tls = { certFile: 'tls.pem', keyFile: 'tls.key', caFile: 'ca.pem' };
 const gatewayPort = 8_443;
 
 /**
- * Processes find the others through their seeds. This many are enough, and longer lists would have to be copied to every
- * host whenever one is added.
+ * Processes find the others through their seeds. This many are enough, and longer lists would have to be copied to
+ * every host whenever one is added.
  */
 const enoughSeeds = 3;
 
@@ -55,7 +58,9 @@ export class HostConfig {
   /** The text of the file, as long as nothing has changed. */
   #text: string | undefined;
 
-  /** `host` is the name or IP address at which the others reach this host; `text` is its current file, if it has one. */
+  /**
+   * `host` is the name or IP address at which the others reach this host; `text` is its current file, if it has one.
+   */
   constructor(host: string, text?: string) {
     this.host = host;
     this.#text = text;
@@ -144,7 +149,10 @@ export class HostConfig {
     if (isNewNode && afterSeconds !== undefined) this.#set(['node', 'pruneAfterSeconds'], afterSeconds);
   }
 
-  /** Updates the addresses of the nodes of its cluster. Here and for BFFs, discovery by DNS or from a file stays as it is. */
+  /**
+   * Updates the addresses of the nodes of its cluster. Here and for BFFs, discovery by DNS or from a file stays as it
+   * is.
+   */
   connectNodes({ gossip, nodes }: Addresses): void {
     this.#setSeeds(['node', 'seeds'], gossip);
     this.#setSeeds(['bffWeb', 'seeds'], nodes);
@@ -152,7 +160,10 @@ export class HostConfig {
     this.#setSeeds(['bffService', 'seeds'], nodes);
   }
 
-  /** Updates the BFFs of a gateway: those of `cell`, or of its only cluster. Gateways discover none, so their lists must be complete. */
+  /**
+   * Updates the BFFs of a gateway: those of `cell`, or of its only cluster. Gateways discover none, so their lists must
+   * be complete.
+   */
   connectBffs({ web, mobile, service }: Addresses, cell: string | undefined): void {
     const upstreams = cell === undefined ? ['gateway', 'upstreams'] : ['gateway', 'cells', cell, 'upstreams'];
     for (const [name, urls] of Object.entries({ web, mobile, service })) {
@@ -164,8 +175,8 @@ export class HostConfig {
   }
 
   /**
-   * Gives a gateway these cells instead of its only cluster, and removes the cells that an earlier run has written. New ones get the options
-   * in `known`, which are those of another gateway.
+   * Gives a gateway these cells instead of its only cluster, and removes the cells that an earlier run has written. New
+   * ones get the options in `known`, which are those of another gateway.
    */
   setCells(names: readonly string[], known: HostConfig['writtenCells']): void {
     const written = this.writtenCells;

@@ -52,7 +52,8 @@ export interface DeploymentReport {
 /**
  * Writes one folder for each host, with its configuration and secrets, and the folder `secrets` with those of the whole
  * deployment. Keys that exist are kept. Hosts that have a folder belong to the deployment: deleting one and writing the
- * deployment again removes the host from the configurations of the others. Writes nothing to a host's folder unless all files are valid.
+ * deployment again removes the host from the configurations of the others. Writes nothing to a host's folder unless all
+ * files are valid.
  */
 export async function writeDeployment(options: DeploymentOptions): Promise<DeploymentReport> {
   const { folder, clock, random } = options;
@@ -156,7 +157,9 @@ async function readConfigs(folder: string): Promise<HostConfig[]> {
   return configs;
 }
 
-/** In a new cluster, all hosts with nodes also get BFFs by default. Without cells, all hosts with BFFs get a gateway. */
+/**
+ * In a new cluster, all hosts with nodes also get BFFs by default. Without cells, all hosts with BFFs get a gateway.
+ */
 function addHosts(configs: HostConfig[], { nodes = [], cell, ...others }: Hosts, isAdopted: boolean): void {
   const clusters = clustersOf(configs);
   if (isAdopted && cell !== undefined) for (const member of clusters.get(undefined) ?? []) member.joinCell(cell);

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import type { HostProcess } from '../context.ts';
 
 /**
- * Returns the path of the configuration file. If `config` is a folder, it becomes the working directory, so that relative
- * paths in its `grapevine.yaml` work wherever the folder was copied to.
+ * Returns the path of the configuration file. If `config` is a folder, it becomes the working directory, so that
+ * relative paths in its `grapevine.yaml` work wherever the folder was copied to.
  */
 export function enterFolder(config: string, host: HostProcess): string {
   if (statSync(config, { throwIfNoEntry: false })?.isDirectory() !== true) return config;

@@ -30,7 +30,10 @@ export async function readKeyFile(path: string): Promise<string> {
   }
 }
 
-/** Adds an entry to a file of API keys. Throws `CommandError`, and leaves the file as it is, if the gateway could not read the result. */
+/**
+ * Adds an entry to a file of API keys. Throws `CommandError`, and leaves the file as it is, if the gateway could not
+ * read the result.
+ */
 export async function addApiKeyEntry(path: string, entry: ApiKeyEntry): Promise<void> {
   try {
     const { keys } = parse(apiKeyFileSchema, decodeText(await readFile(path)));

@@ -9,14 +9,20 @@ import type { Context } from '../context.ts';
 /** Limit for one file: more than any schema or message takes. */
 const maxBytes = 4 * 1024 * 1024;
 
-/** Returns the body of a message, unchanged, from a file or from standard input for `-`. Throws `CommandError` if it is not UTF-8. */
+/**
+ * Returns the body of a message, unchanged, from a file or from standard input for `-`. Throws `CommandError` if it is
+ * not UTF-8.
+ */
 export async function readBody(file: string, context: Context): Promise<string> {
   const bytes = await readBytes(file, context);
   if (isUtf8(bytes)) return bytes.toString();
   throw new CommandError(`${nameOf(file)} is not UTF-8 text; save it as UTF-8, or encode it, for example with base64.`);
 }
 
-/** Returns the value in a file of JSON or YAML, or in standard input for `-`. Throws `CommandError` with the place of the first mistake. */
+/**
+ * Returns the value in a file of JSON or YAML, or in standard input for `-`. Throws `CommandError` with the place of
+ * the first mistake.
+ */
 export async function readDocument(file: string, context: Context): Promise<unknown> {
   const text = decoded(await readBytes(file, context), file);
   // JSON is YAML, whose parser also reports repeated keys.

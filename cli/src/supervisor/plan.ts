@@ -67,8 +67,8 @@ const maxBasePort = 65_535 - adminOffset;
 
 /**
  * Returns the processes of a local cluster and their ports: the gateway at `basePort`, its admin listener at `basePort`
- * + 1,000, the BFFs at + 1, + 2 and + 3, node i at - 980 + i (HTTP) and - 880 + i (UDP). If the configuration has endpoints
- * for webhooks, their service runs as well, at + 4, and at + 5 the bridge, if there are routes.
+ * + 1,000, the BFFs at + 1, + 2 and + 3, node i at - 980 + i (HTTP) and - 880 + i (UDP). If the configuration has
+ * endpoints for webhooks, their service runs as well, at + 4, and at + 5 the bridge, if there are routes.
  */
 export function planCluster({ nodes, basePort, dataDir, config }: PlanOptions): ClusterPlan {
   requireBetween('--nodes', nodes, 1, maxNodes);

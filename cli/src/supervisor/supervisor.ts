@@ -77,7 +77,10 @@ export class Supervisor {
     }
   }
 
-  /** Starts a process above all others, unless there is one with its name. Reports a failure as an event: the others keep running. */
+  /**
+   * Starts a process above all others, unless there is one with its name. Reports a failure as an event: the others
+   * keep running.
+   */
   async add(plan: ProcessPlan): Promise<void> {
     if (this.#parts().some((part) => part.plan.name === plan.name)) return;
     let part: Part | undefined;

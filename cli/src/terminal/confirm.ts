@@ -19,7 +19,10 @@ export async function confirm(
   return /^y(es)?$/i.test(answer.trim());
 }
 
-/** Asks before something that cannot be undone. Throws unless the answer is yes. Without a terminal, commands need `--yes`, which does `action`. */
+/**
+ * Asks before something that cannot be undone. Throws unless the answer is yes. Without a terminal, commands need
+ * `--yes`, which does `action`.
+ */
 export async function requireConsent(context: Context, action: string, question: string): Promise<void> {
   if (context.stdin.isTTY !== true) {
     throw new CommandError(`nothing was changed; add --yes to ${action}.`, exitCodes.usage);

@@ -5,7 +5,10 @@
 // biome-ignore lint/suspicious/noControlCharactersInRegex: finding them is the purpose.
 const controls = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 
-/** Escapes control characters in text from other people, so that it cannot move the cursor or change colours. Keeps line breaks. */
+/**
+ * Escapes control characters in text from other people, so that it cannot move the cursor or change colours. Keeps line
+ * breaks.
+ */
 export function printable(text: string): string {
   return text.replace(controls, escaped);
 }
@@ -15,7 +18,10 @@ export function printableLine(text: string): string {
   return printable(text).replaceAll('\n', escaped);
 }
 
-/** Like `printable`, for text that ends a line. Its further lines are indented, so that they cannot pass for other output. */
+/**
+ * Like `printable`, for text that ends a line. Its further lines are indented, so that they cannot pass for other
+ * output.
+ */
 export function printableBlock(text: string): string {
   return printable(text).replace(/\n(?=.)/g, '\n    ');
 }

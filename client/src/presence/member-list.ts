@@ -24,7 +24,9 @@ export interface MemberChanges<State = unknown> {
   readonly left: readonly Member<State>[];
 }
 
-/** Returns the list after a change. If `isWhole`, the change has all members, as the first one of a subscription does. */
+/**
+ * Returns the list after a change. If `isWhole`, the change has all members, as the first one of a subscription does.
+ */
 export function listAfter<State>(
   list: MemberList<State>,
   { joined, updated, left }: ChangeData<State>,

@@ -89,7 +89,10 @@ export class Presence<State = unknown> {
     return this.#id;
   }
 
-  /** The changes from this call on; for a slow reader, several as one. Ends after `leave`. Throws an error that a retry cannot solve. */
+  /**
+   * The changes from this call on; for a slow reader, several as one. Ends after `leave`. Throws an error that a retry
+   * cannot solve.
+   */
   changes(): AsyncGenerator<PresenceChange<State>, void> {
     return this.#changesSince(this.#list, this.count);
   }

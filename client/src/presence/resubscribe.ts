@@ -15,8 +15,9 @@ export interface Received<Event> {
 }
 
 /**
- * Yields the results of a subscription whose first result comes at once, and whose only field has the alias `event`. Subscribes again when its
- * stream has ended. Ends when `signal` is aborted. Throws errors that a retry cannot solve, and those of the server that last from the start for `retryForMs`.
+ * Yields the results of a subscription whose first result comes at once, and whose only field has the alias `event`.
+ * Subscribes again when its stream has ended. Ends when `signal` is aborted. Throws errors that a retry cannot solve,
+ * and those of the server that last from the start for `retryForMs`.
  */
 export async function* resubscribe<Event>(
   { api, streams }: Transports,

@@ -7,7 +7,9 @@ const gapMs = 70;
 const pacedMs = 10_000;
 /** Signals of one topic that wait for their turn. With more, a cursor would lag visibly. */
 const maxWaiting = 4;
-/** A signal is given up after so many refusals. Together they take longer than the second in which the server counts. */
+/**
+ * A signal is given up after so many refusals. Together they take longer than the second in which the server counts.
+ */
 const maxRefusals = 20;
 
 interface Turn {

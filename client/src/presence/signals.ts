@@ -7,7 +7,9 @@ import { reasonOf, unlessAborted } from '../transport/retry.ts';
 import { resubscribe, type Transports } from './resubscribe.ts';
 import type { SignalPace } from './signal-pace.ts';
 
-/** Characters of JSON above which no server accepts a body or state. A far larger one would make it close the WebSocket. */
+/**
+ * Characters of JSON above which no server accepts a body or state. A far larger one would make it close the WebSocket.
+ */
 const maxJsonLength = 65_536;
 
 /** A message that is not stored. */
@@ -65,7 +67,10 @@ export function readSignals<Body>(
   return asSubscription(read(), ready, ended);
 }
 
-/** Returns a copy of a value as JSON has it. Throws `TypeError` and `PAYLOAD_TOO_LARGE` here, instead of later on a connection that others share. */
+/**
+ * Returns a copy of a value as JSON has it. Throws `TypeError` and `PAYLOAD_TOO_LARGE` here, instead of later on a
+ * connection that others share.
+ */
 export function asJson(value: unknown): unknown {
   const text = jsonText(value ?? null);
   if (text.length <= maxJsonLength) return JSON.parse(text);

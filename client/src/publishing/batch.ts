@@ -17,7 +17,10 @@ interface Publish {
   readonly reject: (reason: unknown) => void;
 }
 
-/** Calls of `publish` that travel together. Their messages are sent in the order of the calls, and each call ends with its own result. */
+/**
+ * Calls of `publish` that travel together. Their messages are sent in the order of the calls, and each call ends with
+ * its own result.
+ */
 export class Batch {
   readonly #api: Api;
   readonly #path: string;
@@ -82,7 +85,10 @@ export class Batch {
     await pause(this.#full.waitMs ?? 0, stop.signal).catch(() => undefined);
   }
 
-  /** Ends these calls, or throws an error that is not about their messages. Each attempt leaves out the calls that have ended or wait for a full queue. */
+  /**
+   * Ends these calls, or throws an error that is not about their messages. Each attempt leaves out the calls that have
+   * ended or wait for a full queue.
+   */
   async #request(publishes: readonly Publish[]): Promise<void> {
     let sent = this.#stillOpen(publishes);
     if (sent.length === 0) return;
@@ -115,7 +121,10 @@ export class Batch {
     await this.#request(publishes.slice(half));
   }
 
-  /** Ends the calls whose messages were stored or refused. If others need a retry or a new token, returns the error of one of them. */
+  /**
+   * Ends the calls whose messages were stored or refused. If others need a retry or a new token, returns the error of
+   * one of them.
+   */
   #finish(sent: readonly Publish[], response: unknown, mayRenew: boolean): GrapevineError | undefined {
     const results = resultsIn(this.#api, response);
     const full: [Publish, GrapevineError][] = [];

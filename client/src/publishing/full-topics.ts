@@ -1,7 +1,10 @@
 import type { GrapevineError } from '../client-error.ts';
 import { pauseMs } from '../transport/retry.ts';
 
-/** Topics that got `QUEUE_FULL`. Their messages wait for as long as the server has asked, while those of other topics are sent. */
+/**
+ * Topics that got `QUEUE_FULL`. Their messages wait for as long as the server has asked, while those of other topics
+ * are sent.
+ */
 export class FullTopics {
   readonly #untilMs = new Map<string, number>();
 
@@ -9,14 +12,20 @@ export class FullTopics {
     return this.#untilMs.has(topic);
   }
 
-  /** Returns the time at which the wait ends. The pause does not grow, because the queue would run empty during a long one. */
+  /**
+   * Returns the time at which the wait ends. The pause does not grow, because the queue would run empty during a long
+   * one.
+   */
   add(topic: string, error: GrapevineError): number {
     const untilMs = this.#untilMs.get(topic) ?? Date.now() + pauseMs(0, error);
     this.#untilMs.set(topic, untilMs);
     return untilMs;
   }
 
-  /** Ends the waits that are over. Call it only between requests, or a message could overtake an earlier one of its topic. */
+  /**
+   * Ends the waits that are over. Call it only between requests, or a message could overtake an earlier one of its
+   * topic.
+   */
   review(): void {
     for (const [topic, untilMs] of this.#untilMs) if (untilMs <= Date.now()) this.#untilMs.delete(topic);
   }

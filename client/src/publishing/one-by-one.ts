@@ -1,6 +1,6 @@
 /**
- * Returns the items of lists until `signal` is aborted. Unlike a plain generator, it does nothing asynchronous for items that are there: that would
- * take as long as reading a message.
+ * Returns the items of lists until `signal` is aborted. Unlike a plain generator, it does nothing asynchronous for
+ * items that are there: that would take as long as reading a message.
  */
 export function oneByOne<Item>(
   lists: AsyncIterable<readonly Item[]>,

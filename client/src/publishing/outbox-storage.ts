@@ -19,8 +19,8 @@ export function defaultStorage(): OutboxStorage {
 }
 
 /**
- * IndexedDB: unlike `localStorage`, it shows all tabs the same state at the same time. Each operation opens the database, because
- * mobile browsers close the connections of pages in the background.
+ * IndexedDB: unlike `localStorage`, it shows all tabs the same state at the same time. Each operation opens the
+ * database, because mobile browsers close the connections of pages in the background.
  */
 const browserStorage: OutboxStorage = {
   getItem: async (key) => (await run('readonly', (items) => items.get(key))) ?? null,

@@ -29,16 +29,23 @@ export interface OutboxChange {
 export interface OutboxOptions {
   /** Where messages wait. Browsers have a storage by themselves; React Native's `AsyncStorage` fits as it is. */
   readonly storage?: OutboxStorage;
-  /** Tells outboxes with the same storage apart: with API keys, choose one per account. `grapevine-outbox` when absent. */
+  /**
+   * Tells outboxes with the same storage apart: with API keys, choose one per account. `grapevine-outbox` when absent.
+   */
   readonly name?: string;
-  /** Receives messages that can never be sent, for example because they are too large. They are logged when it is absent. */
+  /**
+   * Receives messages that can never be sent, for example because they are too large. They are logged when it is
+   * absent.
+   */
   readonly onRefused?: (message: RefusedMessage) => void | Promise<void>;
 }
 
 /** Digits of the number that keeps stored messages in order: enough for microseconds. */
 const placeDigits = 16;
 
-/** How long the outbox waits for the first token to learn who its user is, in milliseconds. Writing must work offline. */
+/**
+ * How long the outbox waits for the first token to learn who its user is, in milliseconds. Writing must work offline.
+ */
 const firstTokenMs = 1_000;
 
 interface Stored {
@@ -47,9 +54,10 @@ interface Stored {
 }
 
 /**
- * Messages that were written offline. They are stored first, survive a restart, and are sent in order as soon as the cluster
- * can be reached; only a topic whose queue is full lets others pass. Each has an idempotency key, so that sending it again stores nothing twice. Tabs can share an outbox.
- * Each user has their own: a client neither lists nor sends what another user wrote.
+ * Messages that were written offline. They are stored first, survive a restart, and are sent in order as soon as the
+ * cluster can be reached; only a topic whose queue is full lets others pass. Each has an idempotency key, so that
+ * sending it again stores nothing twice. Tabs can share an outbox. Each user has their own: a client neither lists nor
+ * sends what another user wrote.
  */
 export class Outbox {
   readonly #api: Api;
@@ -60,7 +68,10 @@ export class Outbox {
   readonly #listeners = new Set<(change: OutboxChange) => void>();
   readonly #closed = new AbortController();
   readonly #full = new FullTopics();
-  /** By key, the topics of the messages that were passed over for a full queue, so that they are not read for each request. */
+  /**
+   * By key, the topics of the messages that were passed over for a full queue, so that they are not read for each
+   * request.
+   */
   readonly #passed = new Map<string, string>();
   /** Ends the wait for a full queue. */
   #waiting: AbortController | undefined;
@@ -105,7 +116,9 @@ export class Outbox {
     );
   }
 
-  /** Calls `listener` for each message that this tab stores, sends or finds refused. Returns a function that ends this. */
+  /**
+   * Calls `listener` for each message that this tab stores, sends or finds refused. Returns a function that ends this.
+   */
   watch(listener: (change: OutboxChange) => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
@@ -302,8 +315,8 @@ function logRefused({ topic, error }: RefusedMessage): void {
 }
 
 /**
- * Runs `work` in one tab of a browser at a time: two tabs that send the same message at the same moment could store it twice.
- * Platforms without locks, and pages that were not loaded over HTTPS, run it immediately.
+ * Runs `work` in one tab of a browser at a time: two tabs that send the same message at the same moment could store it
+ * twice. Platforms without locks, and pages that were not loaded over HTTPS, run it immediately.
  */
 function inOneTab<Result>(name: string, work: () => Promise<Result>): Promise<Result> {
   return globalThis.navigator?.locks === undefined ? work() : navigator.locks.request(name, work);

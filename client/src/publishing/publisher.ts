@@ -6,14 +6,14 @@ import { Batch } from './batch.ts';
 import { type Copies, outboxPath, type Published } from './publishing.ts';
 
 /**
- * Longest time for which calls wait for an earlier batch, in milliseconds. It usually ends before, but one that waits for distant nodes or is
- * being retried must not delay the next.
+ * Longest time for which calls wait for an earlier batch, in milliseconds. It usually ends before, but one that waits
+ * for distant nodes or is being retried must not delay the next.
  */
 const maxWaitMs = 5;
 
 /**
- * Collects calls of `publish` in batches, because a request costs far more than a message. A batch has the calls of one turn of the event loop, and
- * those that are made while it waits for an earlier batch.
+ * Collects calls of `publish` in batches, because a request costs far more than a message. A batch has the calls of one
+ * turn of the event loop, and those that are made while it waits for an earlier batch.
  */
 export class Publisher {
   readonly #api: Api;

@@ -6,7 +6,9 @@ import type { Api, Call, CallOptions } from '../transport/api.ts';
 
 /** Messages in one request: the API's limit. */
 export const itemsPerRequest = 100;
-/** Characters of messages as JSON in one request. Each takes up to three bytes, and the API accepts 2 MiB by default. */
+/**
+ * Characters of messages as JSON in one request. Each takes up to three bytes, and the API accepts 2 MiB by default.
+ */
 export const charactersPerRequest = 256 * 1024;
 
 /** How many nodes a publish waits for. */

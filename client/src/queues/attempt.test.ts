@@ -6,7 +6,10 @@ import { connect, JobCancelled, JobPostponed, JobTimedOut } from '../connect.ts'
 const never = () => new Promise(() => undefined);
 const refusal = (status, code) => Response.json({ status, code, detail: 'Refused.' }, { status });
 
-/** Starts a worker that gets one job for each id, with the fencing token 10. `server` can replace the responses to other methods. */
+/**
+ * Starts a worker that gets one job for each id, with the fencing token 10. `server` can replace the responses to other
+ * methods.
+ */
 function workOn(t, ids, handle, options = {}, server = {}) {
   t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
   const jobs = ids.map((id) => ({

@@ -3,7 +3,10 @@ import { type Job, JobPostponed, JobRejected, JobTimedOut, RetryLater } from './
 import { maxReasonLength } from './job-limits.ts';
 import type { Settlement } from './settlements.ts';
 
-/** Calls `handle`. After `timeoutMs`, aborts the job and throws `JobTimedOut`, without waiting for a function that may never return. */
+/**
+ * Calls `handle`. After `timeoutMs`, aborts the job and throws `JobTimedOut`, without waiting for a function that may
+ * never return.
+ */
 export async function handleWithin(
   timeoutMs: number,
   handle: (job: Job) => unknown,
@@ -35,7 +38,9 @@ export function settlementAfter(error: unknown, receipt: string): Settlement {
   return error instanceof JobPostponed ? { ...retry, postpone: true } : retry;
 }
 
-/** Why a job failed. The server refuses half characters, and with them the settlements of other jobs in the same call. */
+/**
+ * Why a job failed. The server refuses half characters, and with them the settlements of other jobs in the same call.
+ */
 function reasonFor(error: unknown): string {
   // The message of `fetch` says nothing without its cause.
   const cause = error instanceof AggregateError ? error.errors[0] : error instanceof Error ? error.cause : undefined;

@@ -64,7 +64,10 @@ export class HeldLeases {
     this.#next = this.#leases.size === 0 ? undefined : setTimeout(() => void this.#extend(everyMs), ms);
   }
 
-  /** A call without a response does not delay the next one, which gets another connection. It is not aborted, because the server may just be slow. */
+  /**
+   * A call without a response does not delay the next one, which gets another connection. It is not aborted, because
+   * the server may just be slow.
+   */
   async #extend(everyMs: number): Promise<void> {
     this.#extendAfter(everyMs / 2, everyMs);
     if (this.#leases.size === 0) return;

@@ -16,7 +16,10 @@ export interface JobWaitOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** How long a job that this client has added may be unknown, in milliseconds. The only node that has it may be restarting. */
+/**
+ * How long a job that this client has added may be unknown, in milliseconds. The only node that has it may be
+ * restarting.
+ */
 const returnsWithinMs = 60_000;
 
 /** One job of a group, as its author or an operator sees it. */
@@ -44,7 +47,10 @@ export class JobHandle<Result = unknown, Progress = unknown> {
     return this.#known(job);
   }
 
-  /** Yields the status and its changes, and ends after the final one. It can leave out a status that lasts only briefly. Throws like `status`. */
+  /**
+   * Yields the status and its changes, and ends after the final one. It can leave out a status that lasts only briefly.
+   * Throws like `status`.
+   */
   async *updates(options: JobWaitOptions = {}): AsyncGenerator<NarrowedJobStatus<Result, Progress>, void> {
     warnOfUnknown(options, 'signal');
     let unknownSinceMs: number | undefined;
@@ -64,8 +70,9 @@ export class JobHandle<Result = unknown, Progress = unknown> {
   }
 
   /**
-   * Resolves with what the worker has returned; with `undefined` if it returned nothing, or neither the job nor its group asked for a result. Throws
-   * `JobFailed` if the job is dead, cancelled or erased, and otherwise like `status`. It waits through failures of the connection and of nodes.
+   * Resolves with what the worker has returned; with `undefined` if it returned nothing, or neither the job nor its
+   * group asked for a result. Throws `JobFailed` if the job is dead, cancelled or erased, and otherwise like `status`.
+   * It waits through failures of the connection and of nodes.
    */
   async result(options: JobWaitOptions = {}): Promise<Result> {
     let last: JobStatus<Result, Progress> | undefined;

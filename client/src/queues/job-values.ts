@@ -3,7 +3,10 @@ import { jsonText } from '../json-text.ts';
 import { JobRejected } from './job.ts';
 import { maxProgressBytes, maxResultBytes, sealedShare } from './job-limits.ts';
 
-/** Returns undefined for `undefined`. Throws `JobRejected`: another attempt would repeat the work, and fail in the same way. */
+/**
+ * Returns undefined for `undefined`. Throws `JobRejected`: another attempt would repeat the work, and fail in the same
+ * way.
+ */
 export function resultText(value: unknown, sealer?: object): string | undefined {
   try {
     return value === undefined ? undefined : jsonOf(value, maxResultBytes, sealer);

@@ -7,7 +7,10 @@ import { hasEnded, type JobStatusData } from './job-status.ts';
 
 /** Jobs in one subscription: the API's limit. */
 const jobsPerSubscription = 100;
-/** While other subscriptions are open, a new one waits this many milliseconds for more jobs. A connection takes fewer than 20 a second. */
+/**
+ * While other subscriptions are open, a new one waits this many milliseconds for more jobs. A connection takes fewer
+ * than 20 a second.
+ */
 const gatherMs = 60;
 
 interface Reader {
@@ -23,7 +26,10 @@ interface Batch {
   readonly stop: AbortController;
 }
 
-/** Follows the states of a client's jobs. Those of a group that are asked for at about the same time share a subscription. */
+/**
+ * Follows the states of a client's jobs. Those of a group that are asked for at about the same time share a
+ * subscription.
+ */
 export class JobWatcher {
   readonly #transports: Transports;
   /** By group, the batches that still take readers. */
@@ -39,7 +45,10 @@ export class JobWatcher {
     });
   }
 
-  /** Yields the status of a job and its changes, up to a final one. Throws the reason of `signal`, and errors that a retry cannot solve. */
+  /**
+   * Yields the status of a job and its changes, up to a final one. Throws the reason of `signal`, and errors that a
+   * retry cannot solve.
+   */
   async *watch(group: string, id: string, signal: AbortSignal | undefined): AsyncGenerator<JobStatusData, void> {
     for (const one of [this.#closed, signal]) if (one?.aborted) throw reasonOf(one);
     const unread: JobStatusData[] = [];

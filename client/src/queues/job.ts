@@ -9,16 +9,19 @@ export interface Job<Body = unknown, Progress = unknown> extends Message<Body> {
   readonly text: string;
   /** The number of this attempt, from 1. */
   readonly attempt: number;
-  /** Increases with every delivery of the group: a database that remembers the highest one can refuse a worker that was too slow. */
+  /**
+   * Increases with every delivery of the group: a database that remembers the highest one can refuse a worker that was
+   * too slow.
+   */
   readonly fencingToken: bigint;
   /**
-   * With which the message was published. If a node fails during a publish, and the client repeats it at another node, two jobs can have
-   * the same author and idempotency key. `undefined` for messages without one.
+   * With which the message was published. If a node fails during a publish, and the client repeats it at another node,
+   * two jobs can have the same author and idempotency key. `undefined` for messages without one.
    */
   readonly idempotencyKey: string | undefined;
   /**
-   * Aborted when the job should stop. The reason is `JobCancelled`, `JobTimedOut`, or an error that says that this worker has lost the job, for
-   * example because it had no connection for as long as a lease lasts.
+   * Aborted when the job should stop. The reason is `JobCancelled`, `JobTimedOut`, or an error that says that this
+   * worker has lost the job, for example because it had no connection for as long as a lease lasts.
    */
   readonly signal: AbortSignal;
   /**
@@ -35,8 +38,8 @@ export class JobRejected extends Error {
 }
 
 /**
- * Throw it in a job to choose when it is tried again: within a day, or immediately if `delayMs` is negative. After other errors, the time grows with
- * each attempt.
+ * Throw it in a job to choose when it is tried again: within a day, or immediately if `delayMs` is negative. After
+ * other errors, the time grows with each attempt.
  */
 export class RetryLater extends Error {
   override readonly name: string = 'RetryLater';

@@ -20,8 +20,8 @@ const jobsWithinMs = 1_000;
 const abandonMs = 5_000;
 
 /**
- * Waits for up to `count` jobs. Once `stop` is aborted, it returns none, and hands back those that are on their way: they would wait until
- * their leases end, and lose an attempt.
+ * Waits for up to `count` jobs. Once `stop` is aborted, it returns none, and hands back those that are on their way:
+ * they would wait until their leases end, and lose an attempt.
  */
 export async function leaseJobs(api: Api, group: string, count: number, stop: AbortSignal): Promise<JobData[]> {
   const call = new AbortController();
@@ -60,7 +60,10 @@ async function release(api: Api, group: string, jobs: readonly JobData[]): Promi
   await callQueues(api, 'Settle', { group, settlements }, { retryForMs: jobsWithinMs });
 }
 
-/** Releases the jobs of a request whose response was not received. Never rejects: servers of release 0.2.0 lack this method. */
+/**
+ * Releases the jobs of a request whose response was not received. Never rejects: servers of release 0.2.0 lack this
+ * method.
+ */
 async function abandon(api: Api, group: string, leaseRequest: string): Promise<void> {
   await callQueues(api, 'Abandon', { group, leaseRequest }, { retryForMs: 0, timeoutMs: abandonMs }).catch(
     () => undefined,

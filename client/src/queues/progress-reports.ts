@@ -3,14 +3,19 @@ import type { Api } from '../transport/api.ts';
 import { pause } from '../transport/retry.ts';
 import { callQueues, jobsPerCall } from './queue-call.ts';
 
-/** Time between two calls, in milliseconds. Each counts for the rate limit, which the worker needs for its settlements. */
+/**
+ * Time between two calls, in milliseconds. Each counts for the rate limit, which the worker needs for its settlements.
+ */
 const everyMs = 250;
 /** How long a job waits for a call at most, in milliseconds. */
 const timeoutMs = 2_000;
 /** Time between two pauses of a millisecond, in milliseconds: they slow a job down by a few percent. */
 const yieldMs = 50;
 
-/** Sends the latest progress of a worker's jobs, for all of them in one call. Progress is not stored, so a call that fails is not retried. */
+/**
+ * Sends the latest progress of a worker's jobs, for all of them in one call. Progress is not stored, so a call that
+ * fails is not retried.
+ */
 export class ProgressReports {
   readonly #api: Api;
   readonly #group: string;

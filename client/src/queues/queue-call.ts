@@ -3,7 +3,10 @@ import { uncompressed } from '../transport/uncompressed.ts';
 
 /** Most jobs in one call: the API's limit. */
 export const jobsPerCall = 100;
-/** How long the server waits for news before it responds to a long poll, in milliseconds. Below the limits of proxies on the way. */
+/**
+ * How long the server waits for news before it responds to a long poll, in milliseconds. Below the limits of proxies on
+ * the way.
+ */
 export const waitMs = 20_000;
 
 /** Calls a method of `grapevine.v1.Queues`, and returns its response. `moreHeaders` is called for each attempt. */

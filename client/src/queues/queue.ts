@@ -27,13 +27,19 @@ export interface WorkOptions {
   readonly concurrency?: number;
   /** Ends the work: no further jobs start, and `work` returns when those in progress are settled. */
   readonly signal?: AbortSignal;
-  /** Called when the lease of a job ends before the job does. The error says why, and what to do. Default: `console.warn`. */
+  /**
+   * Called when the lease of a job ends before the job does. The error says why, and what to do. Default:
+   * `console.warn`.
+   */
   readonly onLeaseLost?: (error: Error, job: Job) => void;
-  /** Called with what a job has thrown, or `JobTimedOut`. Not for jobs that are postponed or cancelled. If it fails, `work` ends with its error. */
+  /**
+   * Called with what a job has thrown, or `JobTimedOut`. Not for jobs that are postponed or cancelled. If it fails,
+   * `work` ends with its error.
+   */
   readonly onError?: (error: unknown, job: Job) => unknown;
   /**
-   * Longest time for an attempt, in milliseconds. Then `job.signal` is aborted, the attempt fails, and the worker continues without waiting for
-   * the function. Default: none.
+   * Longest time for an attempt, in milliseconds. Then `job.signal` is aborted, the attempt fails, and the worker
+   * continues without waiting for the function. Default: none.
    */
   readonly timeoutMs?: number;
   /** Lets a client without `encryption` get encrypted jobs as they are, to pass them on. Otherwise they fail. */
@@ -67,7 +73,10 @@ export interface GroupSettings {
   readonly maxInFlight?: number;
   /** Null ends the limit. */
   readonly rateLimit?: RateLimit | null;
-  /** With about so many unsettled messages, publishes to its topics wait, and then fail with `QUEUE_FULL`. Null ends the limit. */
+  /**
+   * With about so many unsettled messages, publishes to its topics wait, and then fail with `QUEUE_FULL`. Null ends the
+   * limit.
+   */
   readonly maxDepth?: number | null;
   /** Keeps the results of all jobs, also of those that do not ask for it. */
   readonly keepResults?: boolean;
@@ -166,8 +175,8 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
   }
 
   /**
-   * Ends the group: its messages are not delivered any more, and retention can erase them. `work` then throws `NO_GROUP` until the group is defined
-   * again. It starts as a new one.
+   * Ends the group: its messages are not delivered any more, and retention can erase them. `work` then throws
+   * `NO_GROUP` until the group is defined again. It starts as a new one.
    */
   async remove(): Promise<void> {
     await this.#call('Remove', {});
@@ -186,7 +195,10 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
     return this.#api.sealing?.openDeadLetters(this.#group, page) ?? page;
   }
 
-  /** Publishes one dead letter once more, and returns the new job. Throws `NOT_FOUND` if it was redriven or discarded before. */
+  /**
+   * Publishes one dead letter once more, and returns the new job. Throws `NOT_FOUND` if it was redriven or discarded
+   * before.
+   */
   async redrive<Result extends JobResult = JobResult, Progress extends JobProgress = JobProgress>(
     letterId: string,
   ): Promise<JobHandle<Result, Progress>> {
@@ -217,9 +229,10 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
   }
 
   /**
-   * Calls `handle` with one job after another. A job is done when it returns, with that value as its result, and is repeated later if it throws; `JobRejected` gives it
-   * up. A job may take hours, and is never delivered again once it is settled, but can be repeated if this process dies. Returns after
-   * `signal` or `close()`; throws `GrapevineError` for errors that retries cannot solve, such as `FORBIDDEN`.
+   * Calls `handle` with one job after another. A job is done when it returns, with that value as its result, and is
+   * repeated later if it throws; `JobRejected` gives it up. A job may take hours, and is never delivered again once it
+   * is settled, but can be repeated if this process dies. Returns after `signal` or `close()`; throws `GrapevineError`
+   * for errors that retries cannot solve, such as `FORBIDDEN`.
    */
   async work<Body extends Received<JobBody> = Received<JobBody>>(
     handle: (job: Job<Body, JobProgress>) => JobResult | PromiseLike<JobResult>,
@@ -259,7 +272,10 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
   }
 }
 
-/** Returns milliseconds since 1970. Throws `RangeError` for an invalid date, which JSON would turn into 1970: a replay would repeat everything. */
+/**
+ * Returns milliseconds since 1970. Throws `RangeError` for an invalid date, which JSON would turn into 1970: a replay
+ * would repeat everything.
+ */
 function msOf(time: Date): number {
   const ms = time.getTime();
   if (Number.isNaN(ms)) throw new RangeError('Expected a valid date.');

@@ -27,14 +27,19 @@ export interface Settler {
 
 /** Retries of a settlement end after this time, in milliseconds: another worker then has the job. */
 const settleForMs = 60_000;
-/** Longest wait of settlements for more, in milliseconds. Their jobs are delivered again if the worker crashes meanwhile. */
+/**
+ * Longest wait of settlements for more, in milliseconds. Their jobs are delivered again if the worker crashes
+ * meanwhile.
+ */
 const maxGatherMs = 50;
-/** Characters of results in one call. With three bytes each, they stay below the gateway's default limit for a request. */
+/**
+ * Characters of results in one call. With three bytes each, they stay below the gateway's default limit for a request.
+ */
 const maxResultCharacters = 256 * 1024;
 
 /**
- * Sends the settlements of a worker, one call at a time. Those that are made meanwhile share the next call. A call costs a signature, and a flush on
- * every node, so a worker that is ahead pauses after a call for as long as that took.
+ * Sends the settlements of a worker, one call at a time. Those that are made meanwhile share the next call. A call
+ * costs a signature, and a flush on every node, so a worker that is ahead pauses after a call for as long as that took.
  */
 export class Settlements {
   readonly #api: Api;

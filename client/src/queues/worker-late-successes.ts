@@ -5,8 +5,8 @@ import type { Settlement } from './settlements.ts';
 const most = 100;
 
 /**
- * Jobs that a worker has completed after their leases had ended. The next attempt may be on its way to the same worker by then, which need not
- * do the job again.
+ * Jobs that a worker has completed after their leases had ended. The next attempt may be on its way to the same worker
+ * by then, which need not do the job again.
  */
 export class LateSuccesses {
   /** The attempt that succeeded, by run. */
@@ -18,7 +18,10 @@ export class LateSuccesses {
     if (this.#attempts.size > most && oldest !== undefined) this.#attempts.delete(oldest);
   }
 
-  /** Returns the settlement of the attempt before this one, with its result, if that has succeeded here. A replay begins with the first attempt again. */
+  /**
+   * Returns the settlement of the attempt before this one, with its result, if that has succeeded here. A replay begins
+   * with the first attempt again.
+   */
   take(job: Job): Settlement | undefined {
     const [attempt, settlement] = this.#attempts.get(runOf(job)) ?? [];
     this.#attempts.delete(runOf(job));

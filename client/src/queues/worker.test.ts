@@ -211,7 +211,10 @@ test('a worker stops leasing when its settlements are a whole call behind', asyn
   assert.equal(calls.Lease, 101);
 });
 
-/** Returns how many `Settle` calls a worker has sent 0 and 10 ms after the first, which takes 10 ms. It gets two jobs, one after the other. */
+/**
+ * Returns how many `Settle` calls a worker has sent 0 and 10 ms after the first, which takes 10 ms. It gets two jobs,
+ * one after the other.
+ */
 async function settlesAfter(t, { key = '', concurrency = 1 }) {
   const first = Promise.withResolvers();
   const respond = (method, call) => {

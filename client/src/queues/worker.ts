@@ -70,7 +70,8 @@ export class Worker {
     const concurrency = this.#concurrency;
     signal.addEventListener('abort', () => this.#changed());
     while (!signal.aborted) {
-      // The next jobs are leased while one call settles the last ones. A worker whose settlements fall further behind waits for them.
+      // The next jobs are leased while one call settles the last ones. A worker whose settlements fall further behind
+      // waits for them.
       const count = Math.min(concurrency - this.#active, concurrency + jobsPerCall - this.#leases.size);
       // Under the rate limit, a lease would use up the calls that settlements need.
       if (count > 0 && !this.#settlements.isRateLimited) await this.#fetch(count).catch((error) => this.#fail(error));

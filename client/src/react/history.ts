@@ -60,7 +60,10 @@ export class History<Body> {
     this.#thin();
   }
 
-  /** Adds a live message. It belongs at the end, unless its node was cut off; then an older page can have had it already. */
+  /**
+   * Adds a live message. It belongs at the end, unless its node was cut off; then an older page can have had it
+   * already.
+   */
   add(message: Message<Body>): void {
     if (this.#erased.has(message.id)) return;
     const place = this.#placeOf(+message.createdAt + 1);

@@ -1,6 +1,6 @@
 /**
- * Keeps calls with the same name in order, although a request can be retried or overtaken. While one is under way, later
- * ones wait. They then start in the same turn, so that the client sends them in one batch.
+ * Keeps calls with the same name in order, although a request can be retried or overtaken. While one is under way,
+ * later ones wait. They then start in the same turn, so that the client sends them in one batch.
  */
 export class InOrder {
   /** By name, the calls that wait. A name is here while one of its calls is under way. */

@@ -8,8 +8,8 @@ import type { GrapevineError, Message, UnsentMessage } from '../connect.ts';
  */
 export const writeHeader = 'write-id';
 /**
- * The header of an edit, with the time of the first version in ISO 8601. It only tells readers that this version is in an older page. Authors
- * choose it, so it never decides the time or the place of a message.
+ * The header of an edit, with the time of the first version in ISO 8601. It only tells readers that this version is in
+ * an older page. Authors choose it, so it never decides the time or the place of a message.
  */
 export const editHeader = 'edit-of';
 

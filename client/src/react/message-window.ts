@@ -167,7 +167,9 @@ export class MessageWindow<Body> implements Model<WindowValue<Body>> {
     }
   }
 
-  /** Reads older pages until `count` messages are listed. Pages contain versions, so they grow while too few are new. */
+  /**
+   * Reads older pages until `count` messages are listed. Pages contain versions, so they grow while too few are new.
+   */
   async #fill(history: History<Body>, count: number, signal: AbortSignal): Promise<void> {
     for (let pages = 0; pages < maxPages && history.older !== undefined && !signal.aborted; pages++) {
       const { older } = history;

@@ -9,8 +9,8 @@ const userIsGone = ['UNAUTHENTICATED', 'SIGNED_OUT', 'REVOKED'];
 export type StoreName = readonly unknown[];
 
 /**
- * The stores of a provider, by name. A store exists only while a mounted component uses it. Rendering creates none, so a
- * server opens no connection and keeps nothing between requests.
+ * The stores of a provider, by name. A store exists only while a mounted component uses it. Rendering creates none, so
+ * a server opens no connection and keeps nothing between requests.
  */
 export class Stores {
   readonly client: Grapevine;
@@ -45,7 +45,9 @@ export class Stores {
     return this.#stores.get(JSON.stringify(name))?.live as Live<Value> | undefined;
   }
 
-  /** Calls `listener` after each change of a store, which it creates if necessary. Returns a function that ends this. */
+  /**
+   * Calls `listener` after each change of a store, which it creates if necessary. Returns a function that ends this.
+   */
   subscribe<Value>(name: StoreName, create: CreateModel<Value>, listener: () => void): () => void {
     const key = JSON.stringify(name);
     const store = this.#stores.get(key) ?? new Store<unknown>(create);
@@ -65,8 +67,9 @@ export class Stores {
   }
 
   /**
-   * The client reports new permissions and a user who has left in the same way, and any call tells them apart. A refused
-   * call makes the client fetch another token and report that too, so the stores do not read unless this one works.
+   * The client reports new permissions and a user who has left in the same way, and any call tells them apart. A
+   * refused call makes the client fetch another token and report that too, so the stores do not read unless this one
+   * works.
    */
   async #afterTokenChange(): Promise<void> {
     if (this.#unchecked++ > 0) return;

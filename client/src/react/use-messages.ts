@@ -26,8 +26,8 @@ interface Writes<Body> {
    */
   readonly send: (body: Body | Blob | Uint8Array, options?: WriteOptions) => Promise<void>;
   /**
-   * Replaces a message that has a key, in the same way. It keeps its headers unless `options` has others, and its content
-   * type if the body stays of the same kind: text, JSON or bytes.
+   * Replaces a message that has a key, in the same way. It keeps its headers unless `options` has others, and its
+   * content type if the body stays of the same kind: text, JSON or bytes.
    */
   readonly edit: (
     message: ListedMessage<Body>,

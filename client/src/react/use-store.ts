@@ -27,7 +27,7 @@ export function useStore<Value, Data extends object = never>(
 ): Live<Value> {
   const stores = useStores();
   const key = name && JSON.stringify(name);
-  // biome-ignore lint/correctness/useExhaustiveDependencies: the key stands for `create`, and later data is not initial.
+  // biome-ignore lint/correctness/useExhaustiveDependencies: the key stands for `create`; later data is not initial.
   const [subscribe, read, readOnServer] = useMemo(() => {
     const usable = () => (initial !== undefined && mayUse(stores, initial) ? initial : undefined);
     const first = usable();

@@ -1,4 +1,7 @@
-/** Gives a generator its `ready`, and lets `return` abort `ended` at once: a generator would wait for its next item first. */
+/**
+ * Gives a generator its `ready`, and lets `return` abort `ended` at once: a generator would wait for its next item
+ * first.
+ */
 export function asSubscription<Item>(items: AsyncGenerator<Item, void>, ready: Promise<void>, ended: AbortController) {
   const finish = items.return.bind(items);
   items.return = (value) => {

@@ -9,7 +9,10 @@ interface PlacedMessageData extends MessageData {
   readonly seq: number;
 }
 
-/** Reads a message at a node that has everything that `required` covers, and makes later reads of this client include it. */
+/**
+ * Reads a message at a node that has everything that `required` covers, and makes later reads of this client include
+ * it.
+ */
 export async function readMessage<Body>(
   api: Api,
   id: string,

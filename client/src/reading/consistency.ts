@@ -1,7 +1,7 @@
 /**
- * A consistency token says how many entries of each origin a response covered: version u8, count u16, then per origin 16
- * bytes and a 48-bit size, sorted by origin, in base64url. This client combines the tokens of responses that overlap, so that
- * later reads include all of them.
+ * A consistency token says how many entries of each origin a response covered: version u8, count u16, then per origin
+ * 16 bytes and a 48-bit size, sorted by origin, in base64url. This client combines the tokens of responses that
+ * overlap, so that later reads include all of them.
  */
 const version = 1;
 const headerBytes = 3;
@@ -14,7 +14,9 @@ const maxApart = 100;
 /** Everything that a client has written and read. */
 export class Coverage {
   #token: string | undefined;
-  /** By subscription. Combining the token of every message would take longer than everything else that is done with it. */
+  /**
+   * By subscription. Combining the token of every message would take longer than everything else that is done with it.
+   */
   readonly #latest = new Map<object, string>();
   /** What reads do not wait for. It is kept, because the tokens of open subscriptions still include it. */
   #abandoned: string | undefined;
@@ -34,7 +36,10 @@ export class Coverage {
     return true;
   }
 
-  /** `required`: the token that the request contained, if the response covers it. Otherwise both are combined, which makes the token longer. */
+  /**
+   * `required`: the token that the request contained, if the response covers it. Otherwise both are combined, which
+   * makes the token longer.
+   */
   add(token: string, required?: string): void {
     this.#token = required !== undefined && required === this.#token ? token : combineTokens(this.#token, token);
   }

@@ -5,8 +5,8 @@ import { pause, pauseMs } from '../transport/retry.ts';
 const lastAttempt = 3;
 
 /**
- * Calls give up after 30 s, but a follower of a topic waits for the end of any outage. Throws errors that a retry cannot
- * solve, and when `signal` is aborted.
+ * Calls give up after 30 s, but a follower of a topic waits for the end of any outage. Throws errors that a retry
+ * cannot solve, and when `signal` is aborted.
  */
 export async function keepTrying<Result>(read: () => Promise<Result>, signal: AbortSignal): Promise<Result> {
   for (let attempt = 0; ; attempt++) {

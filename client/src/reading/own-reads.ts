@@ -7,7 +7,10 @@ type Read<Data> = (consistencyToken: string | undefined, options: CallOptions) =
 /** Reads that include everything that the client has written and read, unless no node has it any more. */
 export class OwnReads {
   readonly #coverage: Coverage;
-  /** When reads began to fail with `NOT_YET`. It spans calls, because the application may abort each before its last retry. */
+  /**
+   * When reads began to fail with `NOT_YET`. It spans calls, because the application may abort each before its last
+   * retry.
+   */
   #missingSinceMs: number | undefined;
 
   constructor(coverage: Coverage) {
@@ -15,8 +18,8 @@ export class OwnReads {
   }
 
   /**
-   * Calls `read` with the client's token. If no node has what it covers for `retryForMs`, one call throws `NOT_YET` with the reason, and all others
-   * continue without these messages.
+   * Calls `read` with the client's token. If no node has what it covers for `retryForMs`, one call throws `NOT_YET`
+   * with the reason, and all others continue without these messages.
    */
   async read<Data>(read: Read<Data>, options: CallOptions): Promise<Data> {
     const { token } = this.#coverage;

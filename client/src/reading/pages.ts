@@ -5,8 +5,8 @@ import { opened } from '../sealing.ts';
 import type { Api, CallOptions } from '../transport/api.ts';
 
 /**
- * A node finds `key` and times by an index. For `author` and `headers` it examines about 500 messages for each page, which can then have fewer
- * messages than requested, or none, although more follow.
+ * A node finds `key` and times by an index. For `author` and `headers` it examines about 500 messages for each page,
+ * which can then have fewer messages than requested, or none, although more follow.
  */
 export interface PageFilter extends MessageFilter {
   /** The earliest `createdAt`, inclusive. */

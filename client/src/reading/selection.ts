@@ -20,7 +20,10 @@ export function selectionRequest(
   return { query: ofSelection, variables: { topics, filter } };
 }
 
-/** Returns a topic name for reading the present position. The token of any page covers all topics, even if its own has no messages. */
+/**
+ * Returns a topic name for reading the present position. The token of any page covers all topics, even if its own has
+ * no messages.
+ */
 export function anyTopicOf([first = '*']: readonly string[]): string {
   return String(first).replace(/\*$/, '-');
 }

@@ -27,8 +27,8 @@ export interface SubscribeOptions {
 /** The items of a subscription, for a `for await` loop. */
 export interface Subscription<Item> extends AsyncGenerator<Item, void> {
   /**
-   * Resolves when the subscription has begun, so that it includes what any client publishes from then on, or when it was ended. Waits during an
-   * outage, and rejects with an error that a retry cannot solve.
+   * Resolves when the subscription has begun, so that it includes what any client publishes from then on, or when it
+   * was ended. Waits during an outage, and rejects with an error that a retry cannot solve.
    */
   readonly ready: Promise<void>;
 }
@@ -38,7 +38,9 @@ export interface LiveMessage<Body = unknown> extends Message<Body> {
   readonly consistencyToken: string;
 }
 
-/** A message was erased. Save `consistencyToken` and pass it as `since` to resume; some erasures can then be repeated. */
+/**
+ * A message was erased. Save `consistencyToken` and pass it as `since` to resume; some erasures can then be repeated.
+ */
 export interface Erasure {
   readonly id: string;
   readonly consistencyToken: string;
@@ -103,7 +105,10 @@ class StartPosition {
   }
 }
 
-/** The subscriptions of a client. Each continues after its last event when its stream has ended, so it loses and repeats nothing. */
+/**
+ * The subscriptions of a client. Each continues after its last event when its stream has ended, so it loses and repeats
+ * nothing.
+ */
 export class Subscriptions {
   readonly #api: Api;
   readonly #streams: Streams;
@@ -156,8 +161,8 @@ export class Subscriptions {
   }
 
   /**
-   * Resolves when the subscriptions that were opened before include what is published from now on. They cannot if there is no
-   * connection; then there is none for publishing, either.
+   * Resolves when the subscriptions that were opened before include what is published from now on. They cannot if there
+   * is no connection; then there is none for publishing, either.
    */
   async started(): Promise<void> {
     const starts = [...this.#starting].map(async (start) => {
@@ -201,7 +206,8 @@ export class Subscriptions {
     let isChecked = failIfExpired;
     for (let attempt = 0; ; ) {
       try {
-        // Servers confirm a subscription before they ask a node, if at all. Without this read, each retry would count as the end of the outage.
+        // Servers confirm a subscription before they ask a node, if at all. Without this read, each retry would count
+        // as the end of the outage.
         if (wasRefused) await this.#endOf(anyTopicOf(topics), undefined, signal);
         wasRefused = false;
         const stream = this.#streams.read<{ event: Event }>(
@@ -232,7 +238,9 @@ export class Subscriptions {
     }
   }
 
-  /** The position after everything that this client has written and read, as far as a node has it: the rest may be lost. */
+  /**
+   * The position after everything that this client has written and read, as far as a node has it: the rest may be lost.
+   */
   async #present(topic: string, signal: AbortSignal): Promise<string> {
     try {
       return await this.#endOf(topic, this.#api.coverage.token, signal);

@@ -6,7 +6,10 @@ const url = 'http://gateway.invalid';
 const noTopics = { data: { topics: { edges: [], pageInfo: { hasNextPage: false } } } };
 const forbidden = { errors: [{ message: 'Not for you.', extensions: { code: 'FORBIDDEN' } }] };
 
-/** A client whose function for tokens returns or throws `issued`, one by one. Its server lets the tokens in `allowed` read. */
+/**
+ * A client whose function for tokens returns or throws `issued`, one by one. Its server lets the tokens in `allowed`
+ * read.
+ */
 function clientWith(issued, allowed) {
   const sent = [];
   const token = () => {

@@ -19,10 +19,16 @@ import { checkMs } from './waking.ts';
 
 export const graphqlPath = '/web/graphql';
 
-/** An attempt is brief only if this many milliseconds are left for retries: for itself, a short upload, and the pause after it. */
+/**
+ * An attempt is brief only if this many milliseconds are left for retries: for itself, a short upload, and the pause
+ * after it.
+ */
 const briefIfLeftMs = briefMs + 4_000;
 
-/** A long poll that is refused for its token after this time, in milliseconds, was accepted at first: the token has expired during its wait. */
+/**
+ * A long poll that is refused for its token after this time, in milliseconds, was accepted at first: the token has
+ * expired during its wait.
+ */
 const refusedLaterMs = 1_000;
 
 /** Browsers keep up to so many connections to a host. */
@@ -42,9 +48,9 @@ export interface ApiOptions {
    */
   readonly subject?: string | undefined;
   /**
-   * Is called when calls fail and are retried, with the error, and without one as soon as they succeed again: for example to
-   * show that the application is offline. An error that is not `retryable` needs other credentials: `SIGNED_OUT` when the user's
-   * session has ended, or why the outbox cannot send.
+   * Is called when calls fail and are retried, with the error, and without one as soon as they succeed again: for
+   * example to show that the application is offline. An error that is not `retryable` needs other credentials:
+   * `SIGNED_OUT` when the user's session has ended, or why the outbox cannot send.
    */
   readonly onConnection?: (error: GrapevineError | undefined) => void;
   /** Replaces the platform's `fetch`. */
@@ -62,14 +68,18 @@ export interface Call {
   /** A function returns the headers for each attempt. */
   readonly headers?: JsonRequest['headers'] | (() => JsonRequest['headers']);
   /**
-   * Returns the error that a response contains although its status says success. With `mayRenew`, the error `FORBIDDEN` is not final: the call is
-   * sent again with a new token, or if there is none, this function gets the same response without `mayRenew`.
+   * Returns the error that a response contains although its status says success. With `mayRenew`, the error `FORBIDDEN`
+   * is not final: the call is sent again with a new token, or if there is none, this function gets the same response
+   * without `mayRenew`.
    */
   readonly errorIn?: (response: unknown, mayRenew: boolean) => GrapevineError | undefined;
 }
 
 export interface CallOptions extends RequestOptions {
-  /** Retries begin no later than this after the first attempt, in milliseconds. Pass 0 for a call that is not safe to repeat. */
+  /**
+   * Retries begin no later than this after the first attempt, in milliseconds. Pass 0 for a call that is not safe to
+   * repeat.
+   */
   readonly retryForMs: number;
   /** Is called with the error before each pause between two attempts. */
   readonly onRetry?: (error: GrapevineError) => void;
@@ -128,7 +138,8 @@ export class Api {
 
   /**
    * Retries now, and finds out whether the connections that `fetch` keeps open still work. If not, the waiting
-   * requests are sent again. `fetch` closes a connection only when a request on it is aborted, so this sends one on each.
+   * requests are sent again. `fetch` closes a connection only when a request on it is aborted, so this sends one on
+   * each.
    */
   async reconnect(): Promise<void> {
     for (const end of this.#pauses) end();
@@ -234,7 +245,10 @@ export class Api {
     return inTime(this.credentials.token(), signal);
   }
 
-  /** Asks the application for a token instead of one that got `FORBIDDEN`. Returns whether another one has arrived in time. */
+  /**
+   * Asks the application for a token instead of one that got `FORBIDDEN`. Returns whether another one has arrived in
+   * time.
+   */
   replaceToken(forbidden: string, signal: AbortSignal | undefined): Promise<boolean> {
     return unlessAborted(
       inTime(this.credentials.replace(forbidden), undefined).catch(() => false),
@@ -273,7 +287,10 @@ function graphqlErrorIn(response: unknown): GrapevineError | undefined {
   return error === undefined ? undefined : errorFrom(error, 'The request failed.');
 }
 
-/** Limits the wait for the application's function for tokens. A retry waits for the same call of it, because it may ask a person to sign in. */
+/**
+ * Limits the wait for the application's function for tokens. A retry waits for the same call of it, because it may ask
+ * a person to sign in.
+ */
 async function inTime<Result>(waiting: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const late = new Promise<never>((_resolve, reject) => {

@@ -5,7 +5,10 @@ const probeMs = 3_000;
 
 export type ConnectionListener = (error: GrapevineError | undefined) => void;
 
-/** Combines the state of a client's parts, which are its calls and each subscription, and reports when the whole stops or resumes working. */
+/**
+ * Combines the state of a client's parts, which are its calls and each subscription, and reports when the whole stops
+ * or resumes working.
+ */
 export class ConnectionState {
   readonly #failing = new Map<object, GrapevineError>();
   readonly #listeners = new Set<ConnectionListener>();
@@ -55,7 +58,10 @@ export class ConnectionState {
     this.#failing.delete(part);
   }
 
-  /** An outage is reported once, with its first error. One that retries cannot solve takes its place, because the user has to act. */
+  /**
+   * An outage is reported once, with its first error. One that retries cannot solve takes its place, because the user
+   * has to act.
+   */
   #update(): void {
     const errors = [...this.#failing.values()];
     const error = errors.filter(({ retryable }) => !retryable).pop() ?? errors[0];

@@ -13,7 +13,10 @@ const timeoutMs = 10_000;
 export interface SignInOptions {
   /** The page to come back to; the current one when absent. */
   readonly returnTo?: string;
-  /** Makes the provider ask for the password or the account, although it knows the user. `create` opens its registration; `none` returns without showing a page. */
+  /**
+   * Makes the provider ask for the password or the account, although it knows the user. `create` opens its
+   * registration; `none` returns without showing a page.
+   */
   readonly prompt?: 'login' | 'select_account' | 'consent' | 'create' | 'none';
   /** For the provider, such as `login_hint`. The gateway passes on those in `gateway.auth.signIn.pageParameters`. */
   readonly parameters?: Readonly<Record<string, string>>;
@@ -25,17 +28,24 @@ export interface SignOutOptions {
 }
 
 /**
- * The session in the gateway's cookie. A client belongs to the first user that it sees: if another one signs in in another tab, it is signed out, so
- * that nothing of the first is sent or shown as the second's.
+ * The session in the gateway's cookie. A client belongs to the first user that it sees: if another one signs in in
+ * another tab, it is signed out, so that nothing of the first is sent or shown as the second's.
  */
 export interface Session {
-  /** Who is signed in; undefined if there is no session. While the gateway is unreachable, it is the last known user. */
+  /**
+   * Who is signed in; undefined if there is no session. While the gateway is unreachable, it is the last known user.
+   */
   user(): Promise<User | undefined>;
-  /** Calls `listener` as soon as it is known who is signed in, and whenever that changes. Returns a function that ends this. */
+  /**
+   * Calls `listener` as soon as it is known who is signed in, and whenever that changes. Returns a function that ends
+   * this.
+   */
   watch(listener: (user: User | undefined) => void): () => void;
   /** Leaves the page for the provider's. */
   signIn(options?: SignInOptions): void;
-  /** Ends the session in all tabs, and revokes it. If this throws, `user` tells whether the browser is still signed in. */
+  /**
+   * Ends the session in all tabs, and revokes it. If this throws, `user` tells whether the browser is still signed in.
+   */
   signOut(options?: SignOutOptions): Promise<void>;
 }
 
@@ -119,7 +129,10 @@ export class CookieSession implements Session {
     return state.tag;
   }
 
-  /** The tag of the user to whom this client belongs, also after the session has ended; undefined if there never was one. */
+  /**
+   * The tag of the user to whom this client belongs, also after the session has ended; undefined if there never was
+   * one.
+   */
   async owner(): Promise<string | undefined> {
     if (this.#owner === undefined) await this.user();
     return this.#owner;

@@ -75,7 +75,9 @@ export class Credentials {
     return this.#token;
   }
 
-  /** Throws `UNAUTHENTICATED` if there is no usable token, and `CONNECTION_FAILED` if the application's function fails. */
+  /**
+   * Throws `UNAUTHENTICATED` if there is no usable token, and `CONNECTION_FAILED` if the application's function fails.
+   */
   async token(): Promise<string> {
     return this.#token ?? this.#next();
   }
@@ -85,7 +87,10 @@ export class Credentials {
     if (this.#token === refused) this.#token = undefined;
   }
 
-  /** Gets a token that is issued after this call. The current one stays in use until then, and if this throws, as `token` does. */
+  /**
+   * Gets a token that is issued after this call. The current one stays in use until then, and if this throws, as
+   * `token` does.
+   */
   async renew(): Promise<string> {
     await this.#loading?.catch(() => undefined);
     const token = await this.#next();
@@ -93,7 +98,10 @@ export class Credentials {
     return token;
   }
 
-  /** Tries to replace a token that lacks a permission, and returns whether there is another one. If not, it is still good for other calls. */
+  /**
+   * Tries to replace a token that lacks a permission, and returns whether there is another one. If not, it is still
+   * good for other calls.
+   */
   async replace(forbidden: string): Promise<boolean> {
     if (this.#token === forbidden) await this.#next().catch(() => undefined);
     return this.#token !== forbidden;
@@ -139,7 +147,8 @@ export class Credentials {
     try {
       token = typeof this.#source === 'function' ? await this.#source() : this.#source;
     } catch (error) {
-      // Usually it could not reach its own server. An error of ours is thrown as it is, so that the application can end retries.
+      // Usually it could not reach its own server. An error of ours is thrown as it is, so that the application can end
+      // retries.
       if (error instanceof GrapevineError) throw error;
       throw new GrapevineError('CONNECTION_FAILED', `The function for new tokens failed: ${String(error)}`);
     }

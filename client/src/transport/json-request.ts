@@ -78,8 +78,8 @@ export function isTooLarge(error: unknown): error is GrapevineError {
 }
 
 /**
- * Sends one request and returns the JSON of its response; undefined for status 204. Throws `GrapevineError` for an error status, and the reason of
- * `signal` when that is aborted.
+ * Sends one request and returns the JSON of its response; undefined for status 204. Throws `GrapevineError` for an
+ * error status, and the reason of `signal` when that is aborted.
  */
 export async function sendJson(
   fetch: Fetch,
@@ -166,7 +166,9 @@ function throwIfAborted(signal: AbortSignal | undefined): void {
   if (signal?.aborted === true) throw reasonOf(signal);
 }
 
-/** The code for a response without one: not from the gateway, but from something in front of it or at a wrong address. */
+/**
+ * The code for a response without one: not from the gateway, but from something in front of it or at a wrong address.
+ */
 function codeOf(status: number): ErrorCode {
   if (status === 404) return 'NOT_FOUND';
   return status >= 400 && status < 500 && status !== 408 && status !== 429 ? 'BAD_REQUEST' : 'UPSTREAM_FAILED';

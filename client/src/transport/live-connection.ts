@@ -25,14 +25,15 @@ export type SocketConstructor = new (url: string, protocols: string[]) => Socket
 /** Subscriptions on one connection: the server's limit. */
 const maxSubscriptions = 100;
 /**
- * The server closes a connection whose client sends more than 200 messages at once, or more than 20 a second. The client stays below that, because
- * the network can bunch messages together.
+ * The server closes a connection whose client sends more than 200 messages at once, or more than 20 a second. The
+ * client stays below that, because the network can bunch messages together.
  */
 const messageBurst = 180;
 const messagesPerSecond = 18;
 /**
- * A connection without subscriptions stays open for this many milliseconds, because the next one often follows: a program adds a job, waits for its
- * result, and adds another. Standard WebSockets keep Node running, so a program that does not call `close` exits this much later.
+ * A connection without subscriptions stays open for this many milliseconds, because the next one often follows: a
+ * program adds a job, waits for its result, and adds another. Standard WebSockets keep Node running, so a program that
+ * does not call `close` exits this much later.
  */
 const lingerMs = 1_000;
 

@@ -4,11 +4,16 @@ import { whenAborted } from './when-aborted.ts';
 /** How long `publish` and reads retry, in milliseconds: a restarted server is back by then. */
 export const retryForMs = 30_000;
 
-/** Pauses double from the first to the longest, in milliseconds, with jitter so that clients do not return all at once. */
+/**
+ * Pauses double from the first to the longest, in milliseconds, with jitter so that clients do not return all at once.
+ */
 const firstPauseMs = 250;
 const longestPauseMs = 10_000;
 
-/** Time for a response to begin in a brief attempt, in milliseconds: longer than the servers need to leave a frozen BFF or node. */
+/**
+ * Time for a response to begin in a brief attempt, in milliseconds: longer than the servers need to leave a frozen BFF
+ * or node.
+ */
 export const briefMs = 8_000;
 /** After so many brief attempts, the call or the network may just be slow. */
 const briefAttempts = 3;

@@ -1,4 +1,7 @@
-/** The client pings the server in this interval, in milliseconds. A frozen server is noticed after two intervals at the latest. */
+/**
+ * The client pings the server in this interval, in milliseconds. A frozen server is noticed after two intervals at the
+ * latest.
+ */
 export const pingMs = 4_500;
 /** Intervals that a ping may stay without a response on a slow network: about half a minute. */
 const patientIntervals = 6;
@@ -6,8 +9,8 @@ const patientIntervals = 6;
 const memoryMs = 300_000;
 
 /**
- * How long the WebSockets of a client may be silent. On a slow network, one large message can delay a pong, and would do so on every new
- * connection. So after two losses in short succession, connections get more time for a while.
+ * How long the WebSockets of a client may be silent. On a slow network, one large message can delay a pong, and would
+ * do so on every new connection. So after two losses in short succession, connections get more time for a while.
  */
 export class SilenceLimit {
   #lostAtMs = Number.NEGATIVE_INFINITY;

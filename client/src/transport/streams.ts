@@ -8,7 +8,9 @@ import { SilenceLimit } from './silence-limit.ts';
 const maxWaiting = 1_000;
 const maxWaitingCharacters = 4 * 1024 * 1024;
 
-/** After this long, a connection counts as stable: when it is lost, the first retry comes soon again. In milliseconds. */
+/**
+ * After this long, a connection counts as stable: when it is lost, the first retry comes soon again. In milliseconds.
+ */
 const stableMs = 30_000;
 
 /** Reconnections in short succession that are no outage yet. Each makes the pause before the next one longer. */
@@ -66,7 +68,10 @@ export class Streams {
     throw new TypeError('This platform has no WebSocket. Pass one to connect(), for example that of the package ws.');
   }
 
-  /** A connection keeps the permissions of its token. So if `token` is another one, all streams return, and their readers open them again. */
+  /**
+   * A connection keeps the permissions of its token. So if `token` is another one, all streams return, and their
+   * readers open them again.
+   */
   switchToken(token: string | undefined): void {
     if (token === this.#token) return;
     this.#token = token;
@@ -80,9 +85,10 @@ export class Streams {
   }
 
   /**
-   * Yields the data of a subscription's results, those that wait together in one list. If too many wait or the token changes, it ends the
-   * subscription, and returns once they are read. Throws `GrapevineError` when the subscription ends for another reason, and the reason of `signal`
-   * when that is aborted. With `mayRenew`, a subscription that is forbidden from the start is tried once more with a new token.
+   * Yields the data of a subscription's results, those that wait together in one list. If too many wait or the token
+   * changes, it ends the subscription, and returns once they are read. Throws `GrapevineError` when the subscription
+   * ends for another reason, and the reason of `signal` when that is aborted. With `mayRenew`, a subscription that is
+   * forbidden from the start is tried once more with a new token.
    */
   async *read<Data>(
     query: string,
@@ -157,7 +163,10 @@ export class Streams {
     });
   }
 
-  /** Resolves when there is a connection again. All subscriptions wait for the same attempts, which end with the last of them. */
+  /**
+   * Resolves when there is a connection again. All subscriptions wait for the same attempts, which end with the last of
+   * them.
+   */
   async reconnected(signal: AbortSignal): Promise<void> {
     if (this.#reconnecting === undefined) {
       const stop = new AbortController();
@@ -188,7 +197,8 @@ export class Streams {
         if (attempt > 0 || this.#reconnects > quietReconnects) this.#api.connection.fails(this, last ?? lostError());
         // Before any request: a page that is being left would otherwise not get into the back/forward cache.
         await this.#api.pause(pauseMs(this.#reconnects++, last), signal);
-        // Browsers hide why a WebSocket was refused. This request gets the reason, and a new token if the last one has expired.
+        // Browsers hide why a WebSocket was refused. This request gets the reason, and a new token if the last one has
+        // expired.
         if (!this.#wasDead) await this.#api.ping({ signal, isBrief: isBriefAttempt(attempt) });
         this.#wasDead = false;
         const connection = this.#connection(await this.#access(signal));

@@ -1,8 +1,9 @@
 const callbacks = new WeakMap<AbortSignal, Set<() => void>>();
 
 /**
- * Calls `callback` when `signal` is aborted, or at once if it is. Returns a function that cancels this. Any number of calls can share a signal:
- * it gets one listener, because Node warns of more than ten. `AbortSignal.any` is missing in Node 20.0 and React Native.
+ * Calls `callback` when `signal` is aborted, or at once if it is. Returns a function that cancels this. Any number of
+ * calls can share a signal: it gets one listener, because Node warns of more than ten. `AbortSignal.any` is missing in
+ * Node 20.0 and React Native.
  */
 export function whenAborted(signal: AbortSignal, callback: () => void): () => void {
   if (signal.aborted) callback();
@@ -16,7 +17,10 @@ export function whenAborted(signal: AbortSignal, callback: () => void): () => vo
   };
 }
 
-/** Returns a controller that is aborted when one of `signals` is, with its reason. Abort it when it is no longer needed: that frees the signals. */
+/**
+ * Returns a controller that is aborted when one of `signals` is, with its reason. Abort it when it is no longer needed:
+ * that frees the signals.
+ */
 export function endedBy(...signals: readonly (AbortSignal | undefined)[]): AbortController {
   const ended = new AbortController();
   for (const signal of signals) {

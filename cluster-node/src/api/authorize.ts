@@ -8,8 +8,8 @@ import type { NodeFacade } from '../node-facade.ts';
 import { type ReadableViews, readableViews } from '../storage/views/readable-views.ts';
 
 /**
- * Returns the identity of a caller whose identity header passes `verifier` and that, over TLS, has a certificate of the configured authority.
- * Throws `UNAUTHENTICATED` for others.
+ * Returns the identity of a caller whose identity header passes `verifier` and that, over TLS, has a certificate of the
+ * configured authority. Throws `UNAUTHENTICATED` for others.
  */
 export function verifyCaller(verifier: IdentityVerifier, { socket, headers }: IncomingMessage): Identity {
   const problem = certificateProblem(socket);

@@ -34,8 +34,8 @@ function notYet(service: NodeFacade, waitMs: number): GrapevineError {
 }
 
 /**
- * Waits until this node has what the reader of a state has received from another one. Otherwise, it could take an older message for the newest
- * of its key, and the reader would keep that.
+ * Waits until this node has what the reader of a state has received from another one. Otherwise, it could take an older
+ * message for the newest of its key, and the reader would keep that.
  */
 export async function awaitPlace(service: NodeFacade, since: Vector): Promise<void> {
   await service.waitFor(since, stateWaitMs);
@@ -46,7 +46,8 @@ export async function awaitPlace(service: NodeFacade, since: Vector): Promise<vo
  * because another node may have reported them. Their number is limited, so that the next token still has room for all
  * origins of this node. Only a forged token exceeds that limit.
  *
- * Waits until this node knows which logs the token summarises, because it would send their messages again. Throws `NOT_YET` if that takes too long.
+ * Waits until this node knows which logs the token summarises, because it would send their messages again. Throws
+ * `NOT_YET` if that takes too long.
  */
 export async function resumeVector(service: NodeFacade, token: string | undefined): Promise<Vector | undefined> {
   if (token === undefined) return undefined;

@@ -48,7 +48,10 @@ export interface DispatcherOptions {
 
 const noQuery = z.strictObject({});
 
-/** Adds a route for each operation that has a handler. It checks the caller, decodes the request, calls the handler and sends its result. */
+/**
+ * Adds a route for each operation that has a handler. It checks the caller, decodes the request, calls the handler and
+ * sends its result.
+ */
 export function routeOperations(
   router: Router,
   handlers: Partial<Handlers<OperationName>>,
@@ -106,8 +109,9 @@ function hasConsistency(request: Partial<Consistency>): request is Consistency {
 }
 
 /**
- * Returns the maximum size of a request with messages, in bytes. It has room for one message of maximum size with all bytes escaped (6 bytes
- * each in JSON) and all its headers, and for full batches of ordinary messages. Beyond 32 MiB, parsing would block the node for too long.
+ * Returns the maximum size of a request with messages, in bytes. It has room for one message of maximum size with all
+ * bytes escaped (6 bytes each in JSON) and all its headers, and for full batches of ordinary messages. Beyond 32 MiB,
+ * parsing would block the node for too long.
  */
 function maxRequestBytes(maxBodyBytes: number): number {
   return Math.min(32 * 1024 * 1024, 1024 * 1024 + 16 * maxBodyBytes);

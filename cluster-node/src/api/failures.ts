@@ -11,7 +11,9 @@ export interface FailedRequest {
   readonly path: string;
 }
 
-/** Converts what a request has thrown into the error for its caller. Reports damaged data, and logs unexpected errors. */
+/**
+ * Converts what a request has thrown into the error for its caller. Reports damaged data, and logs unexpected errors.
+ */
 export class Failures {
   readonly #service: Pick<NodeFacade, 'suspect'>;
   readonly #logger: Logger;

@@ -4,7 +4,10 @@ import { Histogram, type Registry } from 'prom-client';
 import { scrapedMetrics } from '../metrics/scraped-metrics.ts';
 import type { Streams } from './streams/stream-handlers.ts';
 
-/** Creates the histogram of requests by method, route and status. Routes are patterns, so callers cannot create new series. */
+/**
+ * Creates the histogram of requests by method, route and status. Routes are patterns, so callers cannot create new
+ * series.
+ */
 export function createRequestSeconds(registry: Registry): Histogram {
   return new Histogram({
     name: 'grapevine_http_request_duration_seconds',

@@ -6,7 +6,10 @@ import type { NodeFacade } from '../node-facade.ts';
 
 type Field = 'consistency' | 'since' | 'after' | 'before';
 
-/** The fields in which clients say where they are, besides `consistency`. Elsewhere, `after` is a name, and `since` comes from a node. */
+/**
+ * The fields in which clients say where they are, besides `consistency`. Elsewhere, `after` is a name, and `since`
+ * comes from a node.
+ */
 const placeFields: Partial<Record<OperationName, readonly Field[]>> = {
   readPage: ['after', 'before'],
   readState: ['after', 'before'],
@@ -23,8 +26,8 @@ const newNodeMs = 1_000;
 const noOrigin = /^(0+|f+)$/;
 
 /**
- * Throws `INVALID_CURSOR` for a consistency token or cursor that names only logs of which this node has never heard. A read would otherwise wait
- * for them in vain, or continue at a place that means nothing here.
+ * Throws `INVALID_CURSOR` for a consistency token or cursor that names only logs of which this node has never heard. A
+ * read would otherwise wait for them in vain, or continue at a place that means nothing here.
  */
 export async function rejectOtherCells(
   service: NodeFacade,

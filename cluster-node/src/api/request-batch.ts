@@ -50,8 +50,8 @@ interface PlacedRun<Decoded> {
 }
 
 /**
- * Responds to each request of a batch as if it had been sent by itself. Resolves once all of them have their responses, which are in the same
- * order.
+ * Responds to each request of a batch as if it had been sent by itself. Resolves once all of them have their responses,
+ * which are in the same order.
  */
 export async function respondToEach<Request extends BatchedRequest, Decoded>(
   { verifier, failures, clock, requestSeconds }: RequestBatchOptions,

@@ -2,7 +2,10 @@ import type { ServerResponse } from 'node:http';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { RequestHandler, Router } from 'express';
 
-/** Adds a resource at `path`. `GET` also handles HEAD. Other methods get 405 and an `Allow` header (RFC 9110, section 15.5.6). */
+/**
+ * Adds a resource at `path`. `GET` also handles HEAD. Other methods get 405 and an `Allow` header (RFC 9110, section
+ * 15.5.6).
+ */
 export function resource(
   router: Router,
   path: string,

@@ -85,7 +85,10 @@ export async function startNodeHttp(options: NodeHttpOptions, address: ListenOpt
   }
 }
 
-/** A router without an app, which would replace the prototypes of every request and response. So these have only Node's own members. */
+/**
+ * A router without an app, which would replace the prototypes of every request and response. So these have only Node's
+ * own members.
+ */
 function nodeApi(options: NodeHttpOptions, streams: Streams): RequestListener {
   const { service, queues, treeHash, metrics } = options;
   const requestSeconds = createRequestSeconds(metrics);

@@ -88,7 +88,9 @@ test('a batch with one topic that the caller may not write is rejected, with the
   assert.deepEqual([answer.status, codeOf(answer), answer.body.message], [403, 'FORBIDDEN', 1]);
 });
 
-/** Whether a response has a part of the secret message. Requests and errors repeat its topic or id, but not its body. */
+/**
+ * Whether a response has a part of the secret message. Requests and errors repeat its topic or id, but not its body.
+ */
 function isAbout({ status, text }) {
   const traces = [secret.body, `"id":"${id}"`, `"digest":"${id}"`, '"count":1,"exact"'];
   return status === 200 && traces.some((trace) => text.includes(trace));

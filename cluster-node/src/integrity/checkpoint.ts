@@ -7,9 +7,9 @@ import type { Head, HeadSigner } from '@grapevine/shared/log/head.ts';
 const ed25519 = Uint8Array.of(1);
 
 /**
- * Signs a head with the key of this node. The key's name equals the first line only if the log is this node's own; for other logs, the node only
- * states what it holds. The same key signs `headBytes`, which begin with `grapevine-`. These texts begin with `grapevine/`, so a signature of
- * one kind is never valid as the other.
+ * Signs a head with the key of this node. The key's name equals the first line only if the log is this node's own; for
+ * other logs, the node only states what it holds. The same key signs `headBytes`, which begin with `grapevine-`. These
+ * texts begin with `grapevine/`, so a signature of one kind is never valid as the other.
  */
 export function signCheckpoint({ origin, size, root }: Head, signer: HeadSigner): Checkpoint {
   return signNote(`grapevine/${origin}\n${size}\n${root.toBase64()}\n`, `grapevine/${signer.origin}`, signer);

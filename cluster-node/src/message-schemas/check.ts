@@ -2,7 +2,10 @@ import type { Effort } from './effort.ts';
 import type { Failure } from './mismatch.ts';
 import { isJsonObject, type JsonObject, type Keyword, type Schema, type SchemaObject } from './schema.ts';
 
-/** The properties or items of a value that a schema has evaluated. Only collected below `unevaluatedProperties` and `unevaluatedItems`. */
+/**
+ * The properties or items of a value that a schema has evaluated. Only collected below `unevaluatedProperties` and
+ * `unevaluatedItems`.
+ */
 export type Evaluated = Set<string | number>;
 
 /** Applies a schema or one keyword to a value. Returns undefined if it matches; only then is `evaluated` valid. */

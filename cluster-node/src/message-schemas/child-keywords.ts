@@ -1,4 +1,7 @@
-/** The keywords that apply schemas to the items or properties of a value (JSON Schema Core, draft 2020-12, sections 10.3 and 11). */
+/**
+ * The keywords that apply schemas to the items or properties of a value (JSON Schema Core, draft 2020-12, sections 10.3
+ * and 11).
+ */
 import {
   type Check,
   type Compiler,

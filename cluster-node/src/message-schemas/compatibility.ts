@@ -62,8 +62,8 @@ const typeOf: Readonly<Partial<Record<Keyword, string>>> = {
 };
 
 /**
- * Returns a value that `next` may reject although `current` accepts it; undefined if there is certainly none. Where the schemas do not show
- * it, this is assumed: deciding it for all schemas takes exponential time.
+ * Returns a value that `next` may reject although `current` accepts it; undefined if there is certainly none. Where the
+ * schemas do not show it, this is assumed: deciding it for all schemas takes exponential time.
  */
 export function incompatibilityOf(next: SchemaDocument, current: SchemaDocument): Incompatibility | undefined {
   return new Comparison(next, current).run();
@@ -72,7 +72,10 @@ export function incompatibilityOf(next: SchemaDocument, current: SchemaDocument)
 class Comparison {
   readonly #next: SchemaDocument;
   readonly #current: SchemaDocument;
-  /** Pairs of a definition and facts that are being compared: recursive schemas meet them again further down in the value. */
+  /**
+   * Pairs of a definition and facts that are being compared: recursive schemas meet them again further down in the
+   * value.
+   */
   readonly #assumed = new Set<string>();
   readonly #effort = new Effort();
   readonly #inNext: Compiler;

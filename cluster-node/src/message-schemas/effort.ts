@@ -2,8 +2,9 @@
 class TooMuchEffort extends Error {}
 
 /**
- * Counts the steps of one check or comparison at a time: some schemas need exponentially many for a small message. A step takes about as long
- * as applying one keyword to one value. Counting steps instead of time gives every node the same result.
+ * Counts the steps of one check or comparison at a time: some schemas need exponentially many for a small message. A
+ * step takes about as long as applying one keyword to one value. Counting steps instead of time gives every node the
+ * same result.
  */
 export class Effort {
   #left = 0;

@@ -2,8 +2,8 @@ import { isIPv4, isIPv6 } from 'node:net';
 import { domainToASCII, domainToUnicode } from 'node:url';
 
 /**
- * The formats of texts that nodes check, all in linear time. Patterns that can match long texts repeat only single characters: JavaScript's engine
- * needs memory for each repetition of a group.
+ * The formats of texts that nodes check, all in linear time. Patterns that can match long texts repeat only single
+ * characters: JavaScript's engine needs memory for each repetition of a group.
  */
 export const textFormats: ReadonlyMap<string, (text: string) => boolean> = new Map(
   Object.entries({

@@ -58,7 +58,10 @@ export class MessageSchemas {
     return newest?.schema === undefined ? undefined : newest;
   }
 
-  /** Throws `SCHEMA_MISMATCH` if a schema applies to the message and its body does not match. Call it when nothing is `loading`. */
+  /**
+   * Throws `SCHEMA_MISMATCH` if a schema applies to the message and its body does not match. Call it when nothing is
+   * `loading`.
+   */
   requireMatch(message: Draft): void {
     const applied = this.#appliedTo(message);
     if (applied === undefined) return;

@@ -1,6 +1,9 @@
 import type { Effort } from './effort.ts';
 
-/** Whether the quotient is whole if both are read as the decimal numbers that JSON writes. In binary, 19.99 is no multiple of 0.01. */
+/**
+ * Whether the quotient is whole if both are read as the decimal numbers that JSON writes. In binary, 19.99 is no
+ * multiple of 0.01.
+ */
 export function isMultipleOf(value: number, divisor: number, effort: Effort): boolean {
   if (Number.isSafeInteger(value) && Number.isSafeInteger(divisor)) return value % divisor === 0;
   if (!Number.isFinite(value)) return false;

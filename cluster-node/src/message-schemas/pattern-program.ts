@@ -1,8 +1,14 @@
-/** Runs the programs that re2js compiles. Its own engines cannot report how much work a text took, and have no lookaheads. */
+/**
+ * Runs the programs that re2js compiles. Its own engines cannot report how much work a text took, and have no
+ * lookaheads.
+ */
 import type { Effort } from './effort.ts';
 import type { Lookaround } from './pattern-syntax.ts';
 
-/** An instruction of RE2. `out` is the next one; `arg` is a second one, a slot of a group, or the conditions of an assertion. */
+/**
+ * An instruction of RE2. `out` is the next one; `arg` is a second one, a slot of a group, or the conditions of an
+ * assertion.
+ */
 export interface Instruction {
   readonly op: number;
   readonly out: number;
@@ -24,7 +30,9 @@ const op = { alt: 1, altMatch: 2, capture: 3, assertion: 4, fail: 5, match: 6, n
 const condition = { lineStart: 1, lineEnd: 2, textStart: 4, textEnd: 8, wordBoundary: 16, noWordBoundary: 32 } as const;
 const stepsPerInstruction = 1 / 2;
 
-/** The search for a pattern in one text. It follows all alternatives at once (Thompson, 1968), so it never backtracks. */
+/**
+ * The search for a pattern in one text. It follows all alternatives at once (Thompson, 1968), so it never backtracks.
+ */
 export class Search {
   readonly #text: string;
   readonly #effort: Effort;
@@ -41,7 +49,9 @@ export class Search {
     return this.#run(program, undefined, () => true);
   }
 
-  /** Passes the end of each match to `accepts` until it returns true. Matches begin at `start`; without it, anywhere. */
+  /**
+   * Passes the end of each match to `accepts` until it returns true. Matches begin at `start`; without it, anywhere.
+   */
   #run(program: Program, start: number | undefined, accepts: (end: number) => boolean): boolean {
     const { instructions, reached } = program;
     let [waiting, next] = [[program.start], [] as number[]];

@@ -23,7 +23,10 @@ const characterClass = String.raw`\[\^?(?:\[:\^?\w+:\]|\\.|[^\]\\])*\]`;
 const tokenPattern = new RegExp(String.raw`\\Q.*?(?:\\E|$)|${escapes}|${characterClass}|\(\?<?[=!]|.`, 'gs');
 const escapePattern = new RegExp(escapes, 'gs');
 
-/** Sets of characters that RE2 lacks or defines differently. Each ends with a range, so that a hyphen can follow it in a class. */
+/**
+ * Sets of characters that RE2 lacks or defines differently. Each ends with a range, so that a hyphen can follow it in a
+ * class.
+ */
 const sets: ReadonlyMap<string, string> = new Map([
   ['\\s', String.raw`\t-\r \xa0\u1680\u202f\u205f\u3000\ufeff\u2000-\u200a\u2028-\u2029`],
   [

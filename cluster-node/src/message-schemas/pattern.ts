@@ -5,10 +5,15 @@ import { PatternError, type TranslatedPattern, translatePattern } from './patter
 
 /** Maximum length of a pattern in characters. Repetitions can make its program a thousand times as long. */
 const maxLength = 2_000;
-/** An alternative that never matches. It keeps re2js from preparing its one-pass engine, which takes up to seconds for a pattern with `^`. */
+/**
+ * An alternative that never matches. It keeps re2js from preparing its one-pass engine, which takes up to seconds for a
+ * pattern with `^`.
+ */
 const noMatch = String.raw`\b\B|`;
 
-/** A regular expression whose steps are counted. JavaScript's own engine needs years for some patterns and short texts. */
+/**
+ * A regular expression whose steps are counted. JavaScript's own engine needs years for some patterns and short texts.
+ */
 export interface Pattern {
   /** About the number of instructions, on which memory and the time to compile depend. */
   readonly size: number;
@@ -17,8 +22,8 @@ export interface Pattern {
 }
 
 /**
- * Compiles a regular expression in the syntax of JavaScript or RE2. Returns the reason if it is invalid, has backreferences, or is larger than
- * `maxSize`.
+ * Compiles a regular expression in the syntax of JavaScript or RE2. Returns the reason if it is invalid, has
+ * backreferences, or is larger than `maxSize`.
  */
 export function compilePattern(source: string, maxSize: number): Pattern | { readonly problem: string } {
   if (source.length > maxLength) return { problem: `expected at most ${maxLength} characters, found ${source.length}` };
@@ -39,7 +44,10 @@ export function compilePattern(source: string, maxSize: number): Pattern | { rea
   }
 }
 
-/** Some character classes take as long to compile as many instructions: Unicode properties, and wide ranges whose case is ignored. */
+/**
+ * Some character classes take as long to compile as many instructions: Unicode properties, and wide ranges whose case
+ * is ignored.
+ */
 function sizeOfClasses(source: string): number {
   const count = (pattern: RegExp): number => source.match(pattern)?.length ?? 0;
   const foldedRanges = /\(\?[msU]*i/.test(source) ? count(/-(?:\\u|\\x\{|\\?\P{ASCII})/gu) : 0;

@@ -15,7 +15,10 @@ import {
 
 /** Maximum number of subschemas, counting what `$ref` names once. The node does nothing else while it compiles them. */
 const maxSubschemas = 1_000;
-/** Instructions of all patterns in a schema. Most patterns have 5 to 150, and `.{1,255}` has 500. Each takes about 200 bytes. */
+/**
+ * Instructions of all patterns in a schema. Most patterns have 5 to 150, and `.{1,255}` has 500. Each takes about 200
+ * bytes.
+ */
 const maxInstructions = 250_000;
 /** Warnings for one schema. Each unknown name gets one. */
 const maxWarnings = 20;
@@ -105,8 +108,9 @@ interface Place {
 }
 
 /**
- * Reads a JSON Schema of draft 2020-12, or of an earlier one from draft 6 on. Throws `SCHEMA_INVALID` with the place if it is invalid, too large,
- * or refers to other documents or to itself without end. Unknown keywords and formats check nothing, and cause a warning.
+ * Reads a JSON Schema of draft 2020-12, or of an earlier one from draft 6 on. Throws `SCHEMA_INVALID` with the place if
+ * it is invalid, too large, or refers to other documents or to itself without end. Unknown keywords and formats check
+ * nothing, and cause a warning.
  */
 export function readSchema(schema: unknown): SchemaDocument {
   return new SchemaReader(schema).read();

@@ -14,7 +14,10 @@ const defaultBase = 'schema://grapevine/';
 /** Keywords with a schema for each name that are no applicators of draft 2020-12. */
 const containers: ReadonlySet<string> = new Set(['$defs', 'definitions', 'dependencies']);
 
-/** Finds what `$ref` names within one schema: by JSON Pointer, `$id` or anchor (JSON Schema Core, draft 2020-12, section 8.2). */
+/**
+ * Finds what `$ref` names within one schema: by JSON Pointer, `$id` or anchor (JSON Schema Core, draft 2020-12, section
+ * 8.2).
+ */
 export class References {
   /** By address, with the fragment of an anchor. Generators repeat a schema with its `$id` wherever it is used. */
   readonly #targets = new Map<string, Target[]>();

@@ -1,8 +1,8 @@
 import type { Pattern } from './pattern.ts';
 
 /**
- * A JSON Schema in the form that this node works with: only keywords that check something, in the notation of draft 2020-12, with `const` as an
- * `enum`, and `$ref` as the number of a definition.
+ * A JSON Schema in the form that this node works with: only keywords that check something, in the notation of draft
+ * 2020-12, with `const` as an `enum`, and `$ref` as the number of a definition.
  */
 export type Schema = boolean | SchemaObject;
 

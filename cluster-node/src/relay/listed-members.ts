@@ -3,7 +3,10 @@ import { listedMembers, type RelayedMember } from '@grapevine/shared/contracts/c
 /** Sessions of one principal that are listed before further ones of any: a person has a few devices and tabs. */
 const placesPerPrincipal = 5;
 
-/** Returns the members that a list shows, in the order in which they joined. One principal with many sessions cannot hide the others. */
+/**
+ * Returns the members that a list shows, in the order in which they joined. One principal with many sessions cannot
+ * hide the others.
+ */
 export function listedOf(members: ReadonlyMap<string, RelayedMember>): RelayedMember[] {
   if (members.size <= listedMembers) return [...members.values()];
   const places = new Map<string, number>();

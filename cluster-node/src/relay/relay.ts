@@ -22,8 +22,8 @@ interface Following {
 }
 
 /**
- * Passes signals and members on to the BFFs that watch their topics. Everything is in memory, and no timer runs without lists. A slow follower
- * misses signals, and gets the members later.
+ * Passes signals and members on to the BFFs that watch their topics. Everything is in memory, and no timer runs without
+ * lists. A slow follower misses signals, and gets the members later.
  */
 export class Relay {
   readonly #clock: Clock;

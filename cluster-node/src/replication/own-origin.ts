@@ -62,8 +62,8 @@ export function openOwnOrigin(
 }
 
 /**
- * Retires the origin of a data folder that was copied, such as a restored backup. The original may have written more, and
- * the peers that have those entries may be down, so continuing its log could fork it (R4). Call it before
+ * Retires the origin of a data folder that was copied, such as a restored backup. The original may have written more,
+ * and the peers that have those entries may be down, so continuing its log could fork it (R4). Call it before
  * `openOwnOrigin`. Throws `DATA_DIR_UNUSABLE`, `DATA_DAMAGED` or `DISK_FULL`.
  */
 export function retireCopiedOrigin(dataDir: string, logger: Logger): void {

@@ -3,9 +3,15 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { tokenDigest } from '@grapevine/shared/identity/token-digest.ts';
 import { z } from 'zod';
 
-/** How long a revocation lasts if the caller does not say when the tokens expire. Too short, and they would become valid again. */
+/**
+ * How long a revocation lasts if the caller does not say when the tokens expire. Too short, and they would become valid
+ * again.
+ */
 const defaultLifetimeMs = 365 * 24 * 3_600_000;
-/** How far an issuer's clock may be ahead. A revocation cannot be undone, so a later time by mistake would lock the principal out. */
+/**
+ * How far an issuer's clock may be ahead. A revocation cannot be undone, so a later time by mistake would lock the
+ * principal out.
+ */
 const maxAheadMs = 5 * 60_000;
 
 const claimsSchema = z.object({ exp: z.number() });

@@ -20,7 +20,9 @@ import { requestedRevocation } from './requested-revocation.ts';
 
 /** Revocations in one response to a gateway: 100 KB of usual ones, and less than 1 MB. */
 const pageSize = 1_000;
-/** Requests that wait for revocations: one for each worker of each gateway. Further ones get their response immediately. */
+/**
+ * Requests that wait for revocations: one for each worker of each gateway. Further ones get their response immediately.
+ */
 const maxWaiting = 10_000;
 
 interface RevocationPorts {
@@ -44,7 +46,10 @@ export class Revocations {
     logged.onChange(() => this.endWaits());
   }
 
-  /** Waits a moment for the other live nodes to store it. Throws `INVALID_ARGUMENT`, `TOO_MANY_REVOCATIONS`, and like a publish. */
+  /**
+   * Waits a moment for the other live nodes to store it. Throws `INVALID_ARGUMENT`, `TOO_MANY_REVOCATIONS`, and like a
+   * publish.
+   */
   async revoke(author: string, request: RevokeRequest): Promise<RevokeResponse> {
     const atMs = this.#ports.clock.wallMs();
     const revocation = requestedRevocation(request, atMs);
@@ -65,8 +70,9 @@ export class Revocations {
   }
 
   /**
-   * Returns the revocations that follow `after`. If there are none, waits for the next one, for `waitMs` or until `signal` is aborted. Throws
-   * `NOT_YET` while the node is far behind, because a gateway would take its list for the whole one.
+   * Returns the revocations that follow `after`. If there are none, waits for the next one, for `waitMs` or until
+   * `signal` is aborted. Throws `NOT_YET` while the node is far behind, because a gateway would take its list for the
+   * whole one.
    */
   async follow({ after, waitMs }: FollowRequest, signal: AbortSignal): Promise<FollowResponse> {
     if (this.#ports.isFarBehind()) throw new GrapevineError('NOT_YET', 'This node is catching up with the others.');

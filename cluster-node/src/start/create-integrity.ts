@@ -14,7 +14,10 @@ import { type PeerAccess, PeerClient } from '../replication/peers/peer-client.ts
 import { peerSegments } from '../replication/peers/peer-segments.ts';
 import type { Startup } from './startup.ts';
 
-/** Time limit for comparing all logs with those of one peer, in milliseconds. A comparison that takes longer is retried later. */
+/**
+ * Time limit for comparing all logs with those of one peer, in milliseconds. A comparison that takes longer is retried
+ * later.
+ */
 const comparisonMs = 30_000;
 
 /** Creates what finds and repairs damage and forks in the logs of `node`. Starts nothing. */

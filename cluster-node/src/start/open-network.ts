@@ -34,7 +34,9 @@ export interface NodeNetwork {
   readonly verifier: IdentityVerifier;
 }
 
-/** Reads keys and certificates, and opens the registry and the gossip socket. Throws `CONFIG_INVALID` or `PORT_TAKEN`. */
+/**
+ * Reads keys and certificates, and opens the registry and the gossip socket. Throws `CONFIG_INVALID` or `PORT_TAKEN`.
+ */
 export async function openNetwork(startup: Startup, { signer, bootEpoch }: NodeData): Promise<NodeNetwork> {
   const { config, logger, metrics, opened } = startup;
   const { name, host, udpPort, gossip, tls: files } = config.node;
@@ -73,7 +75,10 @@ export async function openNetwork(startup: Startup, { signer, bootEpoch }: NodeD
   return { host: advertised.host, registry, transport, maxDatagramBytes, udpCounts, keys, tls, access, verifier };
 }
 
-/** Without seals, anyone can claim that an address belongs to a member. A request would send it a header with this node's identity. */
+/**
+ * Without seals, anyone can claim that an address belongs to a member. A request would send it a header with this
+ * node's identity.
+ */
 const rejectCalls: PeerFetch = async () => {
   throw new Error('nodes do not call each other in insecure mode');
 };

@@ -22,12 +22,15 @@ import { watchUsage } from './watch-usage.ts';
 
 /** Time for pending requests after a stop signal, in milliseconds. It is shorter than the time for the whole stop. */
 const drainMs = 4_000;
-/** Time in which callers learn that this node is stopping, in milliseconds. They still use idle connections in this time. */
+/**
+ * Time in which callers learn that this node is stopping, in milliseconds. They still use idle connections in this
+ * time.
+ */
 const idleGraceMs = 2_000;
 
 /**
- * Starts one node. Throws the errors of `openData` and `openNetwork`, or `PORT_TAKEN`. After an error, everything is closed
- * again.
+ * Starts one node. Throws the errors of `openData` and `openNetwork`, or `PORT_TAKEN`. After an error, everything is
+ * closed again.
  */
 export async function startNode(config: Config, logger: Logger): Promise<StartedService> {
   const { name } = config.node;
@@ -56,7 +59,10 @@ export async function startNode(config: Config, logger: Logger): Promise<Started
   };
 }
 
-/** All state of a process belongs to its origin, so a restart is the simplest way to a new one. Resolves with the reason for it. */
+/**
+ * All state of a process belongs to its origin, so a restart is the simplest way to a new one. Resolves with the reason
+ * for it.
+ */
 function endWhenRetired({ config, logger }: Startup, node: ClusterNode): Promise<string> {
   return new Promise((end) => {
     node.events.once('retired', (reason) => {

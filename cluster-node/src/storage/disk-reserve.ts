@@ -19,7 +19,10 @@ export interface ReservePorts {
   readonly logger: Logger;
 }
 
-/** Keeps the end of a disk from new messages, so that revocations, erasures, settlements and retention can still be written. */
+/**
+ * Keeps the end of a disk from new messages, so that revocations, erasures, settlements and retention can still be
+ * written.
+ */
 export class DiskReserve {
   /** Bytes that new messages may still take, at the last measurement; undefined if that is unknown. */
   roomBytes: number | undefined;
@@ -59,7 +62,8 @@ function reserveOf(totalBytes: number): number {
 }
 
 function roomIn({ freeBytes, reusableBytes }: MeasuredSpace, reserveBytes: number): number {
-  // Free pages may be too scattered for large values, and then the file grows. So a part of the reserve has to be outside it.
+  // Free pages may be too scattered for large values, and then the file grows. So a part of the reserve has to be
+  // outside it.
   if (freeBytes < reserveBytes / 4) return 0;
   return Math.max(0, Math.floor(freeBytes + reusableBytes - reserveBytes));
 }

@@ -56,9 +56,9 @@ export function databaseFolder(dataDir: string): string {
 }
 
 /**
- * Opens a node's data folder for this process only. Creates a missing folder. Throws `DATA_DIR_UNUSABLE`, `DATA_DIR_IN_USE`
- * or `DISK_FULL` if the folder cannot be used, `DATA_FORMAT_UNKNOWN` if another version wrote it, and `DATA_DAMAGED` if its
- * data is inconsistent.
+ * Opens a node's data folder for this process only. Creates a missing folder. Throws `DATA_DIR_UNUSABLE`,
+ * `DATA_DIR_IN_USE` or `DISK_FULL` if the folder cannot be used, `DATA_FORMAT_UNKNOWN` if another version wrote it, and
+ * `DATA_DAMAGED` if its data is inconsistent.
  */
 export async function openNodeStore(dataDir: string, observer: StoreObserver = silentObserver): Promise<NodeStore> {
   requireFolder(databaseFolder(dataDir));

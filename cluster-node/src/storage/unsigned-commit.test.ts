@@ -34,7 +34,10 @@ const last = [
   { topic: queuesTopic, body: Uint8Array.of(1, 2) },
 ];
 
-/** The files that release 0.2.0 had written when it acknowledged `earlier` and `last`, and the segments that it reported. */
+/**
+ * The files that release 0.2.0 had written when it acknowledged `earlier` and `last`, and the segments that it
+ * reported.
+ */
 const golden = JSON.parse(readFileSync(new URL('../../../test/golden/unsigned-commit.json', import.meta.url), 'utf8'));
 const unpack = (text) => brotliDecompressSync(Buffer.from(text, 'base64'));
 

@@ -1,6 +1,7 @@
 /**
- * Migration for data of release 0.2.0, which flushed some commits before it signed them. After a crash, its journal can end with an
- * acknowledged segment without a head. Ed25519 is deterministic, so signing it now gives the bytes that clients and peers have seen.
+ * Migration for data of release 0.2.0, which flushed some commits before it signed them. After a crash, its journal can
+ * end with an acknowledged segment without a head. Ed25519 is deterministic, so signing it now gives the bytes that
+ * clients and peers have seen.
  */
 import { join } from 'node:path';
 import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
@@ -32,8 +33,9 @@ export function readUnsigned(reader: KeyValueReader): Entry[] {
 }
 
 /**
- * Appends the unsigned entries to their log. Call it before anything else writes to the log. If they cannot be appended, their messages
- * are saved in the folder `set-aside`. It can be interrupted and repeated. Throws if the disk fails.
+ * Appends the unsigned entries to their log. Call it before anything else writes to the log. If they cannot be
+ * appended, their messages are saved in the folder `set-aside`. It can be interrupted and repeated. Throws if the disk
+ * fails.
  */
 export async function signLastCommit(log: LogStore, dataDir: string, logger: Logger): Promise<void> {
   const entries = unlessDamaged(() => readUnsigned(log.flushed));

@@ -6,14 +6,15 @@ const key = 'name';
 const dayMs = 86_400_000;
 
 /**
- * Returns the name of the cluster in the paths of messages. No other cluster has it, and it stays the same: the first bridge stores a
- * random one. It is stored again from time to time, because retention may erase old messages.
+ * Returns the name of the cluster in the paths of messages. No other cluster has it, and it stays the same: the first
+ * bridge stores a random one. It is stored again from time to time, because retention may erase old messages.
  */
 export async function clusterName(grapevine: Pick<Grapevine, 'messages' | 'publish'>, nowMs: number): Promise<string> {
   const read = async () => (await grapevine.messages<string>(topic, { first: 1, newestPerKey: true })).messages[0];
   let stored = await read();
   if (stored === undefined) {
-    // Of two bridges that start at the same moment, the first one decides. Two nodes, so that both know which one that is.
+    // Of two bridges that start at the same moment, the first one decides. Two nodes, so that both know which one that
+    // is.
     await grapevine.publish(topic, crypto.randomUUID().slice(0, 13), {
       key,
       idempotencyKey: 'bridge-cluster-name',

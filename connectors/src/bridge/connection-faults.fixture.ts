@@ -35,7 +35,10 @@ const randomSteps = 4;
 /** Copies `bodies` through the relay, and calls `beforeEach` before each of them. */
 type Run<Stream> = (stream: Stream, relay: Relay, beforeEach: () => void) => Promise<void>;
 
-/** Defines the tests that every system must pass: whatever happens to a connection, and whenever, each message is copied once and in order. */
+/**
+ * Defines the tests that every system must pass: whatever happens to a connection, and whenever, each message is copied
+ * once and in order.
+ */
 export function testConnectionFaults(addStream: () => Promise<TestStream>): void {
   testSourceFaults(addStream);
   testDirection('outgoing', outgoing, addStream);

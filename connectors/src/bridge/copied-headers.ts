@@ -70,7 +70,10 @@ export function headersOfCopy(
   };
 }
 
-/** Returns the headers of a copy in another topic, which has a key and a content type of its own, and holds bytes in the same form. */
+/**
+ * Returns the headers of a copy in another topic, which has a key and a content type of its own, and holds bytes in the
+ * same form.
+ */
 export function headersInTopic({ id, topic, author, headers }: Job, path: readonly string[]): Headers {
   return {
     ...Object.fromEntries(Object.entries(headers).filter(([name]) => name === encodingHeader || !dropped.has(name))),

@@ -1,6 +1,7 @@
 /**
- * A write-ahead record for routes whose idempotency keys have no marks. If their stream loses copied messages unnoticed, new messages get the
- * keys of those, and are skipped. The saved position lags behind, so such a route records the last message of each batch before it publishes it.
+ * A write-ahead record for routes whose idempotency keys have no marks. If their stream loses copied messages
+ * unnoticed, new messages get the keys of those, and are skipped. The saved position lags behind, so such a route
+ * records the last message of each batch before it publishes it.
  */
 import type { Grapevine, Publication } from '@grapevine/client/connect.ts';
 import { z } from 'zod';
@@ -27,7 +28,9 @@ export class CopyIntents {
     this.#topic = `${route}.intents`;
   }
 
-  /** Returns the furthest message after `progress` that may have been copied with its keys; undefined if there is none. */
+  /**
+   * Returns the furthest message after `progress` that may have been copied with its keys; undefined if there is none.
+   */
   async readAfter(progress: Progress | undefined, grapevine: Pick<Grapevine, 'messages'>): Promise<Copied | undefined> {
     this.#furthest = undefined;
     if (progress === undefined || progress.hasMarkedKeys) return undefined;

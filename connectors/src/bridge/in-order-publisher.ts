@@ -31,8 +31,8 @@ interface RequestOptions {
 }
 
 /**
- * Publishes the messages of an incoming route. Those with the same key go in one request after the other, so that they keep their order,
- * and so do all without a key.
+ * Publishes the messages of an incoming route. Those with the same key go in one request after the other, so that they
+ * keep their order, and so do all without a key.
  */
 export class InOrderPublisher {
   readonly #route: string;
@@ -54,8 +54,8 @@ export class InOrderPublisher {
   }
 
   /**
-   * Returns how many messages were rejected. These are in the dead-letter topic, with the reason. Throws if the cluster accepts nothing at
-   * present, or not from this bridge; repeating the call stores nothing twice.
+   * Returns how many messages were rejected. These are in the dead-letter topic, with the reason. Throws if the cluster
+   * accepts nothing at present, or not from this bridge; repeating the call stores nothing twice.
    */
   async publish(drafts: readonly Draft[], signal: AbortSignal): Promise<number> {
     for (const draft of drafts) if (draft.defect !== undefined) await this.#bury(draft, draft.defect, signal);
@@ -156,7 +156,9 @@ export class InOrderPublisher {
     return code === 'FORBIDDEN' && !this.#config.topic.includes('{subject}');
   }
 
-  /** Publishes messages, and returns for each why it was refused for good, or undefined. Throws for all other failures. */
+  /**
+   * Publishes messages, and returns for each why it was refused for good, or undefined. Throws for all other failures.
+   */
   async #refusalsOf(
     messages: readonly Publication[],
     options: RequestOptions,

@@ -45,8 +45,8 @@ export interface IncomingReport {
 const [finishMs, saveMs] = [3_000, 2_000];
 
 /**
- * Publishes the messages of another system in their order, until it is stopped. Each message has an idempotency key made from its position,
- * so that none is stored twice.
+ * Publishes the messages of another system in their order, until it is stopped. Each message has an idempotency key
+ * made from its position, so that none is stored twice.
  */
 export class IncomingRoute implements Stoppable {
   readonly name: string;

@@ -10,8 +10,8 @@ import { RouteMetrics } from './route-metrics.ts';
 const maxRequestBytes = 2 * 1024 * 1024;
 
 /**
- * Publishes in memory, once for each idempotency key, with the limits of the API. Refuses the text `refused`, but not as a dead letter, and
- * requests with a topic that ends with `secret`.
+ * Publishes in memory, once for each idempotency key, with the limits of the API. Refuses the text `refused`, but not
+ * as a dead letter, and requests with a topic that ends with `secret`.
  */
 export class MemoryCluster {
   readonly stored = new Map<string, Publication>();

@@ -28,8 +28,8 @@ export interface OutgoingPorts {
   readonly grapevine: Pick<Grapevine, 'messages' | 'publish'>;
   readonly queue: Pick<Queue, 'define' | 'work' | 'inspect'>;
   /**
-   * Connects to the target. Messages published since a time may have been copied already, without the queue knowing it. `cluster`: the name of
-   * this one in paths.
+   * Connects to the target. Messages published since a time may have been copied already, without the queue knowing it.
+   * `cluster`: the name of this one in paths.
    */
   readonly openTarget: (since: Date, cluster: string) => Promise<Target>;
   /** Absent if the route has no expressions. */
@@ -48,13 +48,19 @@ export interface OutgoingReport extends Partial<GroupReport> {
   readonly reason?: string;
 }
 
-/** Messages in progress: the most that one worker can have, and workers. Together they have less than half of what a group can. */
+/**
+ * Messages in progress: the most that one worker can have, and workers. Together they have less than half of what a
+ * group can.
+ */
 const concurrency = 100;
 const workers = 4;
 /** Longest wait for the state of the work queue, in milliseconds. The route is reported as failing then. */
 const inspectMs = 3_000;
 
-/** Copies topics to another system or topic, until it is stopped. It is a worker of the group `bridge/NAME`, which remembers what is left to copy. */
+/**
+ * Copies topics to another system or topic, until it is stopped. It is a worker of the group `bridge/NAME`, which
+ * remembers what is left to copy.
+ */
 export class OutgoingRoute implements Stoppable {
   readonly name: string;
   readonly #config: OutgoingConfig;

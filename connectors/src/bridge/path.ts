@@ -1,6 +1,6 @@
 /**
- * Names the places in which a message was before it was copied to this one, separated by spaces. A message is never copied to a place where
- * it was.
+ * Names the places in which a message was before it was copied to this one, separated by spaces. A message is never
+ * copied to a place where it was.
  */
 export const pathHeader = 'grapevine-path';
 

@@ -37,7 +37,10 @@ const lookMs = 5_000;
 /** Each has a connection and requests of its own. */
 const maxTopics = 100;
 
-/** Copies all topics that match a pattern, also those that are new. Each has a route and a work queue of its own, `bridge/NAME/TOPIC`. */
+/**
+ * Copies all topics that match a pattern, also those that are new. Each has a route and a work queue of its own,
+ * `bridge/NAME/TOPIC`.
+ */
 export class PatternRoute implements Stoppable {
   readonly name: string;
   readonly #config: OutgoingConfig;
@@ -82,7 +85,9 @@ export class PatternRoute implements Stoppable {
     await pause(lookMs, signal);
   }
 
-  /** Returns when the route was started for the first time. A topic that is found later may have messages since then. */
+  /**
+   * Returns when the route was started for the first time. A topic that is found later may have messages since then.
+   */
   async #firstStart(): Promise<string> {
     const { grapevine } = this.#ports;
     const topic = `bridge/${this.name}`;

@@ -35,7 +35,9 @@ export class RouteMetrics {
     this.#messages.inc({ route: routeOf(name), outcome }, messages);
   }
 
-  /** `name`: that of a route, or of a part of it, such as `ROUTE/TOPIC`. The route fails while one of its parts does. */
+  /**
+   * `name`: that of a route, or of a part of it, such as `ROUTE/TOPIC`. The route fails while one of its parts does.
+   */
   setFailing(name: string, isFailing: boolean): void {
     const route = routeOf(name);
     const parts = this.#failingParts.get(route) ?? new Set();

@@ -2,7 +2,10 @@ import { GrapevineError } from '@grapevine/client/connect.ts';
 import type { Logger } from 'pino';
 import type { RouteMetrics } from './route-metrics.ts';
 
-/** Whether a route works, as reports say it. It is `starting` until it has copied something, or has found that nothing waits. */
+/**
+ * Whether a route works, as reports say it. It is `starting` until it has copied something, or has found that nothing
+ * waits.
+ */
 export type Health =
   | { readonly state: 'starting' | 'copying'; readonly reason?: never }
   | { readonly state: 'failing'; readonly reason: string };

@@ -13,11 +13,15 @@ const progressSchema = z
     /** The name of the stream in idempotency keys. It stays when only the name changes. */
     keyPlace: z.string().optional(),
     /**
-     * Whether idempotency keys contain marks, so that two messages with one position have different keys. A route that release 0.2.0 began keeps
-     * its keys without them, because an instance of that release may still be copying, until its stream loses messages.
+     * Whether idempotency keys contain marks, so that two messages with one position have different keys. A route that
+     * release 0.2.0 began keeps its keys without them, because an instance of that release may still be copying, until
+     * its stream loses messages.
      */
     hasMarkedKeys: z.boolean().default(false),
-    /** How often the stream has begun again under the same name. Part of the keys, because the marks of Redis entries can repeat too. */
+    /**
+     * How often the stream has begun again under the same name. Part of the keys, because the marks of Redis entries
+     * can repeat too.
+     */
     renumberings: z.int().default(0),
   })
   .transform(({ keyPlace, ...rest }) => ({ ...rest, keyPlace: keyPlace ?? rest.place }));
@@ -25,7 +29,10 @@ const progressSchema = z
 /** How far an incoming route has come, and how it makes idempotency keys from there on. */
 export type Progress = Readonly<z.output<typeof progressSchema>>;
 
-/** Returns the progress with which a route begins to read a source. New messages never get the idempotency keys of copied ones. */
+/**
+ * Returns the progress with which a route begins to read a source. New messages never get the idempotency keys of
+ * copied ones.
+ */
 export function progressAt({ place, start }: Source, before: Progress | undefined, isRenumbered: boolean): Progress {
   const { keyPlace = place, hasMarkedKeys = true, renumberings = 0 } = before ?? {};
   const progress = { place, ...start, keyPlace, hasMarkedKeys, renumberings };
@@ -36,11 +43,14 @@ export function progressAt({ place, start }: Source, before: Progress | undefine
 
 const key = 'position';
 /**
- * Average time between two saves of a busy route, in milliseconds. After a crash, what was copied in this time is read again, and recognized by
- * the keys of the messages.
+ * Average time between two saves of a busy route, in milliseconds. After a crash, what was copied in this time is read
+ * again, and recognized by the keys of the messages.
  */
 const saveMs = 5_000;
-/** Saves that can follow each other without a pause. A route with few messages then knows its last one after a crash, and notices its loss. */
+/**
+ * Saves that can follow each other without a pause. A route with few messages then knows its last one after a crash,
+ * and notices its loss.
+ */
 const maxBurst = 20;
 /** The position is stored again after this time, because retention may erase old messages. In milliseconds. */
 const renewMs = 86_400_000;
@@ -69,8 +79,8 @@ export class SavedPosition {
   }
 
   /**
-   * Returns where to continue; undefined for a new route. `own`, the progress of this process, is more recent than what was saved, unless another
-   * instance has changed the idempotency keys.
+   * Returns where to continue; undefined for a new route. `own`, the progress of this process, is more recent than what
+   * was saved, unless another instance has changed the idempotency keys.
    */
   resume(own: Progress | undefined): Progress | undefined {
     const saved = this.#saved ?? own;

@@ -6,7 +6,10 @@ import { RedisTarget } from './redis/redis-target.ts';
 import type { ReceiptTopic, Source, Start } from './source.ts';
 import type { Target } from './target.ts';
 
-/** Connects an outgoing route to its system. `since`: when the oldest message was published that may have been stored without being settled. */
+/**
+ * Connects an outgoing route to its system. `since`: when the oldest message was published that may have been stored
+ * without being settled.
+ */
 export async function openTarget({ nats, redis, topics }: OutgoingConfig, since: Date): Promise<Target> {
   if (redis !== undefined) return RedisTarget.open(redis);
   if (nats !== undefined) return JetStreamTarget.open({ nats, topics }, since);

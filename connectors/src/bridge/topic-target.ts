@@ -9,7 +9,10 @@ import { type Target, UnsupportedMessage } from './target.ts';
 /** Refusals that lie in the message. After all others, such as a full queue or a missing permission, it waits. */
 const causedByContent: readonly string[] = ['SCHEMA_MISMATCH', 'PAYLOAD_TOO_LARGE', 'INVALID_ARGUMENT'];
 
-/** Another topic of the same cluster as a target. It recognizes copies by their idempotency keys. `cluster`: its name in paths. */
+/**
+ * Another topic of the same cluster as a target. It recognizes copies by their idempotency keys. `cluster`: its name in
+ * paths.
+ */
 export function topicTarget(
   route: string,
   { topic, acks }: NonNullable<OutgoingConfig['to']>,
@@ -20,7 +23,8 @@ export function topicTarget(
     isAmong: async (places) => places.includes(placeOfTopic(cluster, topic)),
     async store(message: Job, path) {
       const { key, text, contentType, signal } = message;
-      // Two routes can make different copies of one message. The digest tells it from an erased one with the same idempotency key.
+      // Two routes can make different copies of one message. The digest tells it from an erased one with the same
+      // idempotency key.
       const idempotencyKey = hash('sha256', JSON.stringify([route, topic, copyIdOf(message, path), digestOf(message)]));
       const parts = { ...(key !== undefined && { key }), contentType, headers: headersInTopic(message, path) };
       try {

@@ -1,4 +1,6 @@
-/** Runs only in an evaluator process: it replaces the clock and the random numbers of JavaScript, and may never return. */
+/**
+ * Runs only in an evaluator process: it replaces the clock and the random numbers of JavaScript, and may never return.
+ */
 import { hash } from 'node:crypto';
 import { encodingHeader } from '@grapevine/client/binary-body.ts';
 import { describeExpressionError } from '@grapevine/shared/config/expression-problems.ts';
@@ -41,7 +43,10 @@ export async function evaluate({ expressions: { filter, body }, input }: Evaluat
   }
 }
 
-/** JSONata has no options for these. `$now`, `$millis` and `$toMillis` use `new Date()`; `$random` and `$shuffle` use `Math.random`. */
+/**
+ * JSONata has no options for these. `$now`, `$millis` and `$toMillis` use `new Date()`; `$random` and `$shuffle` use
+ * `Math.random`.
+ */
 function fixTimeAndRandomness({ timeMs = 0, seed }: Input): void {
   globalThis.Date = new Proxy(SystemDate, {
     construct: (_, parts) => Reflect.construct(SystemDate, parts.length === 0 ? [timeMs] : parts),

@@ -31,7 +31,9 @@ export type Verdict =
   /** Another attempt would fail too. */
   | { readonly kind: 'failed'; readonly reason: string };
 
-/** Resident memory of an evaluator, in MiB. Node itself takes up to 110; the rest holds the largest message many times. */
+/**
+ * Resident memory of an evaluator, in MiB. Node itself takes up to 110; the rest holds the largest message many times.
+ */
 export const maxMemoryMiB = 256;
 
 /** The signal with which an evaluator ends itself says which limit it has reached. */

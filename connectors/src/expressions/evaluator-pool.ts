@@ -2,7 +2,10 @@ import type { ExpressionsConfig } from '@grapevine/shared/config/expressions-sch
 import type { Evaluation, Input, Verdict } from './evaluation.ts';
 import { Evaluator } from './evaluator.ts';
 
-/** Applies the expressions of one route or endpoint to a message. Throws if `signal` is aborted first, or if a later attempt may succeed. */
+/**
+ * Applies the expressions of one route or endpoint to a message. Throws if `signal` is aborted first, or if a later
+ * attempt may succeed.
+ */
 export type Evaluate = (input: Input, signal: AbortSignal) => Promise<Verdict>;
 
 /** Processes of one service. At their limit of memory, they leave it a quarter of 1 GiB. */
@@ -16,7 +19,10 @@ export class EvaluatorPool {
   readonly #waiting: (() => void)[] = [];
   #busy = 0;
 
-  /** Each of the returned functions evaluates one message at a time, so that a slow expression occupies only one process. */
+  /**
+   * Each of the returned functions evaluates one message at a time, so that a slow expression occupies only one
+   * process.
+   */
   evaluatorOf(expressions: ExpressionsConfig | undefined): Evaluate | undefined {
     if (expressions === undefined) return undefined;
     let last: Promise<unknown> = Promise.resolve();

@@ -6,7 +6,10 @@ const path = import.meta.filename.endsWith('.ts') ? '../evaluator-main.ts' : '..
 const program = new URL(path, import.meta.url);
 /** With a larger heap, the garbage of earlier messages could exceed the limit of the process. */
 const execArgv = [`--max-old-space-size=${maxMemoryMiB / 2}`, '--max-semi-space-size=4'];
-/** Longest wait for a verdict, in milliseconds. The process limits its own processor time, so this matters only if it does not run. */
+/**
+ * Longest wait for a verdict, in milliseconds. The process limits its own processor time, so this matters only if it
+ * does not run.
+ */
 const responseMs = 60_000;
 /** An unused process is ended after this time, in milliseconds. */
 const idleMs = 60_000;

@@ -8,7 +8,10 @@ export interface ReshapedJob extends Job {
   readonly original?: Job;
 }
 
-/** Returns the job as it is passed on; undefined if the filter leaves it out. Throws `JobRejected` if an expression fails, and like `evaluate`. */
+/**
+ * Returns the job as it is passed on; undefined if the filter leaves it out. Throws `JobRejected` if an expression
+ * fails, and like `evaluate`.
+ */
 export async function reshapeJob(job: Job, evaluate: Evaluate, signal: AbortSignal): Promise<ReshapedJob | undefined> {
   const { id, text, topic, key, headers, author, createdAt } = job;
   const timeMs = Date.parse(headers[runHeader] ?? '') || createdAt.getTime();

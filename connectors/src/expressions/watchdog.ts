@@ -1,9 +1,15 @@
-/** Limits an evaluation from a second thread, because the first one cannot interrupt a regular expression or a built-in function. */
+/**
+ * Limits an evaluation from a second thread, because the first one cannot interrupt a regular expression or a built-in
+ * function.
+ */
 import { type limitSignals, maxMemoryMiB } from './evaluation.ts';
 
 /** Time between two checks, in milliseconds. A process can fill about 20 MiB in it. */
 const checkMs = 10;
-/** The cells of the shared memory. `running` has the number of the current evaluation, `idle`, or `ended` once it has reached a limit. */
+/**
+ * The cells of the shared memory. `running` has the number of the current evaluation, `idle`, or `ended` once it has
+ * reached a limit.
+ */
 const [running, timeout] = [0, 1];
 const [idle, ended] = [0, -1];
 
@@ -24,7 +30,9 @@ export class Watched {
     Atomics.notify(this.cells, running);
   }
 
-  /** Returns false if the watchdog is ending the process. A response would make the next evaluation look like the cause. */
+  /**
+   * Returns false if the watchdog is ending the process. A response would make the next evaluation look like the cause.
+   */
   finish(): boolean {
     return Atomics.compareExchange(this.cells, running, this.#number, idle) !== ended;
   }

@@ -15,9 +15,9 @@ export interface Failure {
 }
 
 /**
- * Pauses an endpoint whose requests fail one after the other. Its backlog then waits without losing attempts. After each pause, a single
- * request decides whether the endpoint works again; the pauses double from 5 s to 5 min. Failures that a message may have caused must not
- * hold up other messages, so they count less or not at all.
+ * Pauses an endpoint whose requests fail one after the other. Its backlog then waits without losing attempts. After
+ * each pause, a single request decides whether the endpoint works again; the pauses double from 5 s to 5 min. Failures
+ * that a message may have caused must not hold up other messages, so they count less or not at all.
  */
 export class EndpointBreaker {
   readonly #clock: Clock;

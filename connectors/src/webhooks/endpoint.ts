@@ -55,7 +55,9 @@ export interface EndpointReport extends State, Partial<GroupReport> {
   readonly reason?: string;
 }
 
-/** Time for open requests to finish when the endpoint stops, in milliseconds. The whole process must stop within 9 s. */
+/**
+ * Time for open requests to finish when the endpoint stops, in milliseconds. The whole process must stop within 9 s.
+ */
 const drainMs = 5_000;
 /** Time for this, and for the work queue to learn what became of the requests. */
 const stopMs = 7_000;

@@ -12,8 +12,8 @@ export interface SignedContent {
 }
 
 /**
- * Returns the headers with which a receiver verifies a webhook, as in Standard Webhooks 1.0. There is one signature for each secret, so that
- * receivers can change to a new one at any time.
+ * Returns the headers with which a receiver verifies a webhook, as in Standard Webhooks 1.0. There is one signature for
+ * each secret, so that receivers can change to a new one at any time.
  */
 export function signatureHeaders(
   { id, atMs, body }: SignedContent,

@@ -36,7 +36,9 @@ test('the configuration allows further addresses', () => {
   for (const host of ['10.2.0.1', '127.0.0.1']) assert.notEqual(rules.reasonAgainst(host), undefined, host);
 });
 
-/** Every address is that of a server that this test started, so nothing else is reached even if the rules do not work. */
+/**
+ * Every address is that of a server that this test started, so nothing else is reached even if the rules do not work.
+ */
 test('requests go only to an address that was checked', async () => {
   const resources = new AsyncDisposableStack();
   after(() => resources.disposeAsync());

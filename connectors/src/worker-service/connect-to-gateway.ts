@@ -11,7 +11,9 @@ export interface GatewayAccess {
   readonly cell: string | undefined;
 }
 
-/** Connects to the gateway with the token or API key in `tokenFile`, which is read again when the gateway refuses it. */
+/**
+ * Connects to the gateway with the token or API key in `tokenFile`, which is read again when the gateway refuses it.
+ */
 export function connectToGateway(
   { gateway, tokenFile, cell }: GatewayAccess,
   onConnection: (error: GrapevineError | undefined) => void,

@@ -13,7 +13,10 @@ export interface OperationsSources {
   readonly failure: () => { readonly message: string } | undefined;
 }
 
-/** Serves operators and probes: `/healthz` (the process runs), `/readyz` (the gateway responds), `/metrics` and the reports. Keep it on loopback. */
+/**
+ * Serves operators and probes: `/healthz` (the process runs), `/readyz` (the gateway responds), `/metrics` and the
+ * reports. Keep it on loopback.
+ */
 export function createOperationsServer({ registry, reports, failure }: OperationsSources): Server {
   const pages: Readonly<Record<string, (request: IncomingMessage, response: ServerResponse) => void | Promise<void>>> =
     {

@@ -24,8 +24,8 @@ export interface WorkerService<Settings> {
 }
 
 /**
- * Throws `PORT_TAKEN` if the service's port is in use, and `CONFIG_INVALID` for a syntax error in an expression. Parts that change in the
- * configuration file change without a restart.
+ * Throws `PORT_TAKEN` if the service's port is in use, and `CONFIG_INVALID` for a syntax error in an expression. Parts
+ * that change in the configuration file change without a restart.
  */
 export async function startWorkerService<Settings>(
   { name, partsName, registry, settingsIn, startPart }: WorkerService<Settings>,

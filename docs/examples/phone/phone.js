@@ -1,6 +1,6 @@
 /**
- * A phone app in a terminal. It shows the messages of a topic and publishes every line that you type. Its state is in a file: stop
- * it or cut its connection at any time, and nothing is lost or repeated.
+ * A phone app in a terminal. It shows the messages of a topic and publishes every line that you type. Its state is in a
+ * file: stop it or cut its connection at any time, and nothing is lost or repeated.
  *
  *   GRAPEVINE_TOKEN=… node phone.js orders/eu phone.json
  */

@@ -1,5 +1,6 @@
 /**
- * The second stage: passes orders and checkpoints on, and knows nothing about trees. It makes the mistakes that you ask for.
+ * The second stage: passes orders and checkpoints on, and knows nothing about trees. It makes the mistakes that you ask
+ * for.
  *
  *   GRAPEVINE_TOKEN=… node relay.js --drop order-7 --alter order-13 --swap order-18
  */

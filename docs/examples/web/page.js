@@ -1,5 +1,6 @@
 /**
- * A web page that publishes to a topic and follows it. Messages that are written offline are sent later, also after a reload.
+ * A web page that publishes to a topic and follows it. Messages that are written offline are sent later, also after a
+ * reload.
  *
  * The settings are in the URL's fragment, which browsers do not send to servers: `#gateway=…&token=…&topic=hello`.
  */

@@ -5,8 +5,8 @@ import { hostNameOf, isSameHost } from '../routes/host-name.ts';
 const privateName = /^[^.]*$|\.(localhost|local|internal|svc|home\.arpa)$/;
 
 /**
- * Whether a `Host` header names the admin listener. The owner of any other name could point it at this machine (DNS rebinding), and read
- * the responses with a page in an operator's browser.
+ * Whether a `Host` header names the admin listener. The owner of any other name could point it at this machine (DNS
+ * rebinding), and read the responses with a page in an operator's browser.
  */
 export function isAdminHost(host: string | undefined, allowed: readonly string[]): boolean {
   const name = hostNameOf(host) ?? '';

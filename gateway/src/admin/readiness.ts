@@ -23,8 +23,8 @@ export interface ClusterName {
 }
 
 /**
- * Returns whether a running gateway can serve its clients. With cells, one is enough: a cell that is down is down for all gateways, and
- * a load balancer would be left with none. `loading`: the clusters whose revocations are not loaded.
+ * Returns whether a running gateway can serve its clients. With cells, one is enough: a cell that is down is down for
+ * all gateways, and a load balancer would be left with none. `loading`: the clusters whose revocations are not loaded.
  */
 export function readinessOf(upstreams: readonly UpstreamStatus[], loading: readonly ClusterName[]): Readiness {
   const names = new Set(upstreams.flatMap(({ cell }) => cell ?? []));
@@ -42,8 +42,8 @@ export function readinessOf(upstreams: readonly UpstreamStatus[], loading: reado
 }
 
 /**
- * If one instance distrusts the gateway, requests go to the others. If all instances of an upstream do, the fault may be this gateway's, and
- * other gateways can serve the clients.
+ * If one instance distrusts the gateway, requests go to the others. If all instances of an upstream do, the fault may
+ * be this gateway's, and other gateways can serve the clients.
  */
 function clusterReadiness(upstreams: readonly UpstreamStatus[], lacksRevocations: boolean): ClusterReadiness {
   for (const { name, instances } of upstreams) {

@@ -2,7 +2,10 @@ import type { GatewayRouteConfig } from '@grapevine/shared/config/route-schema.t
 
 const hidden = '(hidden)';
 
-/** Returns a route without the values of request headers, which may be keys: those that it sets, and those that it expects. */
+/**
+ * Returns a route without the values of request headers, which may be keys: those that it sets, and those that it
+ * expects.
+ */
 export function shownRoute(route: GatewayRouteConfig): GatewayRouteConfig {
   const { requestHeaders, headers } = route;
   const set = Object.fromEntries(Object.keys(requestHeaders.set).map((name) => [name, hidden]));

@@ -2,7 +2,10 @@ import type { CellAssignment } from '../cells/cell-assignment.ts';
 import type { ClusterRevocations } from './cluster-revocations.ts';
 import type { OpenCredentials } from './open-credentials.ts';
 
-/** Returns credentials whose revocations are those of their file and those of their cluster, which `cells` says if there are several. */
+/**
+ * Returns credentials whose revocations are those of their file and those of their cluster, which `cells` says if there
+ * are several.
+ */
 export function withAllRevocations(
   credentials: OpenCredentials,
   followed: ClusterRevocations,

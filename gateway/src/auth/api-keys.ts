@@ -14,7 +14,10 @@ const what = 'API keys';
 /** Compared when the id is unknown, so that response times do not reveal which ids exist. */
 const unknownKeyHash = new Uint8Array(32);
 
-/** Parses the API key file. No subject may look like a principal of one of `issuerNames`. Throws `CONFIG_INVALID` naming `path` and what is wrong. */
+/**
+ * Parses the API key file. No subject may look like a principal of one of `issuerNames`. Throws `CONFIG_INVALID` naming
+ * `path` and what is wrong.
+ */
 export function parseApiKeys(text: string, path: string, issuerNames: readonly string[] = []): ApiKeySet {
   const keys = new Map<string, ApiKey>();
   const { keys: entries } = readCredentials(apiKeyFileSchema, text, what, path);
@@ -49,8 +52,8 @@ export class ApiKeyVerifier {
   }
 
   /**
-   * Returns the key that `text` proves. Throws `UNAUTHENTICATED`, `UNKNOWN_CELL` or `REVOKED`. Wrong secrets and unknown ids take the
-   * same time.
+   * Returns the key that `text` proves. Throws `UNAUTHENTICATED`, `UNKNOWN_CELL` or `REVOKED`. Wrong secrets and
+   * unknown ids take the same time.
    */
   verify(text: string): ApiKey {
     const { apiKeys, revocations, cells } = this.#credentials;

@@ -23,8 +23,9 @@ export interface BffCall<Result> {
 const maxResponseBytes = 4 * 1024 * 1024;
 
 /**
- * Sends a call to one BFF after another, healthy ones first, until one serves it. The call bypasses breakers and counts as no load.
- * Returns undefined if those that responded do not know the call, as in release 0.2.0. Throws `TOO_MANY_REVOCATIONS` or `UNAVAILABLE`.
+ * Sends a call to one BFF after another, healthy ones first, until one serves it. The call bypasses breakers and counts
+ * as no load. Returns undefined if those that responded do not know the call, as in release 0.2.0. Throws
+ * `TOO_MANY_REVOCATIONS` or `UNAVAILABLE`.
  */
 export async function callSomeBff<Result>(bffs: readonly Bff[], call: BffCall<Result>): Promise<Result | undefined> {
   let failure = 'no instance was found';

@@ -14,7 +14,10 @@ import { type Issuer, qualified, reservedSubjectReason } from './issuers.ts';
 /** Longest subject. It is sent in identity headers and becomes the author of messages. */
 const maxSubjectLength = 256;
 
-/** Returns the caller that the verified `claims` of `issuer` describe. Throws `UNAUTHENTICATED` saying what is wrong with them. */
+/**
+ * Returns the caller that the verified `claims` of `issuer` describe. Throws `UNAUTHENTICATED` saying what is wrong
+ * with them.
+ */
 export function callerOf(claims: Claims, issuer: Issuer, cell?: string): Caller {
   const subject = principalOf(claims, issuer);
   const scopes = scopesIn(claims, issuer.claims, subject);

@@ -51,12 +51,18 @@ const responseMs = 3_000;
 const startMs = 2_000;
 /** Milliseconds between two searches for obsolete revocations. */
 const dropEveryMs = 60_000;
-/** Milliseconds between two reads of the whole list. The repair of a damaged or forked log can put revocations before the position. */
+/**
+ * Milliseconds between two reads of the whole list. The repair of a damaged or forked log can put revocations before
+ * the position.
+ */
 const rereadEveryMs = 3_600_000;
 
 const gatewayItself: Identity = { subject: 'gateway', scopes: ['cluster:revoke'] };
 
-/** The revocations in the cluster's log, followed through a BFF by one long poll. The list stays in force while none can be reached. */
+/**
+ * The revocations in the cluster's log, followed through a BFF by one long poll. The list stays in force while none can
+ * be reached.
+ */
 export class FollowedRevocations implements Revocations {
   readonly #index = new RevocationIndex();
   readonly #ports: FollowPorts;
@@ -97,7 +103,10 @@ export class FollowedRevocations implements Revocations {
     return () => void this.#listeners.delete(listener);
   }
 
-  /** Follows the log until `stop`. Resolves after the first attempt to load the list, so that a usual start rejects no request. */
+  /**
+   * Follows the log until `stop`. Resolves after the first attempt to load the list, so that a usual start rejects no
+   * request.
+   */
   async start(source: () => RevocationSource): Promise<void> {
     this.#source = source;
     const attempted = new AbortController();
@@ -118,8 +127,8 @@ export class FollowedRevocations implements Revocations {
   }
 
   /**
-   * Revokes a session of `subject`: in this process immediately, and in all others if the cluster has revocations. Throws `UNAVAILABLE` or
-   * `TOO_MANY_REVOCATIONS` if the cluster may not have stored it.
+   * Revokes a session of `subject`: in this process immediately, and in all others if the cluster has revocations.
+   * Throws `UNAVAILABLE` or `TOO_MANY_REVOCATIONS` if the cluster may not have stored it.
    */
   async revokeToken({
     tokenId,

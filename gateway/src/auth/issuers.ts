@@ -20,8 +20,8 @@ export interface IssuersConfig extends IssuerRules {
 }
 
 /**
- * The principals and token ids of a named issuer begin with `NAME:`. Those of the main issuer and of API keys have no prefix, and
- * their principals may not begin with one.
+ * The principals and token ids of a named issuer begin with `NAME:`. Those of the main issuer and of API keys have no
+ * prefix, and their principals may not begin with one.
  */
 export interface Issuer extends IssuerRules {
   /** Undefined for the main issuer. */

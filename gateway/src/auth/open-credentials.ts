@@ -8,7 +8,10 @@ import type { ApiKeySet, Credentials } from './credentials.ts';
 import { openTokenKeys } from './open-token-keys.ts';
 import { noRevocations, parseRevocations } from './revocations.ts';
 
-/** For each configured source, by the name of its option: whether it is unusable, so that its previous content still applies. */
+/**
+ * For each configured source, by the name of its option: whether it is unusable, so that its previous content still
+ * applies.
+ */
 export type StaleSources = Readonly<Record<string, boolean>>;
 
 /** Credentials from files and URLs that are reloaded when they change. */

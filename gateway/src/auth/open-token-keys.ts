@@ -12,7 +12,10 @@ export interface OpenTokenKeys extends Required<Pick<Credentials, 'tokenKeys' | 
   readonly sources: Readonly<Record<string, KeySource>>;
 }
 
-/** Opens the key files and URLs of all issuers. Disposing `opened` stops them. Throws `CONFIG_INVALID` when a file cannot be used. */
+/**
+ * Opens the key files and URLs of all issuers. Disposing `opened` stops them. Throws `CONFIG_INVALID` when a file
+ * cannot be used.
+ */
 export async function openTokenKeys(
   auth: GatewayConfig['auth'],
   { clock, logger }: Pick<JwksUrlOptions, 'clock' | 'logger'>,

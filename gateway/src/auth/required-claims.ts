@@ -5,8 +5,8 @@ import { claimAt } from './claims.ts';
 const anyValue = '*';
 
 /**
- * Returns the name of a claim that lacks its required value. Of a list, one member must have it. Values are compared as text, because some
- * providers send `"true"` for `true`.
+ * Returns the name of a claim that lacks its required value. Of a list, one member must have it. Values are compared as
+ * text, because some providers send `"true"` for `true`.
  */
 export function unmetClaim(claims: Claims, required: RequiredClaims): string | undefined {
   return Object.entries(required).find(([name, values]) => {

@@ -10,7 +10,10 @@ export interface Revocable {
   /** See `tokenDigest`. */
   readonly tokenDigest?: string;
   readonly apiKeyId?: string;
-  /** When it was issued, by the clock of its issuer. `iat` has whole seconds, so a token counts as issued at the start of its second. */
+  /**
+   * When it was issued, by the clock of its issuer. `iat` has whole seconds, so a token counts as issued at the start
+   * of its second.
+   */
   readonly issuedAtMs?: number | undefined;
   /** The principal, with all its credentials. */
   readonly subject: string;

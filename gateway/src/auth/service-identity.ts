@@ -5,7 +5,10 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { JWK } from 'jose';
 import type { Caller } from './caller.ts';
 
-/** A signature costs more than all other steps of a request, so a caller's is reused. Two thirds of its lifetime are left. */
+/**
+ * A signature costs more than all other steps of a request, so a caller's is reused. Two thirds of its lifetime are
+ * left.
+ */
 const reuseMs = (serviceIdentity.lifetimeSeconds * 1_000) / 3;
 
 /** What precedes the 32 bytes of an Ed25519 private key in PKCS #8 (RFC 8410 section 7). */
@@ -49,7 +52,9 @@ export class ServiceIdentitySigner {
   }
 }
 
-/** Returns the JWK set with which services verify identities. During a rotation, it has the next key before that signs. */
+/**
+ * Returns the JWK set with which services verify identities. During a rotation, it has the next key before that signs.
+ */
 export function publicIdentityKeys({ verifying }: IdentityKeys): { readonly keys: readonly JWK[] } {
   return { keys: verifying.map((key) => keyPairOf(key).publicJwk) };
 }

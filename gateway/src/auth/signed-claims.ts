@@ -25,8 +25,8 @@ export function claimedIssuer(token: string): string | undefined {
 }
 
 /**
- * Returns the claims of a token of `issuer`. Checks the signature, with one of `keys` and that key's own algorithm, then
- * the times, issuer, audience and required claims. Throws `UNAUTHENTICATED` saying what is wrong.
+ * Returns the claims of a token of `issuer`. Checks the signature, with one of `keys` and that key's own algorithm,
+ * then the times, issuer, audience and required claims. Throws `UNAUTHENTICATED` saying what is wrong.
  */
 export async function signedClaims(
   token: string,

@@ -25,7 +25,10 @@ interface LastCheck {
   dueMs: number;
 }
 
-/** Milliseconds between two looks at the clock, which can be set at any time. A stream can outlive its expiry by this much. */
+/**
+ * Milliseconds between two looks at the clock, which can be set at any time. A stream can outlive its expiry by this
+ * much.
+ */
 const tickMs = 1_000;
 /** `UNAVAILABLE`: the key that verified the token was removed, while those of an issuer cannot be fetched. */
 const rejections: ReadonlySet<string> = new Set([
@@ -37,8 +40,9 @@ const rejections: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Ends streams, long polls and WebSockets when their caller's credential becomes invalid (it expired, was revoked, or its key was
- * removed) or loses a scope. A stream is checked when it begins, when its credential expires, and by `checkAll`.
+ * Ends streams, long polls and WebSockets when their caller's credential becomes invalid (it expired, was revoked, or
+ * its key was removed) or loses a scope. A stream is checked when it begins, when its credential expires, and by
+ * `checkAll`.
  */
 export class StreamWatch {
   readonly #tokens: TokenVerifier;
@@ -99,7 +103,10 @@ export class StreamWatch {
     this.#firstDueMs = Math.min(this.#firstDueMs, last.dueMs);
   }
 
-  /** There may be more streams than the verifier caches tokens, and a revocation must not wait for thousands of signatures. */
+  /**
+   * There may be more streams than the verifier caches tokens, and a revocation must not wait for thousands of
+   * signatures.
+   */
   async #verify(credential: Credential, last: LastCheck): Promise<Pick<VerifiedToken, 'identity' | 'expiresMs'>> {
     if ('apiKey' in credential) return this.#apiKeys.verify(credential.apiKey);
     if ('session' in credential) {

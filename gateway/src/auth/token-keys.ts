@@ -12,7 +12,10 @@ export interface TokenKeys {
    * or query. Rejects with `UNAVAILABLE` if the key is unknown while the issuer's keys cannot be fetched.
    */
   find(id: string): PinnedKey | undefined | Promise<PinnedKey | undefined>;
-  /** Returns the keys that may have signed a token without `kid`. Rejects with `UNAVAILABLE` while the issuer's were never fetched. */
+  /**
+   * Returns the keys that may have signed a token without `kid`. Rejects with `UNAVAILABLE` while the issuer's were
+   * never fetched.
+   */
   all(): readonly PinnedKey[] | Promise<readonly PinnedKey[]>;
 }
 

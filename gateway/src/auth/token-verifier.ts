@@ -74,7 +74,10 @@ export class TokenVerifier {
     return this.#cached(token)?.identity;
   }
 
-  /** Returns the identity that `token` proves. Throws `UNAUTHENTICATED` saying what is wrong with it, `UNKNOWN_CELL` or `REVOKED`. */
+  /**
+   * Returns the identity that `token` proves. Throws `UNAUTHENTICATED` saying what is wrong with it, `UNKNOWN_CELL` or
+   * `REVOKED`.
+   */
   async verify(token: string): Promise<Caller> {
     return (await this.inspect(token)).identity;
   }
@@ -89,7 +92,10 @@ export class TokenVerifier {
     return fresh;
   }
 
-  /** False after any change of the keys, because the one that was used may be gone. Fetching a new key is such a change too. */
+  /**
+   * False after any change of the keys, because the one that was used may be gone. Fetching a new key is such a change
+   * too.
+   */
   isStillValid({ revocable, expiresMs, keys, keysVersion }: VerifiedToken): boolean {
     const { revocations } = this.#credentials;
     if (keysVersion !== keys.version || this.#clock.wallMs() >= expiresMs) return false;

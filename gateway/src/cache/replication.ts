@@ -45,7 +45,9 @@ export class Replication {
   readonly #clock: Clock;
   readonly #notify: NotifyWorkers;
   readonly #changes = new RecentChanges();
-  /** Resources that were changed in this turn of the event loop. One message for each write would slow down publishes. */
+  /**
+   * Resources that were changed in this turn of the event loop. One message for each write would slow down publishes.
+   */
   readonly #unannounced = new Set<string>();
 
   /** `cache` identifies the configuration: responses of another one may come from other upstreams. */
@@ -74,7 +76,10 @@ export class Replication {
     });
   }
 
-  /** A write through this worker has changed a resource. The others may have responses for it that this one does not have. */
+  /**
+   * A write through this worker has changed a resource. The others may have responses for it that this one does not
+   * have.
+   */
   changed(uri: string): void {
     this.#changes.add(uri, this.#clock.wallMs());
     if (this.#unannounced.size === 0) setImmediate(() => this.#announceChanges());

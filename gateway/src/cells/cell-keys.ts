@@ -17,8 +17,9 @@ export class CellKeys {
   }
 
   /**
-   * Returns the keys by cell, and adds the references to `resources`. Throws `CONFIG_INVALID` for a file that cannot be used, and if two cells
-   * have the same key: a wrong address in one's upstreams would then lead its callers into the other.
+   * Returns the keys by cell, and adds the references to `resources`. Throws `CONFIG_INVALID` for a file that cannot be
+   * used, and if two cells have the same key: a wrong address in one's upstreams would then lead its callers into the
+   * other.
    */
   async acquireAll(
     cells: GatewayConfig['cells'],

@@ -31,8 +31,8 @@ export class Composition {
   }
 
   /**
-   * Returns the JSON of the response, at the latest after `deadlineMs`. Rejects with the error of the first required part that fails, or with
-   * `ClientDisconnected`. Parts that are still open are cancelled when the request finishes.
+   * Returns the JSON of the response, at the latest after `deadlineMs`. Rejects with the error of the first required
+   * part that fails, or with `ClientDisconnected`. Parts that are still open are cancelled when the request finishes.
    */
   async run(parts: Readonly<Record<string, PartConfig>>, deadlineMs: number): Promise<string> {
     const message = `There was no complete response within ${deadlineMs} ms.`;

@@ -7,7 +7,10 @@ import { type EdgeRequest, RequestContext } from '../request-context.ts';
 const notInherited = /^(?:content-|if-|grpc-|connect-|sec-websocket-)|^(?:range|expect|transfer-encoding|upgrade)$/;
 const noBody = Readable.from([]);
 
-/** The request for one part: a GET from the same client, with the same credentials. The steps check them again for its route. */
+/**
+ * The request for one part: a GET from the same client, with the same credentials. The steps check them again for its
+ * route.
+ */
 export class PartRequest implements EdgeRequest {
   readonly context = new RequestContext();
   readonly method = 'GET';

@@ -64,7 +64,9 @@ export class LoadLimits {
     return undefined;
   }
 
-  /** Counts an admitted request as a stream from now on. A stream above `maxStreams` keeps its place among the requests. */
+  /**
+   * Counts an admitted request as a stream from now on. A stream above `maxStreams` keeps its place among the requests.
+   */
   countAsStream(context: RequestContext): void {
     if (context.countsAsStream || this.#streams >= this.#options.maxStreams) return;
     context.countsAsStream = true;
@@ -100,7 +102,10 @@ export class LoadLimits {
     return this.#addsToDelay(context) ? 'loop-delay' : undefined;
   }
 
-  /** Rejecting the few requests of a quiet route would not relieve the loop, so a flood on another route leaves them alone. */
+  /**
+   * Rejecting the few requests of a quiet route would not relieve the loop, so a flood on another route leaves them
+   * alone.
+   */
   #addsToDelay(context: RequestContext): boolean {
     const isLate = this.#delay.ms > this.#options.maxLoopDelayMs;
     if (isPriority(context)) return false;

@@ -4,8 +4,8 @@ const intervalMs = 50;
 const maxUnread = 4;
 
 /**
- * Measures how late the event loop runs timers, as long as the result is being read. It reports the smaller of the last two delays: a single
- * long pause, such as a garbage collection, is over before rejecting requests could help.
+ * Measures how late the event loop runs timers, as long as the result is being read. It reports the smaller of the last
+ * two delays: a single long pause, such as a garbage collection, is over before rejecting requests could help.
  */
 export class LoopDelay {
   #timer: NodeJS.Timeout | undefined;

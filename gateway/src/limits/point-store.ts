@@ -86,7 +86,9 @@ export class CountedPoints implements PointStore {
   }
 }
 
-/** Limits an `LRUCache` to `maxKeys` entries. Its option `max` would allocate all of them in advance, for every rate. */
+/**
+ * Limits an `LRUCache` to `maxKeys` entries. Its option `max` would allocate all of them in advance, for every rate.
+ */
 export function upTo(maxKeys: number): { maxSize: number; sizeCalculation: () => number } {
   return { maxSize: maxKeys, sizeCalculation: () => 1 };
 }

@@ -21,7 +21,9 @@ function tlsArguments({ certFile, keyFile, caFile }: TlsFiles): string[] {
   return ['--tls-cert-file', certFile, '--tls-key-file', keyFile, '--tls-ca-cert-file', caFile];
 }
 
-/** Waits until the points are counted in `expected`, with a Redis that was started with `settings`, and returns the log. */
+/**
+ * Waits until the points are counted in `expected`, with a Redis that was started with `settings`, and returns the log.
+ */
 async function countedIn(
   expected: CountedIn,
   settings: readonly string[],

@@ -56,8 +56,8 @@ export class RedisPoints implements PointSource {
   }
 
   /**
-   * Connects if Redis is available; otherwise keeps trying in the background. Throws `CONFIG_INVALID` if the password or
-   * the certificates cannot be read.
+   * Connects if Redis is available; otherwise keeps trying in the background. Throws `CONFIG_INVALID` if the password
+   * or the certificates cannot be read.
    */
   static async open(config: RedisLimitsConfig, logger: Logger): Promise<RedisPoints> {
     const connection = await connectTo(config);

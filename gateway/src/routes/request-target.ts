@@ -1,6 +1,9 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 
-/** Characters outside printable ASCII, and those that URL parsers treat differently: fragments, and backslashes before the query. */
+/**
+ * Characters outside printable ASCII, and those that URL parsers treat differently: fragments, and backslashes before
+ * the query.
+ */
 const forbiddenInTarget = /[^\x21-\x7e]|#|^[^?\\]*\\/;
 /** Starts a path parameter, which some servers remove before matching and others do not. */
 const forbiddenInPath = ';';

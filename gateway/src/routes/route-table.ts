@@ -9,8 +9,8 @@ import { Route } from './route.ts';
 import { foldPath, splitAtSlashes } from './spellings.ts';
 
 /**
- * The route of a request, or the routes that match everything but its method. `guards` are the protected routes for whose path the upstream may
- * take the request's, so their scopes apply too.
+ * The route of a request, or the routes that match everything but its method. `guards` are the protected routes for
+ * whose path the upstream may take the request's, so their scopes apply too.
  */
 export type Match =
   | { readonly route: Route; readonly guards: readonly Route[] | undefined }
@@ -22,7 +22,10 @@ interface KnownPath {
   readonly routes: readonly Route[];
   /** Those of `routes` that accept the path's encoded slashes; undefined when it has none. */
   readonly slashRoutes: ReadonlySet<Route> | undefined;
-  /** For those of `routes` that have any: the protected routes to the same upstream that match another spelling of the path. */
+  /**
+   * For those of `routes` that have any: the protected routes to the same upstream that match another spelling of the
+   * path.
+   */
   readonly guards: ReadonlyMap<Route, readonly Route[]> | undefined;
 }
 

@@ -18,7 +18,10 @@ export interface HeaderRules {
 interface RoutePlace {
   /** Whether it is one of `gateway.extraRoutes`. */
   readonly isExtra?: boolean;
-  /** The headers in which any route passes claims. An upstream cannot tell by which route a request came, so no route forwards them. */
+  /**
+   * The headers in which any route passes claims. An upstream cannot tell by which route a request came, so no route
+   * forwards them.
+   */
   readonly claimHeaderNames?: readonly string[];
 }
 

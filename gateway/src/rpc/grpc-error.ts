@@ -3,8 +3,8 @@ import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts
 import type { RequestContext } from '../request-context.ts';
 
 /**
- * Status codes of gRPC by the HTTP status of an error. A path without a route is a method that does not exist. A service
- * that does not respond is unavailable; clients notice themselves when the deadline of a call is over.
+ * Status codes of gRPC by the HTTP status of an error. A path without a route is a method that does not exist. A
+ * service that does not respond is unavailable; clients notice themselves when the deadline of a call is over.
  */
 const grpcStatuses: Readonly<Record<number, number>> = {
   400: 3,
@@ -48,9 +48,9 @@ export function rpcStatusOf(error: GrapevineError): number {
 }
 
 /**
- * Returns the trailers that report `error` to the client of a call, as alternating names and values. The details contain
- * the code of the catalogue in a `grapevine.v1.ErrorDetail`, like errors of the service itself. The access log gets the
- * status.
+ * Returns the trailers that report `error` to the client of a call, as alternating names and values. The details
+ * contain the code of the catalogue in a `grapevine.v1.ErrorDetail`, like errors of the service itself. The access log
+ * gets the status.
  */
 export function grpcTrailers(error: GrapevineError, context: RequestContext): string[] {
   const status = rpcStatusOf(error);

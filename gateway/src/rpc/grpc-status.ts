@@ -2,8 +2,8 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { UpstreamResponse } from '../upstreams/upstream-response.ts';
 
 /**
- * HTTP statuses that mean the same as a status of gRPC. What a client can cause, such as a short deadline or a call of an
- * unknown method, is no error of the server.
+ * HTTP statuses that mean the same as a status of gRPC. What a client can cause, such as a short deadline or a call of
+ * an unknown method, is no error of the server.
  */
 const httpStatuses: Readonly<Record<string, number>> = {
   0: 200,

@@ -1,7 +1,10 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { returnedHeaders } from '../upstreams/forwarded-headers.ts';
 
-/** `# $ & + , / : ; = ? @`. gRPC does not require escaping them. Connect does it, and the gRPC library for Node does not undo it. */
+/**
+ * `# $ & + , / : ; = ? @`. gRPC does not require escaping them. Connect does it, and the gRPC library for Node does not
+ * undo it.
+ */
 const needlessEscapes = /%(?:2[346BCF]|3[ABDF]|40)/g;
 
 /** Returns the trailers of an upstream for the client, as alternating names and values. */

@@ -14,7 +14,9 @@ export function rpcProtocolOf(headers: IncomingHttpHeaders): RpcProtocol | undef
   return (grpc ?? connect)?.toLowerCase() as RpcProtocol | undefined;
 }
 
-/** Whether a body is gRPC-Web in Base64. The gateway does not read its messages, so it can only cut such a stream off. */
+/**
+ * Whether a body is gRPC-Web in Base64. The gateway does not read its messages, so it can only cut such a stream off.
+ */
 export function isGrpcWebText(headers: IncomingHttpHeaders): boolean {
   return /^application\/grpc-web-text(?=$|[+;\s])/i.test(headers['content-type'] ?? '');
 }

@@ -1,6 +1,9 @@
 /** The cookies of the sign-in (RFC 6265). They are the gateway's own: upstreams can neither read nor set them. */
 
-/** Also matches a cookie without a name, `=grapevine-session=…`, which browsers send back as if its value began with the name. */
+/**
+ * Also matches a cookie without a name, `=grapevine-session=…`, which browsers send back as if its value began with the
+ * name.
+ */
 const ownPattern = /^[\s=]*(__host-|__secure-)?grapevine-(session|login-)/i;
 
 /** Browsers silently discard a cookie whose name and value are longer together. */
@@ -23,7 +26,10 @@ export class Cookies {
   readonly #prefix: string;
   readonly #attributes: string;
 
-  /** `__Host-` keeps other hosts of the domain from setting a cookie. Like `Secure`, it requires HTTPS, and also the path `/`. */
+  /**
+   * `__Host-` keeps other hosts of the domain from setting a cookie. Like `Secure`, it requires HTTPS, and also the
+   * path `/`.
+   */
   constructor(publicUrl: string, path = '/') {
     const isSecure = publicUrl.startsWith('https:');
     this.#prefix = isSecure ? `${path === '/' ? '__Host' : '__Secure'}-grapevine-` : 'grapevine-';

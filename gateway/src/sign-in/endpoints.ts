@@ -144,7 +144,8 @@ async function logout(parts: EndpointParts, request: EdgeRequest): Promise<Reply
 async function logoutAtProvider(parts: EndpointParts, request: EdgeRequest): Promise<Reply> {
   const { provider, config, hints } = parts;
   const home = new URL(config.publicUrl);
-  // With the hint, providers do not ask the user. Any site can link here, so it is sent only after the page has signed out.
+  // With the hint, providers do not ask the user. Any site can link here, so it is sent only after the page has signed
+  // out.
   if ((await sessionOf(parts, request)) !== undefined) return (await provider.logoutUrl(home, undefined)) ?? home;
   const url = await provider.logoutUrl(home, await hints.read(request));
   hints.remove(request);

@@ -10,8 +10,8 @@ const hintSchema = z.object({ idToken: z.string() });
 const leavingSeconds = 5 * 60;
 
 /**
- * Keeps the ID token of a sign-in, which providers want as `id_token_hint` to end their own session. It has a sealed cookie of its own, which
- * browsers send only when they sign out.
+ * Keeps the ID token of a sign-in, which providers want as `id_token_hint` to end their own session. It has a sealed
+ * cookie of its own, which browsers send only when they sign out.
  */
 export class LogoutHints {
   readonly #cookies: Cookies;

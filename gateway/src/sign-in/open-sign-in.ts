@@ -25,7 +25,10 @@ export interface SignIn {
   readonly keyFile: KeyFile;
 }
 
-/** A new key seals only after this time, in which its file must reach all gateways. Kubernetes takes up to two minutes for a secret. */
+/**
+ * A new key seals only after this time, in which its file must reach all gateways. Kubernetes takes up to two minutes
+ * for a secret.
+ */
 const rotateAfterMs = 5 * 60_000;
 
 /** Returns undefined if sign-in is off. Throws `CONFIG_INVALID` for files that cannot be used. */

@@ -19,11 +19,17 @@ export type PendingLogin = Omit<z.output<typeof loginSchema>, 'expiresMs'>;
 
 /** Time at the provider: enough to reset a password or to enrol a second factor. */
 const loginSeconds = 30 * 60;
-/** Limit for the cookies of earlier sign-ins, about ten. A browser sends them with every request, whose headers may have 16 KiB. */
+/**
+ * Limit for the cookies of earlier sign-ins, about ten. A browser sends them with every request, whose headers may have
+ * 16 KiB.
+ */
 const maxEarlierLength = 4_096;
 const namePattern = /^login-[\w-]+$/;
 
-/** Sign-ins whose browser is at the provider. Each is a cookie of its own, so that several tabs can sign in at once, and return to any gateway. */
+/**
+ * Sign-ins whose browser is at the provider. Each is a cookie of its own, so that several tabs can sign in at once, and
+ * return to any gateway.
+ */
 export class PendingLogins {
   readonly #cookies: Cookies;
   readonly #keys: IdentityKeys;
@@ -47,7 +53,10 @@ export class PendingLogins {
     context.responseHeaders.push(...this.#cookies.set(nameOf(login.state), sealed, loginSeconds));
   }
 
-  /** Returns the sign-in that this browser began with `state`, and removes its cookie. Returns undefined if there is none. */
+  /**
+   * Returns the sign-in that this browser began with `state`, and removes its cookie. Returns undefined if there is
+   * none.
+   */
   async take({ headers, context }: EdgeRequest, state: string): Promise<PendingLogin | undefined> {
     const sealed = this.#cookies.read(headers.cookie).get(nameOf(state));
     const login = sealed === undefined ? undefined : (await unseal(sealed, loginSchema, this.#keys))?.content;

@@ -5,7 +5,10 @@ import type { EdgeRequest } from '../request-context.ts';
 const maxFormBytes = 8_192;
 const callbackParameters = ['code', 'state', 'iss', 'error', 'error_description'];
 
-/** Returns the parameters of a callback that came as a form (`response_mode=form_post`). Throws `SIGN_IN_FAILED` if it is too long or breaks off. */
+/**
+ * Returns the parameters of a callback that came as a form (`response_mode=form_post`). Throws `SIGN_IN_FAILED` if it
+ * is too long or breaks off.
+ */
 export async function postedCallback({ body }: EdgeRequest): Promise<URLSearchParams> {
   let form = Buffer.alloc(0);
   try {

@@ -4,8 +4,9 @@ import type { IncomingHttpHeaders } from 'node:http';
 const forSharedCaches = /(^|,)\s*(public|s-maxage\s*=[^,]*|private(\s*=\s*("[^"]*"|[^,]*))?)\s*(?=,|$)/gi;
 
 /**
- * Returns the headers of a response to a request with a session. Caches in front of the gateway know that `Authorization` makes a response
- * private, but not that a cookie does. `Vary` keeps the browser from showing it to its next user.
+ * Returns the headers of a response to a request with a session. Caches in front of the gateway know that
+ * `Authorization` makes a response private, but not that a cookie does. `Vary` keeps the browser from showing it to its
+ * next user.
  */
 export function asPrivate(headers: IncomingHttpHeaders): IncomingHttpHeaders {
   const others = (headers['cache-control'] ?? '').replace(forSharedCaches, '').replace(/^[\s,]+/, '');

@@ -2,7 +2,9 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import * as oidc from 'openid-client';
 import { z } from 'zod';
 
-/** The characters of an error code (RFC 6749 section 4.1.2.1). Anyone can write other text into the URL of a callback. */
+/**
+ * The characters of an error code (RFC 6749 section 4.1.2.1). Anyone can write other text into the URL of a callback.
+ */
 const errorCodePattern = /^\w{1,64}$/;
 /** Entra ID explains an error in about 500 characters. */
 const maxReasonLength = 1_000;
@@ -19,8 +21,8 @@ const reasonSchema = z.object({ error: z.string().optional(), error_description:
 type Reason = z.output<typeof reasonSchema>;
 
 /**
- * Returns `SIGN_IN_FAILED` if an error of openid-client means that the provider refused `what`, or that its response was rejected. The provider's
- * own words are the cause, which is logged and never shown.
+ * Returns `SIGN_IN_FAILED` if an error of openid-client means that the provider refused `what`, or that its response
+ * was rejected. The provider's own words are the cause, which is logged and never shown.
  */
 export async function refusalOf(error: unknown, what: string): Promise<GrapevineError | undefined> {
   if (error instanceof oidc.AuthorizationResponseError || error instanceof oidc.ResponseBodyError) {

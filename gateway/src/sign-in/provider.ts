@@ -17,8 +17,8 @@ export interface CompletedLogin {
 }
 
 /**
- * The OpenID provider: authorization code flow with PKCE, state and nonce. Its access tokens never leave this class. All methods throw
- * `PROVIDER_UNAVAILABLE` if it cannot be reached or its response is unusable.
+ * The OpenID provider: authorization code flow with PKCE, state and nonce. Its access tokens never leave this class.
+ * All methods throw `PROVIDER_UNAVAILABLE` if it cannot be reached or its response is unusable.
  */
 export class Provider {
   readonly #config: SignInConfig;
@@ -28,7 +28,10 @@ export class Provider {
     this.#config = config;
   }
 
-  /** Sends no request, so a gateway starts while the provider is down. Throws `CONFIG_INVALID` if there is no client secret. */
+  /**
+   * Sends no request, so a gateway starts while the provider is down. Throws `CONFIG_INVALID` if there is no client
+   * secret.
+   */
   static async open(config: SignInConfig): Promise<Provider> {
     await readSecret(config);
     return new Provider(config);
@@ -53,7 +56,10 @@ export class Provider {
     return { url, state, nonce, codeVerifier };
   }
 
-  /** Redeems the code in the query of a callback, and returns the user's claims. Throws `SIGN_IN_FAILED` if the provider refuses. */
+  /**
+   * Redeems the code in the query of a callback, and returns the user's claims. Throws `SIGN_IN_FAILED` if the provider
+   * refuses.
+   */
   complete(query: URLSearchParams, login: PendingLogin): Promise<CompletedLogin> {
     return this.#use(async (provider) => {
       const tokens = await oidc.authorizationCodeGrant(provider, new URL(`?${query}`, this.#callbackUrl()), {
@@ -86,7 +92,10 @@ export class Provider {
     );
   }
 
-  /** Each use begins with discovery, so that no browser is sent to a provider that is down. Concurrent uses share the request. */
+  /**
+   * Each use begins with discovery, so that no browser is sent to a provider that is down. Concurrent uses share the
+   * request.
+   */
   async #use<Result>(work: (provider: oidc.Configuration) => Result | Promise<Result>): Promise<Result> {
     this.#discovering ??= this.#discover().finally(() => {
       this.#discovering = undefined;

@@ -10,8 +10,8 @@ import { type Session, type Sessions, signedOut } from './sessions.ts';
 const anyUser = 'any';
 
 /**
- * Decides which pages may use a session. Browsers also send the cookie with requests that other pages cause (cross-site request forgery). But those
- * pages cannot add a header unless CORS allows it, and cannot forge `Origin`.
+ * Decides which pages may use a session. Browsers also send the cookie with requests that other pages cause (cross-site
+ * request forgery). But those pages cannot add a header unless CORS allows it, and cannot forge `Origin`.
  */
 export class SessionGate {
   readonly #sessions: Sessions;
@@ -41,7 +41,10 @@ export class SessionGate {
     return session;
   }
 
-  /** Returns the tag that the page has sent. Throws `UNAUTHENTICATED` without the header, and `FORBIDDEN` for another origin. */
+  /**
+   * Returns the tag that the page has sent. Throws `UNAUTHENTICATED` without the header, and `FORBIDDEN` for another
+   * origin.
+   */
   requireTrustedPage({ headers, context }: EdgeRequest): string {
     const { origin } = headers;
     const isWebSocket = context.upgrade !== undefined;

@@ -22,8 +22,8 @@ const apiKeyHeader = 'x-api-key';
 /**
  * Authenticates the caller by a bearer token or an API key in the headers, or by the token that a WebSocket offers as a
  * subprotocol. Tokens in the URL are ignored, because they would appear in logs. Public routes need no credentials and
- * ignore them. A cached token passes synchronously. `streams` checks the caller of a stream until it ends. Without these
- * credentials, a session cookie counts if `gate` admits it.
+ * ignore them. A cached token passes synchronously. `streams` checks the caller of a stream until it ends. Without
+ * these credentials, a session cookie counts if `gate` admits it.
  */
 export function authenticate(
   tokens: TokenVerifier,
@@ -70,8 +70,8 @@ export function authenticate(
 }
 
 /**
- * Returns the credential in the headers, or the error. Two credentials could name two callers, so they are rejected. Generated clients often send the
- * same one in every way that the description of an API allows.
+ * Returns the credential in the headers, or the error. Two credentials could name two callers, so they are rejected.
+ * Generated clients often send the same one in every way that the description of an API allows.
  */
 function credentialIn(headers: IncomingHttpHeaders): SentCredential | GrapevineError {
   const { authorization, [apiKeyHeader]: apiKey } = headers;

@@ -4,7 +4,10 @@ import { hasScope } from '@grapevine/shared/identity/identity.ts';
 import type { Caller } from '../auth/caller.ts';
 import type { RequestContext, Step } from '../request-context.ts';
 
-/** Requires a scope that the route defines for this method, and one of each route whose path the request spells differently. */
+/**
+ * Requires a scope that the route defines for this method, and one of each route whose path the request spells
+ * differently.
+ */
 export function authorize(): Step {
   return ({ context, method }, _response, next) => {
     const { route, guards } = context;

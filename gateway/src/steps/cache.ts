@@ -67,7 +67,8 @@ export function cacheResponses(cache: ResponseCache, forwarder: Forwarder, clock
 }
 
 /**
- * Callers share cached responses of a route only if they may read the same topics of the same cell. Without limits to topics, this is the name of the route.
+ * Callers share cached responses of a route only if they may read the same topics of the same cell. Without limits to
+ * topics, this is the name of the route.
  */
 function cacheGroup({ name }: Route, { identity, cell }: RequestContext): string {
   const access = identity === undefined ? everyTopic : topicAccess(identity, 'messages:read');

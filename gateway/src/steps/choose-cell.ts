@@ -6,8 +6,8 @@ import { hostNameOf, isSameHost } from '../routes/host-name.ts';
 import type { UpstreamPool } from '../upstreams/upstream-pool.ts';
 
 /**
- * Runs after authentication. A request goes to the cell of its credentials; if its host name or the header `Grapevine-Cell` names a
- * cell, it must be that one. Returns undefined without cells.
+ * Runs after authentication. A request goes to the cell of its credentials; if its host name or the header
+ * `Grapevine-Cell` names a cell, it must be that one. Returns undefined without cells.
  */
 export function chooseCell(cells: readonly Cell[], upstreams: UpstreamPool): Step | undefined {
   const [first] = cells;

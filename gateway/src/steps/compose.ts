@@ -8,7 +8,9 @@ import type { RouteTable } from '../routes/route-table.ts';
 import { deliverResponse } from '../upstreams/deliver-response.ts';
 import { ClientDisconnected } from '../upstreams/failures.ts';
 
-/** Responds on composed routes. `deadlineMs` applies to those without their own. Returns undefined if there are none. */
+/**
+ * Responds on composed routes. `deadlineMs` applies to those without their own. Returns undefined if there are none.
+ */
 export function compose({ routes }: RouteTable, deadlineMs: number, ports: CompositionPorts): Step | undefined {
   if (routes.every(({ config }) => config.compose === undefined)) return undefined;
   return async (request, response, next) => {
@@ -32,7 +34,10 @@ export function compose({ routes }: RouteTable, deadlineMs: number, ports: Compo
   };
 }
 
-/** Rejects a part whose route matches only because of the value of a parameter, or has no upstream. Parts therefore never have parts. */
+/**
+ * Rejects a part whose route matches only because of the value of a parameter, or has no upstream. Parts therefore
+ * never have parts.
+ */
 export function confinePart(): Step {
   return (request, _response, next) => {
     if (!(request instanceof PartRequest)) throw new Error('the request is no part');

@@ -3,7 +3,10 @@ import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
 import { publicIdentityKeys } from '../auth/service-identity.ts';
 import type { Step } from '../request-context.ts';
 
-/** Serves the public keys with which the operator's own services verify identities. Returns undefined if there are no such services. */
+/**
+ * Serves the public keys with which the operator's own services verify identities. Returns undefined if there are no
+ * such services.
+ */
 export function identityKeys(edgeKeys: IdentityKeys, ownServices: readonly string[]): Step | undefined {
   if (ownServices.length === 0) return undefined;
   return ({ context, method, url }, response, next) => {

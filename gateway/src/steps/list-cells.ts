@@ -12,7 +12,10 @@ interface CellListParts {
   readonly onError: ErrorHandler;
 }
 
-/** Tells operators which cells there are, and their state; also while their own cell is down. Returns undefined without cells. */
+/**
+ * Tells operators which cells there are, and their state; also while their own cell is down. Returns undefined without
+ * cells.
+ */
 export function listCells(cells: readonly Cell[], parts: CellListParts): Step | undefined {
   if (cells.length === 0) return undefined;
   const respond: Step = ({ context }, response) => {

@@ -47,7 +47,9 @@ export function matchRoute(table: RouteTable): Step {
   };
 }
 
-/** Whether this was the handshake of a WebSocket. Many proxies remove `Upgrade` unless they are configured otherwise. */
+/**
+ * Whether this was the handshake of a WebSocket. Many proxies remove `Upgrade` unless they are configured otherwise.
+ */
 function lostUpgrade({ headers }: EdgeRequest): boolean {
   return headers['sec-websocket-key'] !== undefined && headers.upgrade === undefined;
 }

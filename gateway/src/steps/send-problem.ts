@@ -8,8 +8,8 @@ import { lastMessage } from '../rpc/last-message.ts';
 import { rpcProtocolOf } from '../rpc/rpc-protocol.ts';
 
 /**
- * Returns an error handler that sends a problem document, or the same as an error of the client's RPC protocol. Errors of status 500 and
- * above are also logged, with their cause, except those that a stop of the gateway causes.
+ * Returns an error handler that sends a problem document, or the same as an error of the client's RPC protocol. Errors
+ * of status 500 and above are also logged, with their cause, except those that a stop of the gateway causes.
  */
 export function problemSender(logger: Logger): (thrown: unknown, request: EdgeRequest, response: EdgeResponse) => void {
   return (thrown, request, response) => {
@@ -58,7 +58,9 @@ function sendBody(
   response.end(body);
 }
 
-/** Clients of gRPC expect the status 200, and read the reason from trailers. Without a body, these are part of the head. */
+/**
+ * Clients of gRPC expect the status 200, and read the reason from trailers. Without a body, these are part of the head.
+ */
 function sendGrpcError(error: GrapevineError, context: RequestContext, response: EdgeResponse): void {
   const trailers = grpcTrailers(error, context);
   if (response.headersSent) {
@@ -67,7 +69,8 @@ function sendGrpcError(error: GrapevineError, context: RequestContext, response:
   }
   const { retryAfterSeconds } = error;
   const retry = retryAfterSeconds === undefined ? [] : ['retry-after', String(retryAfterSeconds)];
-  // With the length, proxies that translate from HTTP/1.1 know that no body follows, and the head remains the place of the trailers.
+  // With the length, proxies that translate from HTTP/1.1 know that no body follows, and the head remains the place of
+  // the trailers.
   const head = ['content-type', 'application/grpc', 'content-length', '0', ...retry, ...trailers];
   response.writeHead(200, [...context.responseHeaders, ...head]);
   response.end();

@@ -14,8 +14,8 @@ interface SignInParts extends EndpointParts {
 }
 
 /**
- * Serves the endpoints of the cookie sign-in, which override all routes. People see most of their errors, so browsers get these as pages. Returns
- * undefined if sign-in is off.
+ * Serves the endpoints of the cookie sign-in, which override all routes. People see most of their errors, so browsers
+ * get these as pages. Returns undefined if sign-in is off.
  */
 export function serveSignIn(parts: SignInParts | undefined, logger: Logger): Step | undefined {
   if (parts === undefined) return undefined;

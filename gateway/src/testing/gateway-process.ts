@@ -23,7 +23,10 @@ writeFileSync(edgeKeyFile, 'a passphrase of more than thirty-two characters');
 /** Upstreams that a test does not name. The defaults may be those of another cluster on this machine. */
 const nowhere = JSON.stringify([`http://127.0.0.1:${await lastingPort()}`]);
 
-/** For tests in which requests are in progress when the gateway stops: on a busy machine, the usual time may not be enough. */
+/**
+ * For tests in which requests are in progress when the gateway stops: on a busy machine, the usual time may not be
+ * enough.
+ */
 export const longDrain = { GRAPEVINE_GATEWAY__DRAIN_MS: '60000' };
 
 const readySchema = z.object({ type: z.literal('ready'), ports: z.object({ http: z.int(), admin: z.int() }) });

@@ -13,7 +13,9 @@ export function frame(type: number, payload: Uint8Array = new Uint8Array(), stre
   return Buffer.concat([head, payload]);
 }
 
-/** Returns a complete HEADERS frame without compression, for names and values shorter than 127 bytes. A body may follow. */
+/**
+ * Returns a complete HEADERS frame without compression, for names and values shorter than 127 bytes. A body may follow.
+ */
 export function headersFrame(stream: number, headers: Readonly<Record<string, string>>): Buffer {
   const literal = (text: string): number[] => [text.length, ...Buffer.from(text)];
   const block = Object.entries(headers).flatMap(([name, value]) => [0, ...literal(name), ...literal(value)]);

@@ -65,7 +65,8 @@ export const engines: readonly Engine[] = ['proxy', 'dispatch'];
 
 /**
  * Starts a real gateway on free ports with two recording upstreams. `settings` override the `gateway` section. `engine`
- * replaces that of all routes by HTTP/1.1; `credentials` replace those of the tests; `points` replace rates in real time.
+ * replaces that of all routes by HTTP/1.1; `credentials` replace those of the tests; `points` replace rates in real
+ * time.
  */
 export async function startRunningGateway(
   { upstreams, ...settings }: { upstreams?: object; [option: string]: unknown } = {},

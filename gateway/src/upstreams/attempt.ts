@@ -153,7 +153,10 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     this.#settle({ status: 101, headers: combinedHeaders(headers), body: socket });
   }
 
-  /** Like `upgraded`, for a WebSocket on a link. The attempt lasts until it is cancelled, and the link watches the instance. */
+  /**
+   * Like `upgraded`, for a WebSocket on a link. The attempt lasts until it is cancelled, and the link watches the
+   * instance.
+   */
   linked(socket: LinkedSocket): void {
     this.#owner.idleTimeouts.delete(this);
     this.#countAsStream();

@@ -5,8 +5,9 @@ import { claimAt } from '../auth/claims.ts';
 const unsafe = /[^\x21-\x7e]|[,%]/gu;
 
 /**
- * Returns headers with claims of the caller, as alternating names and values. `claimsByHeader` names them; `sub` is the principal, because
- * the claim itself is unique only within one issuer. Values are percent-encoded, and the members of a list are separated by commas.
+ * Returns headers with claims of the caller, as alternating names and values. `claimsByHeader` names them; `sub` is the
+ * principal, because the claim itself is unique only within one issuer. Values are percent-encoded, and the members of
+ * a list are separated by commas.
  */
 export function claimHeaders(claimsByHeader: Readonly<Record<string, string>>, caller: Caller): string[] {
   return Object.entries(claimsByHeader).flatMap(([header, claim]) => {

@@ -3,14 +3,17 @@ import type { AttemptedRequest } from './attempt.ts';
 import { ClientDisconnected, RequestNotSent } from './failures.ts';
 import { StreamedBody } from './request-body.ts';
 
-// These outcomes say nothing about an instance. No such list is complete, so it protects no breaker: `FailureEvidence` does.
+// These outcomes say nothing about an instance. No such list is complete, so it protects no breaker: `FailureEvidence`
+// does.
 
 /** Whether the client decides how long the response takes, by waiting for news or by the speed of its upload. */
 export function isPacedByClient({ isLongPoll, body }: AttemptedRequest): boolean {
   return isLongPoll || body instanceof StreamedBody;
 }
 
-/** Whether the client may have caused a server error: with a method that does not exist, or by leaving too little time. */
+/**
+ * Whether the client may have caused a server error: with a method that does not exist, or by leaving too little time.
+ */
 export function isStatusCausedByClient(status: number, request: AttemptedRequest, nowMs: number): boolean {
   if (status === 501) return true;
   // Upstreams get the remaining time in whole milliseconds, and report its end with various statuses.

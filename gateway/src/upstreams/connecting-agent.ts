@@ -5,10 +5,16 @@ import type { buildConnector } from 'undici';
 
 /** Most idle connections: enough for common loads, without holding many sockets of an idle service. */
 const idleSockets = 256;
-/** Shorter than the 5 s after which Node's HTTP servers close idle connections: a request sent on a closing connection is lost. */
+/**
+ * Shorter than the 5 s after which Node's HTTP servers close idle connections: a request sent on a closing connection
+ * is lost.
+ */
 const idleSocketMs = 4_000;
 
-/** Returns an agent that reuses the connections which `connect` opens. It gives a socket to a request only when it is connected. */
+/**
+ * Returns an agent that reuses the connections which `connect` opens. It gives a socket to a request only when it is
+ * connected.
+ */
 export function agentFor({ protocol, host, hostname, port }: URL, connect: buildConnector.connector): HttpAgent {
   const Agent = protocol === 'https:' ? HttpsAgent : HttpAgent;
   const agent = new Agent({ keepAlive: true, maxFreeSockets: idleSockets, timeout: idleSocketMs });

@@ -12,8 +12,8 @@ export interface EjectionOptions {
 const maxEjectionMs = 300_000;
 
 /**
- * Returns the breaker that ejects an instance while it is open (outlier detection). Unlike the instance's other breaker it refuses nothing:
- * an ejected instance still gets requests if no better one is left. `confirm` is that of `Breaker`.
+ * Returns the breaker that ejects an instance while it is open (outlier detection). Unlike the instance's other breaker
+ * it refuses nothing: an ejected instance still gets requests if no better one is left. `confirm` is that of `Breaker`.
  */
 export function ejectionBreaker(
   { failures, baseMs }: EjectionOptions,

@@ -1,12 +1,15 @@
 /** What a health check says about an instance. `unknown`: there is none, or the service lacks its path. */
 export type Verdict = 'works' | 'broken' | 'unknown';
 
-/** Callers that must fail, with no success in between, if there is no verdict. One person can be two: with a token and without. */
+/**
+ * Callers that must fail, with no success in between, if there is no verdict. One person can be two: with a token and
+ * without.
+ */
 const independentCallers = 3;
 
 /**
- * Decides whether failed requests prove that an instance is broken. All callers share its breaker and its ejection, and any of them may know
- * a request that fails, so only evidence that no single caller controls counts.
+ * Decides whether failed requests prove that an instance is broken. All callers share its breaker and its ejection, and
+ * any of them may know a request that fails, so only evidence that no single caller controls counts.
  */
 export class FailureEvidence {
   /** Checks the instance now. Its health check replaces this function. */

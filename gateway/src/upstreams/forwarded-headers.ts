@@ -44,7 +44,8 @@ const notForwarded = new Set([
   identityHeader,
   sessionHeader,
   timeLeftHeader,
-  // Some frameworks use these instead of the request's own address or method, by which the gateway chose route, scope and cache key.
+  // Some frameworks use these instead of the request's own address or method, by which the gateway chose route, scope
+  // and cache key.
   'x-host',
   'x-original-host',
   'x-original-url',

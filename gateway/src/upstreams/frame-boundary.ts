@@ -1,6 +1,7 @@
 /**
- * Follows the lengths of WebSocket frames to find their ends (RFC 6455 section 5.2). The gateway's own frame may only be sent between two
- * frames; inside one it would become part of the payload. Frames are not unmasked, checked or stored.
+ * Follows the lengths of WebSocket frames to find their ends (RFC 6455 section 5.2). The gateway's own frame may only
+ * be sent between two frames; inside one it would become part of the payload. Frames are not unmasked, checked or
+ * stored.
  */
 export class FrameBoundary {
   /** Bytes of the current header that were read. */

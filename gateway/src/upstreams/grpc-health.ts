@@ -1,4 +1,7 @@
-/** The health checking protocol of gRPC (`grpc.health.v1`). Both of its messages have one field, so they need no protobuf library. */
+/**
+ * The health checking protocol of gRPC (`grpc.health.v1`). Both of its messages have one field, so they need no
+ * protobuf library.
+ */
 import type { HttpRequestOptions } from '@grapevine/shared/http-client/exchange.ts';
 import { grpcStatusOf } from '../rpc/grpc-status.ts';
 import type { ResponseStream, UpstreamResponse } from './upstream-response.ts';
@@ -18,7 +21,9 @@ export function grpcHealthRequest(service: string, headers: readonly string[]): 
   };
 }
 
-/** Whether the call succeeds with `SERVING`. It is cancelled if the rest of its response takes longer than `timeoutMs`. */
+/**
+ * Whether the call succeeds with `SERVING`. It is cancelled if the rest of its response takes longer than `timeoutMs`.
+ */
 export async function isServing({ headers, body, trailers }: UpstreamResponse, timeoutMs: number): Promise<boolean> {
   const whole = 'pipeTo' in body ? await readToEnd(body, timeoutMs) : { body, trailers };
   return Buffer.isBuffer(whole?.body) && whole.body.equals(serving) && grpcStatusOf(headers, whole.trailers) === '0';

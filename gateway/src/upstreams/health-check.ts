@@ -43,14 +43,20 @@ export interface HealthCheckPorts {
   readonly random: Random;
   /** Whether another instance of the same upstream is healthy. */
   readonly hasSubstitute: () => boolean;
-  /** Returns a signed identity of the gateway itself. A BFF that rejects it would reject every caller. Other services get none. */
+  /**
+   * Returns a signed identity of the gateway itself. A BFF that rejects it would reject every caller. Other services
+   * get none.
+   */
   readonly signIdentity?: () => string;
 }
 
 /** Share of the interval before the first check: a gateway with a wrong key must not appear ready for long. */
 const firstCheckShare = 0.1;
 
-/** Consecutive checks without a single byte from an instance after which it counts as hung. With the default times, less than a job's lease. */
+/**
+ * Consecutive checks without a single byte from an instance after which it counts as hung. With the default times, less
+ * than a job's lease.
+ */
 const hungAfter = 3;
 
 /** Shortest time between two checks that stalled requests cause. */
@@ -113,7 +119,10 @@ export class HealthCheck {
     this.#schedule(isUndecided && this.#mayHurry() ? 0 : 1);
   }
 
-  /** Whether checks may come before their time. A BFF never blocks for seconds; other services may, for one slow request. */
+  /**
+   * Whether checks may come before their time. A BFF never blocks for seconds; other services may, for one slow
+   * request.
+   */
   #mayHurry(): boolean {
     return this.#ports.signIdentity !== undefined && this.#ports.hasSubstitute();
   }
@@ -125,7 +134,10 @@ export class HealthCheck {
     if (this.#mayHurry()) this.#schedule(0);
   }
 
-  /** Does not count for the instance's health: callers cause these checks, and could otherwise make one bad moment count several times. */
+  /**
+   * Does not count for the instance's health: callers cause these checks, and could otherwise make one bad moment count
+   * several times.
+   */
   async #verdict(): Promise<Verdict> {
     if (this.#timer === undefined) return 'unknown';
     const result = await this.#sharedProbe();
@@ -194,8 +206,9 @@ export class HealthCheck {
   }
 
   /**
-   * Streams have no timeout, and that of requests is long, so their clients would stay with a frozen instance. A live one may miss checks too,
-   * but responds to a PING. Without a substitute, requests have nothing better to do than to wait.
+   * Streams have no timeout, and that of requests is long, so their clients would stay with a frozen instance. A live
+   * one may miss checks too, but responds to a PING. Without a substitute, requests have nothing better to do than to
+   * wait.
    */
   #leaveIfFrozen(): void {
     const { http2, life, healthy } = this.#instance;
@@ -229,7 +242,8 @@ function releaseIn({ body }: UpstreamResponse): Release {
 }
 
 /**
- * Returns the error of a BFF that rejects the gateway, because its clock, keys or certificates do not fit the gateway's, or those of its nodes.
+ * Returns the error of a BFF that rejects the gateway, because its clock, keys or certificates do not fit the
+ * gateway's, or those of its nodes.
  */
 function distrustIn({ body }: UpstreamResponse): string | undefined {
   if (!Buffer.isBuffer(body)) return undefined;

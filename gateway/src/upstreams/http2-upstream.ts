@@ -18,15 +18,15 @@ import { headersByName } from './headers-by-name.ts';
 import type { Upstream } from './upstream.ts';
 
 /**
- * Most requests at once on one connection, if the upstream allows as many. Further ones open another connection, because
- * all of them wait while one lost packet is sent again.
+ * Most requests at once on one connection, if the upstream allows as many. Further ones open another connection,
+ * because all of them wait while one lost packet is sent again.
  */
 const maxStreams = 100;
 /** A new connection after a pause costs a few milliseconds; an idle one costs both sides memory. */
 const idleMs = 60_000;
 /**
- * How much of a response may be on its way, for each request and for the whole connection. Node's default of 64 KB would
- * limit responses from another data centre to a few megabytes per second.
+ * How much of a response may be on its way, for each request and for the whole connection. Node's default of 64 KB
+ * would limit responses from another data centre to a few megabytes per second.
  */
 const streamWindowBytes = 256 * 1024;
 const connectionWindowBytes = 4 * 1024 * 1024;
@@ -71,7 +71,10 @@ export class Http2Upstream implements Upstream {
     for (const { session } of this.#connections) session.destroy(new Error('The gateway closed the connection.'));
   }
 
-  /** Asks for a sign of life, which counts in `bytesRead`. Use it rarely: servers of gRPC close connections with frequent PINGs. */
+  /**
+   * Asks for a sign of life, which counts in `bytesRead`. Use it rarely: servers of gRPC close connections with
+   * frequent PINGs.
+   */
   ping(): void {
     for (const { session } of this.#connections) if (!session.destroyed) session.ping(() => {});
   }
@@ -170,7 +173,8 @@ class Http2Exchange implements OutgoingRequest {
       if (body !== undefined) stream.end(body);
       return;
     }
-    // An upstream may stop an upload after its response (RFC 9113 section 8.1). A further write would destroy what is still unread.
+    // An upstream may stop an upload after its response (RFC 9113 section 8.1). A further write would destroy what is
+    // still unread.
     stream.once('aborted', () => body.unpipe(stream));
     // Without a connection, the body stays unread for another attempt.
     if (stream.pending) stream.once('ready', () => body.pipe(stream));
@@ -214,8 +218,8 @@ class Http2Exchange implements OutgoingRequest {
 }
 
 /**
- * Calls `listener` when the peer ends its side of the stream. Node emits `end` after a reset with NO_ERROR too; the only difference is
- * that it has then closed the stream before it pushes the end.
+ * Calls `listener` when the peer ends its side of the stream. Node emits `end` after a reset with NO_ERROR too; the
+ * only difference is that it has then closed the stream before it pushes the end.
  */
 function onEndStream(stream: ClientHttp2Stream, listener: () => void): void {
   const push = stream.push.bind(stream);

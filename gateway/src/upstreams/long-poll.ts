@@ -4,10 +4,15 @@ import type { EdgeRequest, EdgeResponse } from '../request-context.ts';
 import type { Forwarding } from './forwarder.ts';
 import type { UpstreamResponse } from './upstream-response.ts';
 
-/** Time for a response that is on its way, in milliseconds. The jobs in a lost one would wait until their leases end. */
+/**
+ * Time for a response that is on its way, in milliseconds. The jobs in a lost one would wait until their leases end.
+ */
 const graceMs = 1_000;
 
-/** Returns the upstream's response to a long poll. Like a stream, the poll ends early if its credential becomes invalid or the gateway stops. */
+/**
+ * Returns the upstream's response to a long poll. Like a stream, the poll ends early if its credential becomes invalid
+ * or the gateway stops.
+ */
 export async function awaitLongPoll(
   { context, headers }: EdgeRequest,
   response: EdgeResponse,

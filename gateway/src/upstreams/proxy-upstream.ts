@@ -12,8 +12,9 @@ import type { Upstream } from './upstream.ts';
 const methodsWithBody = ['POST', 'PUT', 'PATCH'];
 
 /**
- * The engine `proxy`: sends requests with http-proxy-middleware. The library ends a request and its response together with the upstream's, so
- * each attempt has its own pair. With the client's, nothing could be retried, hedged or shared by the cache.
+ * The engine `proxy`: sends requests with http-proxy-middleware. The library ends a request and its response together
+ * with the upstream's, so each attempt has its own pair. With the client's, nothing could be retried, hedged or shared
+ * by the cache.
  */
 export class ProxyUpstream implements Upstream {
   readonly #host: string;
@@ -46,8 +47,8 @@ export class ProxyUpstream implements Upstream {
 
   send(options: HttpRequestOptions, sink: ResponseSink): OutgoingRequest {
     const request = new ProxiedRequest(options, this.#host, sink);
-    // The event loop first reads the idle connections. Otherwise the request could be sent where the server has closed already, or get
-    // data that the server sent before as its response.
+    // The event loop first reads the idle connections. Otherwise the request could be sent where the server has closed
+    // already, or get data that the server sent before as its response.
     setImmediate(() => request.start(this.#proxy));
     return request;
   }
@@ -152,14 +153,20 @@ class ProxiedRequest extends IncomingMessage implements OutgoingRequest {
     this.#end()?.upgraded(headersDistinct, socket.pause());
   }
 
-  /** Whether the upstream might still send or read something that the next request on the connection would take for its own. */
+  /**
+   * Whether the upstream might still send or read something that the next request on the connection would take for its
+   * own.
+   */
   #mayLeaveBytes({ statusCode, headers }: IncomingMessage): boolean {
     const { method = '' } = this;
     const hasUnexpectedBody = this.#body !== undefined && !methodsWithBody.includes(method);
     return method === 'HEAD' || hasUnexpectedBody || (statusCode === 204 && Number(headers['content-length']) > 0);
   }
 
-  /** Returns the sink for its last call. An upstream can respond before it has read the whole body; the rest is discarded. */
+  /**
+   * Returns the sink for its last call. An upstream can respond before it has read the whole body; the rest is
+   * discarded.
+   */
   #end(): ResponseSink | undefined {
     const sink = this.#sink;
     this.#sink = undefined;
@@ -168,7 +175,10 @@ class ProxiedRequest extends IncomingMessage implements OutgoingRequest {
   }
 }
 
-/** Simple servers send an error without a length, and then reset the connection because they have not read the body of the request. */
+/**
+ * Simple servers send an error without a length, and then reset the connection because they have not read the body of
+ * the request.
+ */
 function endsWithReset(response: IncomingMessage | undefined): boolean {
   if (response === undefined || (response.statusCode ?? 0) < 400) return false;
   return (response.headers['content-length'] ?? response.headers['transfer-encoding']) === undefined;

@@ -16,8 +16,8 @@ export type RequestBody = Buffer | StreamedBody | undefined;
 
 /**
  * Returns the body of a request, after buffering a short one completely. Rejects with `ClientDisconnected` if the
- * client disconnects before, and with `PAYLOAD_TOO_LARGE` if more than `maxBytes` arrive; a stream fails with it. The messages of a
- * call are streamed unless all have arrived, because the client may wait for a response to the first one.
+ * client disconnects before, and with `PAYLOAD_TOO_LARGE` if more than `maxBytes` arrive; a stream fails with it. The
+ * messages of a call are streamed unless all have arrived, because the client may wait for a response to the first one.
  */
 export function readBody(request: EdgeRequest, maxBytes: number): RequestBody | Promise<RequestBody> {
   const announced = announcedBytes(request);

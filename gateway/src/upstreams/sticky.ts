@@ -1,4 +1,7 @@
-/** Sticky balancing. The choice depends only on the request and the instances' URLs, so all gateways and workers make the same one. */
+/**
+ * Sticky balancing. The choice depends only on the request and the instances' URLs, so all gateways and workers make
+ * the same one.
+ */
 import { hash } from 'node:crypto';
 import type { UpstreamOptions } from '@grapevine/shared/config/upstream-schema.ts';
 import { rateKeyOf } from '../limits/address-key.ts';
@@ -33,8 +36,8 @@ export function affinityOf(
 }
 
 /**
- * Returns the instance that a cookie names, if it is in the list. Callers are assigned by weighted rendezvous hashing, within the
- * lowest priority: when an instance leaves the list, only its own callers move.
+ * Returns the instance that a cookie names, if it is in the list. Callers are assigned by weighted rendezvous hashing,
+ * within the lowest priority: when an instance leaves the list, only its own callers move.
  */
 export function instanceFor<Instance extends Identified>(
   affinity: Affinity,

@@ -185,7 +185,8 @@ export class UpstreamGroup {
   /** Returns the instance to which the request is tied, among those that have not failed. */
   #stickyInstance({ options: { affinity } }: Exchange): UpstreamInstance | undefined {
     if (affinity === undefined) return undefined;
-    // Unlike balancing, this ignores checks only if all fail: otherwise a second failure would send clients back to the first.
+    // Unlike balancing, this ignores checks only if all fail: otherwise a second failure would send clients back to the
+    // first.
     const reachable = this.instances.filter(({ host, isBroken }) => !host.away && !isBroken);
     const healthy = reachable.filter((instance) => instance.healthy && !instance.ejected);
     return instanceFor(affinity, healthy.length > 0 ? healthy : reachable, this.#rankOf);
@@ -205,8 +206,8 @@ export class UpstreamGroup {
 
   /**
    * Returns the untried instances: healthy ones first, then ejected ones. After a failed attempt it also returns those
-   * with open breakers, because they may have recovered and the client would otherwise get an error. A sticky request has only its
-   * own instance.
+   * with open breakers, because they may have recovered and the client would otherwise get an error. A sticky request
+   * has only its own instance.
    */
   #candidates(exchange: Exchange): readonly UpstreamInstance[] {
     const { tried } = exchange;
@@ -240,8 +241,8 @@ function looksHealthy(instance: UpstreamInstance, route: string): boolean {
 }
 
 /**
- * Returns the healthy instances of one priority, or all reachable ones if too many look unhealthy. Among these, it avoids those whose
- * host is being tested, which also happens for every quiet long poll.
+ * Returns the healthy instances of one priority, or all reachable ones if too many look unhealthy. Among these, it
+ * avoids those whose host is being tested, which also happens for every quiet long poll.
  */
 function healthyOrAll(level: readonly UpstreamInstance[], route: string): readonly UpstreamInstance[] {
   const reachable = level.filter(({ host }) => !host.away);

@@ -106,7 +106,10 @@ export class UpstreamInstance implements AttemptOwner {
   readonly #breaker: Breaker;
   readonly #latency = new Latency();
   readonly #ejection: Breaker;
-  /** Ejections from single routes. They need no evidence, and catch an instance that passes its health checks but fails requests. */
+  /**
+   * Ejections from single routes. They need no evidence, and catch an instance that passes its health checks but fails
+   * requests.
+   */
   readonly #routes: PartBreakers;
   #inFlight = 0;
   /** How many of `#inFlight` are streams or long polls. */
@@ -181,8 +184,9 @@ export class UpstreamInstance implements AttemptOwner {
   }
 
   /**
-   * Sends an exchange, even if the breaker is open: a retry may have no better instance. Rejects like `Attempt.response`. The
-   * exchange counts as load until its connection is free again; for a stream, this is long after the response started.
+   * Sends an exchange, even if the breaker is open: a retry may have no better instance. Rejects like
+   * `Attempt.response`. The exchange counts as load until its connection is free again; for a stream, this is long
+   * after the response started.
    */
   send(exchange: Exchange): Promise<UpstreamResponse> {
     const { options } = exchange;
@@ -248,7 +252,10 @@ export class UpstreamInstance implements AttemptOwner {
     };
   }
 
-  /** Closes the instance when its last request and stream have finished, after a call of `onUnused`. The caller must not send any more to it. */
+  /**
+   * Closes the instance when its last request and stream have finished, after a call of `onUnused`. The caller must not
+   * send any more to it.
+   */
   retire(onUnused: () => void): void {
     this.#onUnused = onUnused;
     this.#closeWhenUnused();

@@ -1,17 +1,20 @@
 import type { HttpRequestOptions, OutgoingRequest, ResponseSink } from '@grapevine/shared/http-client/exchange.ts';
 
 /**
- * How requests are sent: by HTTP/1.1 with `HttpClient` (`dispatch`) or with http-proxy-middleware, or by HTTP/2. Only the first
- * supports upgrades.
+ * How requests are sent: by HTTP/1.1 with `HttpClient` (`dispatch`) or with http-proxy-middleware, or by HTTP/2. Only
+ * the first supports upgrades.
  */
 export type Engine = 'dispatch' | 'proxy' | 'http2';
 
 /**
- * Sends requests to one process of a service. All engines implement this port, and the tests of forwarding, failures and
- * caching run with both that use HTTP/1.1.
+ * Sends requests to one process of a service. All engines implement this port, and the tests of forwarding, failures
+ * and caching run with both that use HTTP/1.1.
  */
 export interface Upstream {
-  /** Destroying a streamed body does not affect the client's connection. If the body fails, the caller cancels the request. */
+  /**
+   * Destroying a streamed body does not affect the client's connection. If the body fails, the caller cancels the
+   * request.
+   */
   send(request: HttpRequestOptions, sink: ResponseSink): OutgoingRequest;
   /** Closes all connections, including those in use. */
   destroy(): void;

@@ -5,7 +5,9 @@ import { IdentitySigner, IdentityVerifier } from '../identity/identity.ts';
 import { KeyFile } from '../identity/key-file.ts';
 import type { Clock } from '../ports/clock.ts';
 
-/** The keys with which a BFF verifies its callers and signs its own requests. Their files are watched until disposal. */
+/**
+ * The keys with which a BFF verifies its callers and signs its own requests. Their files are watched until disposal.
+ */
 export interface BffKeys extends AsyncDisposable {
   /** Verifies the identities that the gateway signed. */
   readonly verifier: IdentityVerifier;

@@ -38,8 +38,8 @@ export interface OpenBff extends AsyncDisposable {
 }
 
 /**
- * Opens keys, certificates, metrics, tracing and the connections to the nodes. `section` is the service's part of the configuration. Throws
- * `CONFIG_INVALID` for files that cannot be used.
+ * Opens keys, certificates, metrics, tracing and the connections to the nodes. `section` is the service's part of the
+ * configuration. Throws `CONFIG_INVALID` for files that cannot be used.
  */
 export async function openBff(
   name: string,

@@ -9,8 +9,8 @@ export interface RouteLists {
 }
 
 /**
- * Returns the routes in the order in which they are matched. Extra routes come last, so that a catch-all hides no API. Only the redirect
- * from `/` to the console gives way to them.
+ * Returns the routes in the order in which they are matched. Extra routes come last, so that a catch-all hides no API.
+ * Only the redirect from `/` to the console gives way to them.
  */
 export function allRoutes({ routes, extraRoutes }: RouteLists): readonly GatewayRouteConfig[] {
   if (extraRoutes.length === 0) return routes;

@@ -21,8 +21,8 @@ export interface NamedUpstream {
 }
 
 /**
- * Returns the upstreams that a gateway uses. Cells share services of the operator, but never a BFF. Configurations of release 0.2.0 may
- * have BFFs under any name, so the upstreams of `routes` count as BFFs unless `bffs` is set.
+ * Returns the upstreams that a gateway uses. Cells share services of the operator, but never a BFF. Configurations of
+ * release 0.2.0 may have BFFs under any name, so the upstreams of `routes` count as BFFs unless `bffs` is set.
  */
 export function allUpstreams({ upstreams, cells, routes, bffs }: UpstreamLists): readonly NamedUpstream[] {
   const bffNames = bffs ?? ['web', 'mobile', 'service', ...routes.map(({ upstream }) => upstream)];
@@ -36,7 +36,10 @@ export function allUpstreams({ upstreams, cells, routes, bffs }: UpstreamLists):
   return [...named(upstreams).filter(({ isBff }) => !isBff), ...ofCells];
 }
 
-/** Returns the upstreams of a cell, or of a gateway without cells, by their names in routes. Its own hide the shared ones. */
+/**
+ * Returns the upstreams of a cell, or of a gateway without cells, by their names in routes. Its own hide the shared
+ * ones.
+ */
 export function upstreamsOf(config: UpstreamLists, cell: string | undefined): ReadonlyMap<string, NamedUpstream> {
   const visible = allUpstreams(config).filter((one) => one.cell === undefined || one.cell === cell);
   return new Map(visible.map((one) => [one.nameInRoutes, one]));

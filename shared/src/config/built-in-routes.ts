@@ -67,8 +67,9 @@ const queuesApi: RouteInput = {
 };
 
 /**
- * The default of `gateway.routes`; the first match applies. Their scopes depend only on path and method. Scopes that depend on a request's
- * content, such as those for GraphQL mutations, are enforced by the BFF, which reads them from the identity header.
+ * The default of `gateway.routes`; the first match applies. Their scopes depend only on path and method. Scopes that
+ * depend on a request's content, such as those for GraphQL mutations, are enforced by the BFF, which reads them from
+ * the identity header.
  */
 export const builtInRoutes: RouteInput[] = [
   { ...startPage, name: startRouteName, path: '/' },
@@ -84,8 +85,8 @@ export const builtInRoutes: RouteInput[] = [
     methods: [...pages],
     priority: 'high',
   },
-  // A browser that opens the GraphQL URL gets the GraphiQL page, which asks for a token. The request reaches the BFF without
-  // an identity, so it can return nothing but the page.
+  // A browser that opens the GraphQL URL gets the GraphiQL page, which asks for a token. The request reaches the BFF
+  // without an identity, so it can return nothing but the page.
   {
     name: 'graphiql',
     path: '/web/graphql',

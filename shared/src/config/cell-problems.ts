@@ -37,7 +37,9 @@ export function* cellProblems(config: GatewayOptions): Generator<CellProblem> {
   }
 }
 
-/** The values by which credentials, requests or identities would belong to two cells if these shared them, by option. */
+/**
+ * The values by which credentials, requests or identities would belong to two cells if these shared them, by option.
+ */
 function exclusiveValues(name: string, cell: CellConfig): Readonly<Record<string, readonly string[]>> {
   return {
     edgeKeyFile: [cell.edgeKeyFile],

@@ -6,8 +6,8 @@ import { isListenable } from '../registry/one-machine.ts';
 export const port = z.int().min(0).max(65_535);
 
 /**
- * Accepts IPv6 addresses in brackets, as in a URL. Without quotes, YAML parses `::` as a map and `[::]` as a list, also in
- * environment variables; both are converted back.
+ * Accepts IPv6 addresses in brackets, as in a URL. Without quotes, YAML parses `::` as a map and `[::]` as a list, also
+ * in environment variables; both are converted back.
  */
 const toHost = (value: unknown): unknown => {
   if (typeof value === 'string') return value.replace(/^\[(.*:.*)\]$/, '$1');
@@ -37,8 +37,8 @@ export const file = z.string().min(1);
 export const cellName = z.string().regex(/^[a-z][a-z0-9-]{0,31}$/, 'expected a letter and up to 31 of a-z 0-9 -');
 
 /**
- * Fits a message with the largest body and all its headers, even if JSON escapes every byte of it (6 bytes each). Every hop
- * must accept a message that a node accepts.
+ * Fits a message with the largest body and all its headers, even if JSON escapes every byte of it (6 bytes each). Every
+ * hop must accept a message that a node accepts.
  */
 export const largestRequestBytes = 2 * 1024 * 1024;
 

@@ -29,8 +29,8 @@ export interface ConfigProblem {
 
 /**
  * Loads the configuration. The file overrides defaults, and environment variables override the file
- * (`GRAPEVINE_GATEWAY__RATE_LIMIT__MAX_KEYS=5` sets `gateway.rateLimit.maxKeys`; values are parsed as YAML). Throws `CONFIG_INVALID`,
- * which lists every problem with its place.
+ * (`GRAPEVINE_GATEWAY__RATE_LIMIT__MAX_KEYS=5` sets `gateway.rateLimit.maxKeys`; values are parsed as YAML). Throws
+ * `CONFIG_INVALID`, which lists every problem with its place.
  */
 export function loadConfig(sources: ConfigSources): Config {
   const result = checkConfig(sources);
@@ -136,7 +136,9 @@ function explain(issue: z.core.$ZodIssue, placeOf: (path: readonly PropertyKey[]
   return [{ place: placeOf(issue.path), message: `${name(issue.path)}: ${issue.message}` }];
 }
 
-/** Writes environment variables into `tree`. Returns which variable set which path, and those that are not valid YAML. */
+/**
+ * Writes environment variables into `tree`. Returns which variable set which path, and those that are not valid YAML.
+ */
 function applyEnvironment(
   tree: Record<string, unknown>,
   environment: Readonly<Record<string, string | undefined>>,

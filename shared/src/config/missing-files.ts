@@ -6,7 +6,10 @@ export interface MissingFile {
   readonly path: string;
 }
 
-/** Returns the files that `options` name and this process cannot find. The name of every option with the path of a file ends with `File`. */
+/**
+ * Returns the files that `options` name and this process cannot find. The name of every option with the path of a file
+ * ends with `File`.
+ */
 export function missingFiles(options: unknown, names: readonly string[] = []): MissingFile[] {
   if (typeof options === 'object' && options !== null) {
     return Object.entries(options).flatMap(([name, member]) => missingFiles(member, [...names, name]));

@@ -64,7 +64,10 @@ export const outbox = z
   });
 export type OutboxConfig = z.output<typeof outbox>;
 
-/** Whether one of these routes would delete rows that another one has not published yet. It cannot see two names of one server. */
+/**
+ * Whether one of these routes would delete rows that another one has not published yet. It cannot see two names of one
+ * server.
+ */
 export function deletesRowsOfOthers(outboxes: readonly OutboxConfig[]): boolean {
   const tableOf = ({ url, schema, table }: OutboxConfig): string => {
     const { hostname, port, pathname } = URL.parse(url) ?? {};

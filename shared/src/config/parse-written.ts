@@ -5,8 +5,8 @@ import { issueMessage } from '../contracts/input/zod-messages.ts';
 const options = { error: issueMessage, jitless: true } as const;
 
 /**
- * Decodes configuration that people wrote into a file or a variable. Unlike in requests, numbers and booleans may be quoted if the schema
- * expects no text there. Replaces these texts in `input`.
+ * Decodes configuration that people wrote into a file or a variable. Unlike in requests, numbers and booleans may be
+ * quoted if the schema expects no text there. Replaces these texts in `input`.
  */
 export function parseWritten<Schema extends z.ZodType>(
   schema: Schema,
@@ -16,7 +16,10 @@ export function parseWritten<Schema extends z.ZodType>(
   return !parsed.success && unquote(input, parsed.error.issues) ? schema.safeParse(input, options) : parsed;
 }
 
-/** Replaces texts such as "2" and "true" in `input` where `issues` report an expected number or boolean. Returns whether there were any. */
+/**
+ * Replaces texts such as "2" and "true" in `input` where `issues` report an expected number or boolean. Returns whether
+ * there were any.
+ */
 function unquote(input: unknown, issues: readonly z.core.$ZodIssue[]): boolean {
   let found = false;
   for (const issue of issues) {

@@ -26,7 +26,9 @@ interface GatewayOptions extends RouteLists, UpstreamLists {
   readonly revocations: z.output<typeof revocations>;
 }
 
-/** Returns the names of the upstreams through which a gateway follows the revocations of a cell, or of its only cluster. */
+/**
+ * Returns the names of the upstreams through which a gateway follows the revocations of a cell, or of its only cluster.
+ */
 export function revocationUpstreams(gateway: GatewayOptions, cell?: string): readonly string[] {
   const upstreams = upstreamsOf(gateway, cell);
   const names =

@@ -193,7 +193,9 @@ export type RetentionRule = z.output<typeof retentionRule>;
 
 const nodeName = z.string().regex(/^[a-z0-9-]{1,63}$/);
 
-/** More would make every settlement slower. Even numbers are for changes: they tolerate no more failures than one less. */
+/**
+ * More would make every settlement slower. Even numbers are for changes: they tolerate no more failures than one less.
+ */
 const maxVoters = 7;
 
 const queues = z

@@ -9,7 +9,10 @@ export interface EncodedRequest {
   readonly body?: string;
 }
 
-/** Distributes the members of a request over path, query and body. The query leaves out flags that are false and lists that are empty. */
+/**
+ * Distributes the members of a request over path, query and body. The query leaves out flags that are false and lists
+ * that are empty.
+ */
 export function encodeRequest<Name extends OperationName>(name: Name, request: RequestOf<Name>): EncodedRequest {
   const { method, path: pattern, params = {}, query }: Operation = operations[name];
   const body: Record<string, unknown> = {};

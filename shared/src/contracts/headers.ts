@@ -1,17 +1,20 @@
 /** Names of HTTP headers that only Grapevine uses, in lower case as `node:http` reports them. */
 
 /**
- * Consistency token for reading one's own writes. In a request, it covers what the response must include; in a response, it covers
- * what the response contains. Clients see this header and the next two; the others are internal.
+ * Consistency token for reading one's own writes. In a request, it covers what the response must include; in a
+ * response, it covers what the response contains. Clients see this header and the next two; the others are internal.
  */
 export const consistencyHeader = 'grapevine-consistency';
 
-/** Makes the gateway accept its session cookie. The value is the tag of the user as whom the page means to act, or `any`. */
+/**
+ * Makes the gateway accept its session cookie. The value is the tag of the user as whom the page means to act, or
+ * `any`.
+ */
 export const sessionHeader = 'grapevine-session';
 
 /**
- * With the value `true`, no item of an outbox overtakes one whose queue is full. It is a header because release 0.2.0, whose queues are never
- * full, refuses unknown parameters.
+ * With the value `true`, no item of an outbox overtakes one whose queue is full. It is a header because release 0.2.0,
+ * whose queues are never full, refuses unknown parameters.
  */
 export const inOrderHeader = 'grapevine-in-order';
 
@@ -19,37 +22,43 @@ export const inOrderHeader = 'grapevine-in-order';
 export const atomicHeader = 'grapevine-atomic';
 
 /**
- * The caller's signed identity, which the gateway sends to BFFs and BFFs send to nodes. The gateway removes this header from requests
- * of clients.
+ * The caller's signed identity, which the gateway sends to BFFs and BFFs send to nodes. The gateway removes this header
+ * from requests of clients.
  */
 export const identityHeader = 'grapevine-identity';
 
 /**
- * Milliseconds until the caller stops waiting for the response. The time is relative, so clocks may differ; each hop sends the time that
- * remains. The gateway removes this header from requests of clients.
+ * Milliseconds until the caller stops waiting for the response. The time is relative, so clocks may differ; each hop
+ * sends the time that remains. The gateway removes this header from requests of clients.
  */
 export const timeLeftHeader = 'grapevine-time-left';
 
-/** Cost of a request as a whole number. A BFF reports it in its response, and the gateway charges it to the caller's rate limit. */
+/**
+ * Cost of a request as a whole number. A BFF reports it in its response, and the gateway charges it to the caller's
+ * rate limit.
+ */
 export const costHeader = 'grapevine-cost';
 
 /**
- * Marks an error that affects only a part of an API and that every instance would return, such as those of one work queue. The gateway's breaker does not
- * count it, because it would reject all other requests too.
+ * Marks an error that affects only a part of an API and that every instance would return, such as those of one work
+ * queue. The gateway's breaker does not count it, because it would reject all other requests too.
  */
 export const partialFailureHeader = 'grapevine-partial-failure';
-/** Its value if nothing has failed, and only this caller has to slow down. The gateway does not retry the request, and counts it like a 429. */
+/**
+ * Its value if nothing has failed, and only this caller has to slow down. The gateway does not retry the request, and
+ * counts it like a 429.
+ */
 export const backpressure = 'backpressure';
 
 /**
- * How the gateway may cache a response. It replaces `Cache-Control` and `Expires`, which then apply only to other caches (RFC 9213).
- * The gateway removes it from the response.
+ * How the gateway may cache a response. It replaces `Cache-Control` and `Expires`, which then apply only to other
+ * caches (RFC 9213). The gateway removes it from the response.
  */
 export const gatewayCacheHeader = 'grapevine-cache-control';
 
 /**
- * How far the reader of a topic has read each log (see `watermarks.ts`). BFFs take this value from the cursor and send it to nodes. It is
- * empty if the cursor has no watermarks.
+ * How far the reader of a topic has read each log (see `watermarks.ts`). BFFs take this value from the cursor and send
+ * it to nodes. It is empty if the cursor has no watermarks.
  */
 export const watermarksHeader = 'grapevine-watermarks';
 
@@ -57,6 +66,7 @@ export const watermarksHeader = 'grapevine-watermarks';
 export const newCodesHeader = 'grapevine-new-codes';
 
 /**
- * Maximum size of the headers that BFFs accept: the gateway accepts 16 KiB from clients and adds up to 12 KiB with the caller's identity.
+ * Maximum size of the headers that BFFs accept: the gateway accepts 16 KiB from clients and adds up to 12 KiB with the
+ * caller's identity.
  */
 export const maxForwardedHeaderBytes = 32 * 1024;

@@ -1,6 +1,12 @@
-/** Limits that clients can observe. They are part of the API: the gateway, the BFFs and the nodes apply the same numbers. */
+/**
+ * Limits that clients can observe. They are part of the API: the gateway, the BFFs and the nodes apply the same
+ * numbers.
+ */
 export const limits = {
-  /** Default limit for a message body, in bytes of UTF-8. Small entries share segments of up to 64 KiB; a larger one gets its own. */
+  /**
+   * Default limit for a message body, in bytes of UTF-8. Small entries share segments of up to 64 KiB; a larger one
+   * gets its own.
+   */
   messageBodyBytes: 256 * 1024,
   /** Messages in one publish request: as many as one segment can hold. */
   publishBatch: 256,
@@ -31,8 +37,8 @@ export const limits = {
   /** Jobs in one request of a worker: more would hardly save time. */
   leasedJobs: 100,
   /**
-   * Bytes of bodies and headers in the jobs of one response, and in a page by gRPC. Generated clients refuse responses of more than 4 MiB unless they are
-   * told otherwise. The rest of 100 messages has less than 1 MiB.
+   * Bytes of bodies and headers in the jobs of one response, and in a page by gRPC. Generated clients refuse responses
+   * of more than 4 MiB unless they are told otherwise. The rest of 100 messages has less than 1 MiB.
    */
   responseBytes: 3 * 1024 * 1024,
   /** Bytes of JSON in the messages of one read by an end user. A page ends early rather than exceed it. */
@@ -45,7 +51,9 @@ export const limits = {
   inFlight: 1_000,
   /** Jobs in one period of a rate limit. The owner of the group remembers the time of each. */
   rateJobs: 100_000,
-  /** Longest period of a rate limit, in milliseconds. The count is in memory, which a longer one would rarely outlast. */
+  /**
+   * Longest period of a rate limit, in milliseconds. The count is in memory, which a longer one would rarely outlast.
+   */
   ratePeriodMs: 86_400_000,
   /** Highest `maxDepth` of a group. A node counts so many messages in about a second. */
   depth: 1_000_000,
@@ -57,7 +65,10 @@ export const limits = {
   resultBytes: 64 * 1024,
   /** Bytes of JSON in the progress of a job. The owner of its group keeps it in memory. */
   progressBytes: 1024,
-  /** Longest delay before a job is retried, in milliseconds: as long as the last one in the schedule of Standard Webhooks. */
+  /**
+   * Longest delay before a job is retried, in milliseconds: as long as the last one in the schedule of Standard
+   * Webhooks.
+   */
   retryDelayMs: 86_400_000,
   /** Origins in one consistency token: bounds what a forged token can make a node allocate (22 bytes each). */
   tokenOrigins: 1024,

@@ -1,5 +1,6 @@
 /**
- * The node's internal HTTP API (`/v1`). Nodes validate requests with these schemas, and the cluster client validates responses.
+ * The node's internal HTTP API (`/v1`). Nodes validate requests with these schemas, and the cluster client validates
+ * responses.
  */
 
 import { z } from 'zod';
@@ -49,14 +50,14 @@ export const messagesResponseSchema = z.object({
   hasNext: z.boolean(),
   hasPrevious: z.boolean(),
   /**
-   * The cursor to continue a search by author or headers that ended before it found `limit` messages, because a node limits how many
-   * messages one request searches.
+   * The cursor to continue a search by author or headers that ended before it found `limit` messages, because a node
+   * limits how many messages one request searches.
    */
   stop: z.string().optional(),
   /**
-   * These three fields are only for callers that send `grapevine-watermarks`; see `watermarks.ts`. A message's cursor is its position
-   * followed by `watermarks`. `lateCursors` are complete cursors for the first messages of the page, if these arrived late.
-   * `end` is the cursor to continue from after the page.
+   * These three fields are only for callers that send `grapevine-watermarks`; see `watermarks.ts`. A message's cursor
+   * is its position followed by `watermarks`. `lateCursors` are complete cursors for the first messages of the page, if
+   * these arrived late. `end` is the cursor to continue from after the page.
    */
   watermarks: z.string().optional(),
   lateCursors: z.array(z.string()).optional(),
@@ -66,7 +67,10 @@ export const messagesResponseSchema = z.object({
 });
 export type MessagesResponse = z.infer<typeof messagesResponseSchema>;
 
-/** One item per id, in the order of the request; null if the node does not have the message. `erased`: only their hashes are left. */
+/**
+ * One item per id, in the order of the request; null if the node does not have the message. `erased`: only their hashes
+ * are left.
+ */
 export const messagesByIdResponseSchema = z.object({
   items: z.array(messageSchema.nullable()),
   erased: z.array(hashSchema),
@@ -157,8 +161,8 @@ const forkSideSchema = z.object({
   id: hashSchema,
 });
 /**
- * Two histories that one origin has signed. This data proves the fork to third parties: both heads are signed, both paths lead to
- * roots of the same size, and these roots differ.
+ * Two histories that one origin has signed. This data proves the fork to third parties: both heads are signed, both
+ * paths lead to roots of the same size, and these roots differ.
  */
 export const forkSchema = z.object({
   origin: originSchema,
@@ -215,7 +219,9 @@ const memberSchema = z.object({
   messages: sizeSchema,
   /** Whether the member is far behind, so that clients should read from other nodes. */
   catchingUp: z.boolean().optional(),
-  /** Null if no catch-up is running. Like the following fields, it is present only in the responding node's own record. */
+  /**
+   * Null if no catch-up is running. Like the following fields, it is present only in the responding node's own record.
+   */
   catchUp: catchUpSchema.nullable().optional(),
   /** Start time in milliseconds since 1970, by the node's current clock. */
   startedMs: z.int().optional(),
@@ -255,12 +261,15 @@ export type MembersResponse = z.infer<typeof membersResponseSchema>;
 export const erasedMessageSchema = z.object({ id: hashSchema, topic: z.string() });
 export type ErasedMessage = z.infer<typeof erasedMessageSchema>;
 
-/** The data of an event `erased`. `until` covers the erasure, which the event's own token does not if others follow immediately. */
+/**
+ * The data of an event `erased`. `until` covers the erasure, which the event's own token does not if others follow
+ * immediately.
+ */
 export const erasureEventSchema = erasedMessageSchema.extend({ until: tokenSchema.optional() });
 
 /**
- * How long a node waits for what a reader of a state already has, in milliseconds. The end of this time is reached only if messages were
- * lost with a node, or the node is far behind.
+ * How long a node waits for what a reader of a state already has, in milliseconds. The end of this time is reached only
+ * if messages were lost with a node, or the node is far behind.
  */
 export const stateWaitMs = 5_000;
 
@@ -276,9 +285,9 @@ export const syncResponseSchema = z.object({
 export type SyncResponse = z.infer<typeof syncResponseSchema>;
 
 /**
- * The operation `changes` returns `text/event-stream`. The first event `changes` is sent immediately and has no topics; each further one lists
- * the topics that changed since the previous event. `token` covers everything that the node has; a topic without messages has count 0.
- * The stream cannot be resumed: a new connection starts at the current state.
+ * The operation `changes` returns `text/event-stream`. The first event `changes` is sent immediately and has no topics;
+ * each further one lists the topics that changed since the previous event. `token` covers everything that the node has;
+ * a topic without messages has count 0. The stream cannot be resumed: a new connection starts at the current state.
  */
 export const changesEventSchema = z.object({
   token: tokenSchema,
@@ -287,8 +296,9 @@ export const changesEventSchema = z.object({
 export type ChangesEvent = z.infer<typeof changesEventSchema>;
 
 /**
- * The operation `stream` returns `text/event-stream`: one event `message` per entry, with a `Message` as `data` and a token as
- * `id`. A comment line every 10 s keeps idle connections open. Without `since`, the stream starts with new messages. If a client reads too
- * slowly, its stream ends with the event `cut` and the data `{"reason":"slow-reader"}`. It can resume with its last token.
+ * The operation `stream` returns `text/event-stream`: one event `message` per entry, with a `Message` as `data` and a
+ * token as `id`. A comment line every 10 s keeps idle connections open. Without `since`, the stream starts with new
+ * messages. If a client reads too slowly, its stream ends with the event `cut` and the data `{"reason":"slow-reader"}`.
+ * It can resume with its last token.
  */
 export const streamKeepAliveMs = 10_000;

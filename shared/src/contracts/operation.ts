@@ -7,7 +7,8 @@ import type { Scope } from './scopes.ts';
  * Which node gets a call. If that node fails, the call continues at another one as far as `repeatable` allows.
  * - `any`: the less loaded of two live nodes.
  * - `named`: only the one that the caller names.
- * - `lastWriter`: the one that has just accepted a write of this process to the topic, so that clients see what they wrote.
+ * - `lastWriter`: the one that has just accepted a write of this process to the topic, so that clients see what they
+ *   wrote.
  * - `withData`: further nodes after `NOT_FOUND`, because the first one may not have received the data yet.
  * - `withQueues`: one that has work queues.
  * - `owner`: the owner of the group.
@@ -17,7 +18,10 @@ type NodeChoice = 'any' | 'named' | 'lastWriter' | 'withData' | 'withQueues' | '
 interface Resource {
   /** A pattern of Express. It is also the label `route` of metrics. */
   readonly path: string;
-  /** The caller needs this scope, or one of these, for at least one topic or group. Handlers check the topics and groups. */
+  /**
+   * The caller needs this scope, or one of these, for at least one topic or group. Handlers check the topics and
+   * groups.
+   */
   readonly scope: Scope | readonly Scope[] | 'perItem';
   /** For each parameter of the path, a function that returns its value or throws a `GrapevineError`. */
   readonly params?: Readonly<Record<string, (segment: string) => string>>;
@@ -45,7 +49,10 @@ export interface Command extends Resource {
    * - `afterFailure`: but not while the first attempt may still take effect at a node that has only paused.
    */
   readonly repeatable: boolean | 'withKeys' | 'afterFailure';
-  /** The node may delay its response: for the `acks` within `timeoutMs`, for jobs or other news within `waitMs`, or for this many milliseconds. */
+  /**
+   * The node may delay its response: for the `acks` within `timeoutMs`, for jobs or other news within `waitMs`, or for
+   * this many milliseconds.
+   */
   readonly waits?: 'forAcks' | 'forJobs' | 'forNews' | number;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Every operation of a node's API. The node's routes, the calls of the cluster client, and the scopes of BFFs and gateway derive from this
- * table. Nodes reject unknown parameters and members, so a new one needs a new operation or a header while the previous release may run.
+ * Every operation of a node's API. The node's routes, the calls of the cluster client, and the scopes of BFFs and
+ * gateway derive from this table. Nodes reject unknown parameters and members, so a new one needs a new operation or a
+ * header while the previous release may run.
  */
 
 import { z } from 'zod';
@@ -101,7 +102,10 @@ const messageOperations = {
   readPage: { ...ofTopic, path: '/v1/topics/:topic/messages', query: pageQuery, response: api.messagesResponseSchema },
   /** Like `readPage`, but only the newest message of each key, without keys that ended. */
   readState: { ...ofTopic, path: '/v1/topics/:topic/state', query: pageQuery, response: api.messagesResponseSchema },
-  /** Counts from a `ReaderPosition`; `after` is a whole cursor. Nodes of release 0.2.0 respond with `NOT_FOUND`, so that others are asked. */
+  /**
+   * Counts from a `ReaderPosition`; `after` is a whole cursor. Nodes of release 0.2.0 respond with `NOT_FOUND`, so that
+   * others are asked.
+   */
   countMessages: {
     ...ofTopic,
     path: '/v1/topics/:topic/count',
@@ -175,9 +179,14 @@ const messageOperations = {
     }),
     node: 'any',
   },
-  /** Events that name the topics that change, for callers that cache responses. It requires the scope for all topics. */
+  /**
+   * Events that name the topics that change, for callers that cache responses. It requires the scope for all topics.
+   */
   changes: { method: 'GET', path: '/v1/changes', scope: 'messages:read', node: 'any' },
-  /** Erases the bodies of messages on all nodes; all or none. Throws `NOT_FOUND` with the index of the first one that the node lacks. */
+  /**
+   * Erases the bodies of messages on all nodes; all or none. Throws `NOT_FOUND` with the index of the first one that
+   * the node lacks.
+   */
   erase: {
     method: 'POST',
     path: '/v1/erasures',
@@ -203,8 +212,9 @@ const ofSchema = {
 
 const schemaOperations = {
   /**
-   * Sets the schema for the topics that `pattern` selects; without `schema`, removes it. Throws `SCHEMA_INVALID`, `SCHEMA_INCOMPATIBLE` unless
-   * `force` is set, or `NOT_FOUND` if there is none to remove. Setting the current schema changes nothing.
+   * Sets the schema for the topics that `pattern` selects; without `schema`, removes it. Throws `SCHEMA_INVALID`,
+   * `SCHEMA_INCOMPATIBLE` unless `force` is set, or `NOT_FOUND` if there is none to remove. Setting the current schema
+   * changes nothing.
    */
   setSchema: {
     method: 'POST',
@@ -268,7 +278,9 @@ const partQuery = z.strictObject({ limit: limitParameter, after: textParameter.o
 
 /** A node whose work queues are off responds to these with `NOT_FOUND`. */
 export const queueOperations = {
-  /** Requests of several workers, each of which is served like a `work` for one further job that does not wait for it. */
+  /**
+   * Requests of several workers, each of which is served like a `work` for one further job that does not wait for it.
+   */
   workBatch: {
     method: 'POST',
     path: '/v1/works',
@@ -280,7 +292,10 @@ export const queueOperations = {
     repeatable: true,
     node: 'named',
   },
-  /** Settles jobs, and then leases the next ones. A busy worker needs only this request. The wait for the first job also delays the results. */
+  /**
+   * Settles jobs, and then leases the next ones. A busy worker needs only this request. The wait for the first job also
+   * delays the results.
+   */
   work: {
     ...groupCommand,
     path: '/v1/queues/:group/work',
@@ -388,7 +403,10 @@ export const queueOperations = {
     response: queues.groupListSchema,
     node: 'withQueues',
   },
-  /** For nodes that claim groups. A vote only reports what is on the voter's disk, so it needs no more than other reads of its state. */
+  /**
+   * For nodes that claim groups. A vote only reports what is on the voter's disk, so it needs no more than other reads
+   * of its state.
+   */
   vote: {
     method: 'POST',
     path: '/v1/queue-votes',
@@ -412,7 +430,10 @@ const clusterOperations = {
   members: { ...ofNode, path: '/v1/members', response: api.membersResponseSchema, node: 'any' },
   /** The root over all logs, and a token that covers them. */
   root: { ...ofNode, path: '/v1/root', response: api.rootResponseSchema, node: 'any' },
-  /** The heads of all logs, which are enough to compare two nodes. The query selects a page of them; nodes of release 0.2.0 reject it. */
+  /**
+   * The heads of all logs, which are enough to compare two nodes. The query selects a page of them; nodes of release
+   * 0.2.0 reject it.
+   */
   heads: {
     ...ofNode,
     path: '/v1/heads',
@@ -428,7 +449,9 @@ const clusterOperations = {
   },
   /** The newest head of a log as a C2SP checkpoint, which the node signs with its own key. */
   checkpoint: { ...ofLog, path: '/v1/origins/:id/checkpoint', response: checkpointSchema },
-  /** The root over the first `size` entries of a log. `peaks` adds the roots of its complete subtrees, largest first. */
+  /**
+   * The root over the first `size` entries of a log. `peaks` adds the roots of its complete subtrees, largest first.
+   */
   originRoot: {
     ...ofLog,
     path: '/v1/origins/:id/root',
@@ -445,8 +468,8 @@ const clusterOperations = {
     response: api.consistencyResponseSchema,
   },
   /**
-   * The hash of the complete subtree over leaves [index·2^level, (index+1)·2^level). With `depth`, the 2^depth hashes that are `depth` levels
-   * below it instead, from left to right.
+   * The hash of the complete subtree over leaves [index·2^level, (index+1)·2^level). With `depth`, the 2^depth hashes
+   * that are `depth` levels below it instead, from left to right.
    */
   subtree: {
     ...ofLog,
@@ -465,7 +488,10 @@ const clusterOperations = {
     query: z.strictObject({ from: sizeParameter }),
     response: holdingsSchema,
   },
-  /** A stream of the signed segments that `since` does not cover, for other nodes. It also requires `messages:read` for all topics. */
+  /**
+   * A stream of the signed segments that `since` does not cover, for other nodes. It also requires `messages:read` for
+   * all topics.
+   */
   segments: {
     ...ofNode,
     path: '/v1/segments',
@@ -496,7 +522,10 @@ const clusterOperations = {
     response: repairReportSchema,
     waits: repairResponseMs,
   },
-  /** Makes the node forget a member that is gone for good, and tell the others. Throws `NODE_ALIVE` if the member is not gone. */
+  /**
+   * Makes the node forget a member that is gone for good, and tell the others. Throws `NODE_ALIVE` if the member is not
+   * gone.
+   */
   forget: {
     ...adminCommand,
     path: '/v1/forget',
@@ -510,7 +539,9 @@ const clusterOperations = {
 const ofRevocations = { scope: ['cluster:revoke', 'cluster:admin'], node: 'withData' } as const;
 
 const revocationOperations = {
-  /** Makes all gateways reject a token, a session, or what a principal was issued so far. Throws `TOO_MANY_REVOCATIONS`. */
+  /**
+   * Makes all gateways reject a token, a session, or what a principal was issued so far. Throws `TOO_MANY_REVOCATIONS`.
+   */
   revoke: {
     ...ofRevocations,
     method: 'POST',
@@ -531,7 +562,10 @@ const revocationOperations = {
     query: revocation.revocationsQuerySchema,
     response: revocation.revocationsResponseSchema,
   },
-  /** The long poll of gateways. They retry it themselves; as a repeatable call, it would keep idle BFFs checking the health of its node. */
+  /**
+   * The long poll of gateways. They retry it themselves; as a repeatable call, it would keep idle BFFs checking the
+   * health of its node.
+   */
   followRevocations: {
     ...ofRevocations,
     method: 'POST',
@@ -583,7 +617,10 @@ export type OperationName = keyof Operations;
 export type RequestOf<Name extends OperationName> = SentRequest<Operations[Name]>;
 export type ResponseOf<Name extends OperationName> = DecodedResponse<Operations[Name]>;
 
-/** Returns the scopes of which the caller of an operation needs one; none if each item of the request has its own caller. */
+/**
+ * Returns the scopes of which the caller of an operation needs one; none if each item of the request has its own
+ * caller.
+ */
 export function scopesOf(name: OperationName): readonly Scope[] {
   const { scope }: Operation = operations[name];
   if (typeof scope !== 'string') return scope;

@@ -17,7 +17,10 @@ export const problemSchema = z.looseObject({
 
 export type Problem = z.infer<typeof problemSchema>;
 
-/** The problem document for `error` (RFC 9457 section 3). `type` is a stable URN, so that it never depends on a host name. */
+/**
+ * The problem document for `error` (RFC 9457 section 3). `type` is a stable URN, so that it never depends on a host
+ * name.
+ */
 export function problemOf(error: GrapevineError, requestId?: string): Problem {
   return {
     ...error.extensions,
@@ -45,7 +48,10 @@ export function errorHeaders({ code, retryAfterSeconds, extensions }: GrapevineE
   return headers;
 }
 
-/** Returns the error in a problem document that another process sent; `undefined` if `body` is not one with a known code. */
+/**
+ * Returns the error in a problem document that another process sent; `undefined` if `body` is not one with a known
+ * code.
+ */
 export function errorFromProblem(body: unknown, retryAfter?: string): GrapevineError | undefined {
   const parsed = problemSchema.safeParse(body);
   if (!parsed.success || !isErrorCode(parsed.data.code)) return undefined;

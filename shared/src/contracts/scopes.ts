@@ -37,8 +37,8 @@ export function isTopicScope(scope: Scope): scope is TopicScope {
 export type GrantedScope = Scope | `${TopicScope}:${string}`;
 
 /**
- * Longest list of scopes of one principal, in characters: enough for 100 patterns of usual length. It is sent in a header with every
- * request between services.
+ * Longest list of scopes of one principal, in characters: enough for 100 patterns of usual length. It is sent in a
+ * header with every request between services.
  */
 export const maxScopesLength = 8_000;
 
@@ -58,8 +58,8 @@ export function includesScope(granted: readonly GrantedScope[], scope: GrantedSc
 }
 
 /**
- * Returns the scopes without duplicates and without those that another one includes, in a fixed order, so that principals with the same
- * permissions have equal lists.
+ * Returns the scopes without duplicates and without those that another one includes, in a fixed order, so that
+ * principals with the same permissions have equal lists.
  */
 export function distinctScopes(granted: Iterable<GrantedScope>): readonly GrantedScope[] {
   const all = new Set([...granted].map((scope) => (scope.endsWith(':*') ? scope.slice(0, -2) : scope) as GrantedScope));

@@ -13,7 +13,10 @@ const scratch = new DataView(new ArrayBuffer(8));
 const utf8Decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const utf8Encoder = new TextEncoder();
 
-/** Lower-case hexadecimal digits, two per byte. Unlike the method `toHex`, it also works before Node 25, where the verifier runs. */
+/**
+ * Lower-case hexadecimal digits, two per byte. Unlike the method `toHex`, it also works before Node 25, where the
+ * verifier runs.
+ */
 export function toHex(bytes: Uint8Array): string {
   return bytesToHex(bytes);
 }
@@ -35,8 +38,8 @@ function hexDigit(code: number): number {
 }
 
 /**
- * Compares byte by byte. Returns a negative number if `a` sorts first, and 0 if both are equal. A prefix sorts before longer
- * arrays.
+ * Compares byte by byte. Returns a negative number if `a` sorts first, and 0 if both are equal. A prefix sorts before
+ * longer arrays.
  */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const shared = Math.min(a.length, b.length);
@@ -79,7 +82,8 @@ export class ByteReader {
 
   u48(): number {
     const high = this.u16();
-    // A product with `two32` is a floating-point number, even if it is 0. V8 would then allocate one for each sequence number in every object.
+    // A product with `two32` is a floating-point number, even if it is 0. V8 would then allocate one for each sequence
+    // number in every object.
     return high === 0 ? this.u32() : high * two32 + this.u32();
   }
 
@@ -135,8 +139,8 @@ export class ByteReader {
 }
 
 /**
- * Writes fields in order into a buffer that grows up to `limit` bytes. Throws `RangeError` for a value outside its field's
- * range, and for more bytes than the limit. Callers must check their data first.
+ * Writes fields in order into a buffer that grows up to `limit` bytes. Throws `RangeError` for a value outside its
+ * field's range, and for more bytes than the limit. Callers must check their data first.
  */
 export class ByteWriter {
   readonly #limit: number;
@@ -202,8 +206,8 @@ export class ByteWriter {
   }
 
   /**
-   * Writes the bytes of lower-case hexadecimal digits. Throws `DecodeError` like `fromHex`. Takes a fifth of the time of
-   * creating an array first, which matters for vectors with many origins.
+   * Writes the bytes of lower-case hexadecimal digits. Throws `DecodeError` like `fromHex`. Takes a fifth of the time
+   * of creating an array first, which matters for vectors with many origins.
    */
   hex(text: string): void {
     if (text.length % 2 !== 0) throw notHex(text);
@@ -271,8 +275,8 @@ export class ByteWriter {
   }
 
   /**
-   * Writes short ASCII text, which is the most common, with a loop. That is faster than calling the encoder. Returns false
-   * for any other text.
+   * Writes short ASCII text, which is the most common, with a loop. That is faster than calling the encoder. Returns
+   * false for any other text.
    */
   #ascii(text: string): boolean {
     if (text.length > maxLoopedLength) return false;

@@ -8,7 +8,10 @@ export interface ErrorOptions {
   readonly cause?: unknown;
 }
 
-/** The only error class whose message may reach a client. Every other error becomes `INTERNAL` before it leaves the process. */
+/**
+ * The only error class whose message may reach a client. Every other error becomes `INTERNAL` before it leaves the
+ * process.
+ */
 export class GrapevineError extends Error {
   override readonly name = 'GrapevineError';
   readonly code: ErrorCode;
@@ -27,7 +30,10 @@ export class GrapevineError extends Error {
   }
 }
 
-/** Converts any thrown value into a `GrapevineError`. An unexpected error becomes the `cause`, which is logged but never sent. */
+/**
+ * Converts any thrown value into a `GrapevineError`. An unexpected error becomes the `cause`, which is logged but never
+ * sent.
+ */
 export function toGrapevineError(thrown: unknown): GrapevineError {
   if (thrown instanceof GrapevineError) return thrown;
   return new GrapevineError('INTERNAL', 'An unexpected error occurred; the log contains it under the request id.', {

@@ -2,8 +2,9 @@ import { readFileSync } from 'node:fs';
 import { decodeText } from './decode-text.ts';
 
 /**
- * Returns a function that returns the current text of a file, such as a password that may change between two connections. Its first call
- * throws if the file cannot be read. Later ones then return the previous text, because the file may be in the middle of a change.
+ * Returns a function that returns the current text of a file, such as a password that may change between two
+ * connections. Its first call throws if the file cannot be read. Later ones then return the previous text, because the
+ * file may be in the middle of a change.
  */
 export function latestText(path: string): () => string {
   let text: string | undefined;

@@ -40,8 +40,9 @@ const messages: Readonly<Record<string, string>> = {
 };
 
 /**
- * Parses YAML 1.2 that people wrote, with merge keys (`<<`). Keys are always texts. Besides the first syntax error, it reports valid YAML that silently
- * gives another value than the one that was typed. Numbers under the keys in `textKeys` stay texts. Never throws.
+ * Parses YAML 1.2 that people wrote, with merge keys (`<<`). Keys are always texts. Besides the first syntax error, it
+ * reports valid YAML that silently gives another value than the one that was typed. Numbers under the keys in
+ * `textKeys` stay texts. Never throws.
  */
 export function parseYaml(text: string, textKeys: readonly string[] = []): ParsedYaml {
   const lineCounter = new LineCounter();

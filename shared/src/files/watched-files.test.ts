@@ -7,7 +7,9 @@ import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { WatchedFiles } from './watched-files.ts';
 
-/** Opens a file whose value is its text. "bad" is invalid. `atFirst` runs after the file was read for the first time. */
+/**
+ * Opens a file whose value is its text. "bad" is invalid. `atFirst` runs after the file was read for the first time.
+ */
 async function opened(t, atFirst = async () => {}) {
   const folder = await temporaryFolder();
   t.after(() => folder[Symbol.asyncDispose]());

@@ -12,8 +12,9 @@ export interface WatchedFilesOptions<Value> {
   /** Files that together define the value. */
   readonly paths: readonly string[];
   /**
-   * Returns the value for the texts of the files, which are in the order of `paths`. Throws an error with a reason if they are invalid.
-   * `before` is the current value, or undefined at startup; parsers use it to detect truncated files and lost protections.
+   * Returns the value for the texts of the files, which are in the order of `paths`. Throws an error with a reason if
+   * they are invalid. `before` is the current value, or undefined at startup; parsers use it to detect truncated files
+   * and lost protections.
    */
   readonly parse: (texts: readonly string[], before: Value | undefined) => Value | Promise<Value>;
   /** Decodes the bytes of a file. Default: `decodeText`. */
@@ -26,13 +27,14 @@ export interface WatchedFilesOptions<Value> {
 }
 
 /**
- * A check costs one `stat` per file, and runs no JavaScript unless the file has changed. Notifications of the system would be faster, but they do not work on network file systems and miss
- * renamed files and the symbolic links that orchestrators replace to update secrets.
+ * A check costs one `stat` per file, and runs no JavaScript unless the file has changed. Notifications of the system
+ * would be faster, but they do not work on network file systems and miss renamed files and the symbolic links that
+ * orchestrators replace to update secrets.
  */
 const defaultPollMs = 1_000;
 /**
- * A changed file is accepted if its content is the same after this many milliseconds. Programs that write a file in parts do not pause as
- * long as that.
+ * A changed file is accepted if its content is the same after this many milliseconds. Programs that write a file in
+ * parts do not pause as long as that.
  */
 const settleMs = 200;
 /** Number of attempts to read files that keep changing, until the next check. */
@@ -41,8 +43,8 @@ const maxReadings = 20;
 export const maxFileBytes = 1024 * 1024;
 
 /**
- * A value that is defined by files and reloaded when they change. If files are missing, incomplete or invalid, the previous value stays
- * and the reason is logged.
+ * A value that is defined by files and reloaded when they change. If files are missing, incomplete or invalid, the
+ * previous value stays and the reason is logged.
  */
 export class WatchedFiles<Value> implements Stoppable {
   readonly name: string;
@@ -71,7 +73,9 @@ export class WatchedFiles<Value> implements Stoppable {
     this.#readAgainLater();
   }
 
-  /** Reads the files and starts to watch them. Throws `CONFIG_INVALID` with the name of the file if one cannot be used. */
+  /**
+   * Reads the files and starts to watch them. Throws `CONFIG_INVALID` with the name of the file if one cannot be used.
+   */
   static async open<Value>(options: WatchedFilesOptions<Value>): Promise<WatchedFiles<Value>> {
     const versions = await versionsOf(options.paths);
     const texts = await readAll(options);
@@ -93,7 +97,10 @@ export class WatchedFiles<Value> implements Stoppable {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Checks the files for changes immediately. Never throws. Resolves when the value is current or the files turned out to be invalid. */
+  /**
+   * Checks the files for changes immediately. Never throws. Resolves when the value is current or the files turned out
+   * to be invalid.
+   */
   reload(): Promise<void> {
     this.#isStale = true;
     this.#reloading ??= this.#reload().finally(() => {

@@ -6,7 +6,10 @@ export interface ConnectionHandler extends Dispatcher.DispatchHandler {
   connection?: Connection | undefined;
 }
 
-/** One connection of undici's pool, which carries one request at a time. It adds two things that undici lacks for servers of others. */
+/**
+ * One connection of undici's pool, which carries one request at a time. It adds two things that undici lacks for
+ * servers of others.
+ */
 export class Connection extends Client {
   #socket: Socket | undefined;
   #awaitsResponse = false;
@@ -34,7 +37,10 @@ export class Connection extends Client {
     return super.dispatch(options, handler);
   }
 
-  /** Hides `100 Continue` from undici, which would fail the request. Servers may send it without being asked (RFC 9110 section 15.2). */
+  /**
+   * Hides `100 Continue` from undici, which would fail the request. Servers may send it without being asked (RFC 9110
+   * section 15.2).
+   */
   #adopt(socket: Socket): void {
     this.#socket = socket;
     const read = socket.read.bind(socket);

@@ -5,9 +5,15 @@ export interface HttpRequestOptions {
   readonly method: string;
   /** Path and query. */
   readonly path: string;
-  /** Alternating names in lower case and values, without `host` and the headers of the connection, which the client sets. */
+  /**
+   * Alternating names in lower case and values, without `host` and the headers of the connection, which the client
+   * sets.
+   */
   readonly headers: readonly string[];
-  /** The whole body, or a stream. A stream stays unread until there is a connection; from then on, it is destroyed if the request ends before it. Text is sent as UTF-8. */
+  /**
+   * The whole body, or a stream. A stream stays unread until there is a connection; from then on, it is destroyed if
+   * the request ends before it. Text is sent as UTF-8.
+   */
   readonly body: string | Buffer | Readable | undefined;
   /** Whether the request asks for a WebSocket. */
   readonly upgrade: boolean;

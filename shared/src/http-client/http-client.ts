@@ -16,12 +16,15 @@ export interface HttpClientOptions {
   readonly idleMs?: number;
 }
 
-/** Shorter than the 5 s after which Node's HTTP servers close idle connections: a request sent on a closing connection is lost. */
+/**
+ * Shorter than the 5 s after which Node's HTTP servers close idle connections: a request sent on a closing connection
+ * is lost.
+ */
 const defaultIdleMs = 4_000;
 
 /**
- * Sends requests by HTTP/1.1 to one server, with undici's `dispatch`. It does not retry, follows no redirects and ignores the proxy settings
- * of the environment. Callers limit how many requests are open.
+ * Sends requests by HTTP/1.1 to one server, with undici's `dispatch`. It does not retry, follows no redirects and
+ * ignores the proxy settings of the environment. Callers limit how many requests are open.
  */
 export class HttpClient {
   readonly #pool: Pool;
@@ -44,7 +47,10 @@ export class HttpClient {
     });
   }
 
-  /** Never throws: `sink` gets all errors, possibly before this returns. Without `maxConnections`, the headers may be changed afterwards. */
+  /**
+   * Never throws: `sink` gets all errors, possibly before this returns. Without `maxConnections`, the headers may be
+   * changed afterwards.
+   */
   send({ method, path, headers, body, upgrade }: HttpRequestOptions, sink: ResponseSink): OutgoingRequest {
     const request = new DispatchedRequest(body, sink);
     // undici does not change the headers.
@@ -100,7 +106,10 @@ class DispatchedRequest implements ConnectionHandler, OutgoingRequest, Flow {
     controller?.abort(cancelled);
   }
 
-  /** Not after the last byte: undici would fail the complete response if the server closed the connection during the pause. */
+  /**
+   * Not after the last byte: undici would fail the complete response if the server closed the connection during the
+   * pause.
+   */
   pause(): void {
     if (this.#missingBytes !== 0) this.#controller?.pause();
   }
@@ -110,7 +119,8 @@ class DispatchedRequest implements ConnectionHandler, OutgoingRequest, Flow {
   }
 
   onRequestStart(controller: Controller): void {
-    // undici cannot cancel a request that waits for a connection. Throwing drops it and keeps the connection; `abort` would close that.
+    // undici cannot cancel a request that waits for a connection. Throwing drops it and keeps the connection; `abort`
+    // would close that.
     if (this.#sink === undefined) throw cancelled;
     this.#controller = controller;
     this.sent = true;

@@ -11,7 +11,10 @@ export interface PeerRequest {
   readonly signal?: AbortSignal;
 }
 
-/** Sends a request to another process of the cluster. Rejects if the response is a redirect, because requests carry identities. */
+/**
+ * Sends a request to another process of the cluster. Rejects if the response is a redirect, because requests carry
+ * identities.
+ */
 export type PeerFetch = (url: URL | string, request: PeerRequest) => Promise<StreamedResponse>;
 
 /** As many as a cluster can have origins. A client that is dropped still finishes its requests. */

@@ -33,7 +33,9 @@ export class StreamedCall extends Readable implements ResponseSink {
     this.#outgoing = client.send(request, this);
   }
 
-  /** Resolves with the head of the response. Rejects with the error of the connection, or with the reason of the signal. */
+  /**
+   * Resolves with the head of the response. Rejects with the error of the connection, or with the reason of the signal.
+   */
   get response(): Promise<StreamedResponse> {
     return this.#response.promise;
   }

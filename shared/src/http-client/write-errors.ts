@@ -3,8 +3,8 @@ import type { Socket } from 'node:net';
 type WriteCallback = (error?: Error | null) => void;
 
 /**
- * Lets a socket read what has arrived before a failed write destroys it. A server that refuses an upload responds and closes; the next
- * write then fails while the response is still unread (RFC 9112 section 9.5).
+ * Lets a socket read what has arrived before a failed write destroys it. A server that refuses an upload responds and
+ * closes; the next write then fails while the response is still unread (RFC 9112 section 9.5).
  */
 export function delayWriteErrors(socket: Socket): void {
   const write = socket._write.bind(socket);

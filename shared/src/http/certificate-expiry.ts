@@ -22,9 +22,9 @@ export function expiryOf(pem: string): number {
 }
 
 /**
- * Shows as a metric how long the certificates last that this process shows to others, and warns in the log when one is read and has
- * expired, or will within two weeks. Others refuse an expired one. `certificates` are named by the options that configure them, and undefined
- * where these are not set.
+ * Shows as a metric how long the certificates last that this process shows to others, and warns in the log when one is
+ * read and has expired, or will within two weeks. Others refuse an expired one. `certificates` are named by the options
+ * that configure them, and undefined where these are not set.
  */
 export function watchCertificateExpiry(
   registry: Registry,

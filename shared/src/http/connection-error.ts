@@ -2,8 +2,8 @@
 const quotingCodes = /^(HPE_|ERR_HTTP(?!2_(STREAM|SESSION|GOAWAY)_)|ERR_INVALID)/;
 
 /**
- * Returns an error that is safe to log for a failed connection. Errors of HTTP parsers contain the bytes that they could not parse,
- * which can be user data, so their messages are replaced.
+ * Returns an error that is safe to log for a failed connection. Errors of HTTP parsers contain the bytes that they
+ * could not parse, which can be user data, so their messages are replaced.
  */
 export function connectionError(error: Error): Error {
   // A connection to a host with several addresses fails with one error per address.

@@ -2,9 +2,9 @@ import { lookup as systemLookup } from 'node:dns';
 import { BlockList, isIP, type LookupFunction } from 'node:net';
 
 /**
- * Link-local addresses (RFC 3927, RFC 4291 section 2.5.6) and the metadata addresses of clouds that use others. Metadata services
- * return credentials to every process on the machine. No upstream has such an address, so a request to one is an attempt to make the
- * gateway fetch these credentials (SSRF).
+ * Link-local addresses (RFC 3927, RFC 4291 section 2.5.6) and the metadata addresses of clouds that use others.
+ * Metadata services return credentials to every process on the machine. No upstream has such an address, so a request
+ * to one is an attempt to make the gateway fetch these credentials (SSRF).
  */
 const forbidden = new BlockList();
 forbidden.addSubnet('169.254.0.0', 16, 'ipv4');
@@ -22,8 +22,8 @@ export function forbiddenTarget(host: string): string | undefined {
 }
 
 /**
- * Returns a `lookup` for sockets that fails for names with an address that must not be connected to: `reasonAgainst` returns why. The socket
- * then connects to an address that was checked, whatever the name resolves to later.
+ * Returns a `lookup` for sockets that fails for names with an address that must not be connected to: `reasonAgainst`
+ * returns why. The socket then connects to an address that was checked, whatever the name resolves to later.
  */
 export function checkedLookup(
   reasonAgainst: (host: string) => string | undefined,

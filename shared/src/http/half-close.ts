@@ -4,15 +4,22 @@ import { Server as TlsServer } from 'node:tls';
 import { identityHeader } from '../contracts/headers.ts';
 
 /**
- * Time until a half-closed client that waits for its response gets a first interim response. If the client has disconnected, the second
- * one fails; there is no other way to tell the two cases apart. Most responses are faster, so simple clients rarely get interim ones.
+ * Time until a half-closed client that waits for its response gets a first interim response. If the client has
+ * disconnected, the second one fails; there is no other way to tell the two cases apart. Most responses are faster, so
+ * simple clients rarely get interim ones.
  */
 const firstProbeMs = 1_000;
-/** Simple clients close their side within this time after their request. One that does it later has most likely disconnected. */
+/**
+ * Simple clients close their side within this time after their request. One that does it later has most likely
+ * disconnected.
+ */
 const promptMs = 300;
 /** Time until the first probe of such a client. If it was a worker, it would otherwise get the next job. */
 const lateProbeMs = 2;
-/** Longest time between two probes. A response that sends no data for this long is aborted: most likely, the client has left a stream. */
+/**
+ * Longest time between two probes. A response that sends no data for this long is aborted: most likely, the client has
+ * left a stream.
+ */
 const longestProbeMs = 2_000;
 
 /** Options of Node's servers that are missing in its types. */
@@ -22,14 +29,15 @@ interface HalfOpenOptions {
 }
 
 /**
- * Makes `server` respond to clients that close their side of the connection after a complete request (RFC 9112 section 9.6). A client
- * that has disconnected completely looks the same at first; its request is aborted within a few seconds.
+ * Makes `server` respond to clients that close their side of the connection after a complete request (RFC 9112 section
+ * 9.6). A client that has disconnected completely looks the same at first; its request is aborted within a few seconds.
  */
 export function supportHalfClose(server: Server): void {
   const options: HalfOpenOptions = { allowHalfOpen: true, httpAllowHalfOpen: true };
   Object.assign(server, options);
   if (server instanceof TlsServer) {
-    // Without this, the connection of a client that disconnects during the handshake would stay open until the handshake times out.
+    // Without this, the connection of a client that disconnects during the handshake would stay open until the
+    // handshake times out.
     server.prependListener('connection', (socket: Socket) => {
       socket.allowHalfOpen = false;
     });

@@ -16,9 +16,10 @@ export interface HostWatchOptions {
 }
 
 /**
- * Detects within two seconds that a server's host has vanished, for example after a power failure. Connections to such a host stay open
- * for many minutes, and Node does not report whether sent data was received. So while a request gets no data, this class opens a
- * test connection. A running host accepts or refuses it immediately, even if its processes are busy.
+ * Detects within two seconds that a server's host has vanished, for example after a power failure. Connections to such
+ * a host stay open for many minutes, and Node does not report whether sent data was received. So while a request gets
+ * no data, this class opens a test connection. A running host accepts or refuses it immediately, even if its processes
+ * are busy.
  */
 export class HostWatch {
   readonly #url: URL;
@@ -53,15 +54,18 @@ export class HostWatch {
     return this.away || this.#trying;
   }
 
-  /** Calls `listener` once when the host vanishes. The returned function cancels this. For streams, which may send no data for a long time. */
+  /**
+   * Calls `listener` once when the host vanishes. The returned function cancels this. For streams, which may send no
+   * data for a long time.
+   */
   whenVanished(listener: () => void): () => void {
     this.#waiting.add(listener);
     return () => this.#waiting.delete(listener);
   }
 
   /**
-   * Reports a request that has received no data for a while, or a response after which the server closes the connection: it
-   * may be stopping, and requests on other idle connections would be lost.
+   * Reports a request that has received no data for a while, or a response after which the server closes the
+   * connection: it may be stopping, and requests on other idle connections would be lost.
    */
   suspect(): void {
     this.#isSuspect = true;
@@ -121,7 +125,8 @@ export class HostWatch {
         socket.destroy();
         resolve(result);
       };
-      // Node runs timers before network events. After a busy period, `setImmediate` lets the connection's events come first.
+      // Node runs timers before network events. After a busy period, `setImmediate` lets the connection's events come
+      // first.
       const timer = setTimeout(() => setImmediate(() => finish('no-reaction')), connectMs);
       socket.once('connect', () => finish('accepted'));
       socket.on('error', ({ code }: NodeJS.ErrnoException) => {

@@ -19,8 +19,8 @@ const wrongHost = new Map([
 ]);
 
 /**
- * Converts the error of a socket that could not listen into `PORT_TAKEN` or `CONFIG_INVALID`, with a message that says how to solve it.
- * Returns other errors unchanged. `what` is `Port` or `UDP port`.
+ * Converts the error of a socket that could not listen into `PORT_TAKEN` or `CONFIG_INVALID`, with a message that says
+ * how to solve it. Returns other errors unchanged. `what` is `Port` or `UDP port`.
  */
 export function listenFailure(error: unknown, what: string, { name, host, port, portFlag }: ListenAddress): unknown {
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';

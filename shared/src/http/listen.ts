@@ -14,18 +14,20 @@ export interface ListenOptions {
   readonly port: number;
   /** The option or flag that changes the port; the error for a port in use names it. */
   readonly portFlag: string;
-  /** Whether several processes listen on the port and the kernel distributes connections among them (`SO_REUSEPORT`). */
+  /**
+   * Whether several processes listen on the port and the kernel distributes connections among them (`SO_REUSEPORT`).
+   */
   readonly reusePort?: boolean;
   /** Milliseconds after `stop` in which open requests may finish; then their connections are closed. */
   readonly drainMs: number;
   /**
-   * Milliseconds for which idle connections stay open after `stop` and after the last request. A request that arrives on one in this time
-   * still gets a response, which asks the client to use another connection next time. Default: 0.
+   * Milliseconds for which idle connections stay open after `stop` and after the last request. A request that arrives
+   * on one in this time still gets a response, which asks the client to use another connection next time. Default: 0.
    */
   readonly idleGraceMs?: number;
   /**
-   * Ends the responses that would not end by themselves, such as event streams. Called when the server stops, and repeatedly until
-   * then, because clients may open further ones on their idle connections.
+   * Ends the responses that would not end by themselves, such as event streams. Called when the server stops, and
+   * repeatedly until then, because clients may open further ones on their idle connections.
    */
   readonly endStreams?: () => void;
 }
@@ -36,8 +38,9 @@ export interface ListeningServer extends Stoppable {
 }
 
 /**
- * Starts listening. Throws `PORT_TAKEN` with the port and the flag that changes it, or `CONFIG_INVALID` if this machine cannot listen on
- * the host. `stop` accepts no new connections, closes idle ones after `idleGraceMs`, and closes all others after `drainMs`.
+ * Starts listening. Throws `PORT_TAKEN` with the port and the flag that changes it, or `CONFIG_INVALID` if this machine
+ * cannot listen on the host. `stop` accepts no new connections, closes idle ones after `idleGraceMs`, and closes all
+ * others after `drainMs`.
  */
 export async function listen(server: Server, options: ListenOptions): Promise<ListeningServer> {
   supportHalfClose(server);
@@ -82,7 +85,8 @@ async function close(server: Server, options: ListenOptions): Promise<void> {
   await eventLoopRound();
   try {
     await new Promise<void>((resolve) => {
-      // `close` of an HTTP server would close idle connections immediately and lose requests that are already on their way.
+      // `close` of an HTTP server would close idle connections immediately and lose requests that are already on their
+      // way.
       if (idleMs > 0) NetServer.prototype.close.call(server, () => resolve());
       else server.close(() => resolve());
     });

@@ -2,8 +2,9 @@
 const loopbackHosts = ['localhost', '127.0.0.1', '::1'];
 
 /**
- * Returns the variables to add to `env` so that requests to this machine never use the proxy in HTTP_PROXY: a proxy on another host
- * would look for our services on that host. `fetch` reads the variables for each request; other clients read them when the process starts.
+ * Returns the variables to add to `env` so that requests to this machine never use the proxy in HTTP_PROXY: a proxy on
+ * another host would look for our services on that host. `fetch` reads the variables for each request; other clients
+ * read them when the process starts.
  */
 export function loopbackExceptions(env: Readonly<Record<string, string | undefined>>): Record<string, string> {
   // Programs read only the first of the two variables that they find.

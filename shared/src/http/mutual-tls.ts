@@ -27,8 +27,9 @@ export interface MutualTlsOptions {
 const minVersion = 'TLSv1.3';
 
 /**
- * Mutual TLS for one process, as server and client: it presents its certificate and accepts only peers whose certificates are signed by a
- * trusted authority. Changed files are reloaded for new connections; invalid files are ignored.
+ * Mutual TLS for one process, as server and client: it presents its certificate and accepts only peers whose
+ * certificates are signed by a trusted authority. Changed files are reloaded for new connections; invalid files are
+ * ignored.
  */
 export class MutualTls implements Stoppable {
   readonly name = 'certificates';
@@ -58,8 +59,9 @@ export class MutualTls implements Stoppable {
   }
 
   /**
-   * Returns a function that opens connections for undici with the current credentials. It rejects `http` URLs, so a member cannot
-   * disable TLS by advertising one. `timeoutMs` limits the time to connect. Default: 10 s. `lookup` resolves names. Default: that of the system.
+   * Returns a function that opens connections for undici with the current credentials. It rejects `http` URLs, so a
+   * member cannot disable TLS by advertising one. `timeoutMs` limits the time to connect. Default: 10 s. `lookup`
+   * resolves names. Default: that of the system.
    */
   connector(timeoutMs?: number, lookup?: LookupFunction): buildConnector.connector {
     let credentials: SecureContextOptions | undefined;

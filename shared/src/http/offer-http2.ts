@@ -6,8 +6,9 @@ import { type TLSSocket, Server as TlsServer } from 'node:tls';
 export const offeredProtocols = ['h2', 'http/1.1'];
 
 /**
- * For the option `ALPNCallback` of a server with TLS. Returns the first protocol of the client's list that the server speaks. Node's `fetch`
- * lists HTTP/1.1 first: by HTTP/2, it fails while more than 10 MB are being uploaded on a connection.
+ * For the option `ALPNCallback` of a server with TLS. Returns the first protocol of the client's list that the server
+ * speaks. Node's `fetch` lists HTTP/1.1 first: by HTTP/2, it fails while more than 10 MB are being uploaded on a
+ * connection.
  */
 export function preferredProtocol({ protocols }: { readonly protocols: readonly string[] }): string | undefined {
   return protocols.find((protocol) => offeredProtocols.includes(protocol));
@@ -20,9 +21,10 @@ const noBytes = Buffer.alloc(0);
 type ServeConnection = (socket: Socket) => void;
 
 /**
- * Passes the connections of clients that speak HTTP/2 to `serveHttp2`. With TLS, clients choose the version in the handshake; without, it is
- * recognized by their first bytes. All other connections stay with `server`, as if it were alone. Call it before anything else listens to
- * the server's events. `serveHttp2` must also close its connections when the server stops.
+ * Passes the connections of clients that speak HTTP/2 to `serveHttp2`. With TLS, clients choose the version in the
+ * handshake; without, it is recognized by their first bytes. All other connections stay with `server`, as if it were
+ * alone. Call it before anything else listens to the server's events. `serveHttp2` must also close its connections when
+ * the server stops.
  */
 export function offerHttp2(server: Server, serveHttp2: ServeConnection): void {
   const isTls = server instanceof TlsServer;

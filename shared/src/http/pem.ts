@@ -5,8 +5,8 @@ const begin = /-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----/g;
 const whole = /-----BEGIN ((?:TRUSTED |X509 )?CERTIFICATE)-----[^-]+-----END \1-----/g;
 
 /**
- * Returns the text of a PEM file. Certificates are ASCII, but comments between them may use any encoding (RFC 7468 section 2). Lines that were copied
- * from YAML can be indented, which OpenSSL does not accept.
+ * Returns the text of a PEM file. Certificates are ASCII, but comments between them may use any encoding (RFC 7468
+ * section 2). Lines that were copied from YAML can be indented, which OpenSSL does not accept.
  */
 export function decodePem(bytes: Uint8Array): string {
   return textOf(bytes).replace(/^[\t ]+/gm, '');
@@ -21,8 +21,8 @@ function textOf(bytes: Uint8Array): string {
 }
 
 /**
- * Throws unless the first certificate in `cert` belongs to the private key in `key`. OpenSSL's own errors do not say which of the files is wrong, or
- * how.
+ * Throws unless the first certificate in `cert` belongs to the private key in `key`. OpenSSL's own errors do not say
+ * which of the files is wrong, or how.
  */
 export function requireKeyPair(cert: string, key: string): void {
   const [own, ...others] = (cert.match(whole) ?? []).map((text) => new X509Certificate(text));
@@ -54,8 +54,8 @@ function hintFor(text: string): string {
 }
 
 /**
- * Throws unless `pem` contains at least one certificate and all of them are complete. With an empty text, Node would trust every public
- * certificate authority.
+ * Throws unless `pem` contains at least one certificate and all of them are complete. With an empty text, Node would
+ * trust every public certificate authority.
  */
 export function requireCertificates(pem: string): void {
   const certificates = pem.match(whole) ?? [];

@@ -22,8 +22,8 @@ export interface ProblemResponse<Headers = Record<string, string>> {
 type ProblemRequest = Pick<IncomingMessage, 'headers' | 'method'>;
 
 /**
- * Sends the problem document of `thrown`. If the response has already begun, closes the connection instead. `headers` are sent as well;
- * they alternate between lower-case names and values.
+ * Sends the problem document of `thrown`. If the response has already begun, closes the connection instead. `headers`
+ * are sent as well; they alternate between lower-case names and values.
  */
 export function sendProblem(request: ProblemRequest, response: ProblemResponse, thrown: unknown): void;
 export function sendProblem(
@@ -51,7 +51,10 @@ export function sendProblem(
   response.end(request.method === 'HEAD' ? undefined : body);
 }
 
-/** Converts an error that a request handler threw into one of the catalogue. Express has its own errors for bad requests, such as a malformed path. */
+/**
+ * Converts an error that a request handler threw into one of the catalogue. Express has its own errors for bad
+ * requests, such as a malformed path.
+ */
 export function errorOf(thrown: unknown): GrapevineError {
   if (!(thrown instanceof Error) || thrown instanceof GrapevineError) return toGrapevineError(thrown);
   const status = 'status' in thrown ? thrown.status : undefined;

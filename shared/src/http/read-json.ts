@@ -6,9 +6,9 @@ const json = ['application/json'];
 const byteOrderMark = '\ufeff';
 
 /**
- * Reads and parses the JSON body of a request. Throws `PAYLOAD_TOO_LARGE` above `maxBytes`, `INVALID_JSON` for invalid JSON or UTF-8, and
- * `UNSUPPORTED_MEDIA_TYPE` for a compressed body or a content type that is not one of `mediaTypes`: browsers send some other types from
- * forms of any page without a preflight request (CSRF).
+ * Reads and parses the JSON body of a request. Throws `PAYLOAD_TOO_LARGE` above `maxBytes`, `INVALID_JSON` for invalid
+ * JSON or UTF-8, and `UNSUPPORTED_MEDIA_TYPE` for a compressed body or a content type that is not one of `mediaTypes`:
+ * browsers send some other types from forms of any page without a preflight request (CSRF).
  */
 export async function readJson(
   request: IncomingMessage,
@@ -27,7 +27,9 @@ export async function readJson(
   return parseJson(await readBody(request, maxBytes));
 }
 
-/** A body above the limit is discarded up to its end, because a client that is still sending might miss the response. */
+/**
+ * A body above the limit is discarded up to its end, because a client that is still sending might miss the response.
+ */
 function readBody(request: IncomingMessage, maxBytes: number): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];

@@ -2,7 +2,10 @@ import { isIP } from 'node:net';
 import { AddressList } from './address-list.ts';
 import { forbiddenTarget } from './forbidden-target.ts';
 
-/** Addresses that are not public (IANA's registries of special-purpose addresses), and those that contain an IPv4 address. */
+/**
+ * Addresses that are not public (IANA's registries of special-purpose addresses), and those that contain an IPv4
+ * address.
+ */
 const notPublic = new AddressList([
   '0.0.0.0/8',
   '10.0.0.0/8',
@@ -29,8 +32,8 @@ const notPublic = new AddressList([
 ]);
 
 /**
- * Decides which addresses the endpoints of webhooks may have. Whoever chooses the URL of an endpoint could otherwise reach services that only this machine can reach
- * (SSRF).
+ * Decides which addresses the endpoints of webhooks may have. Whoever chooses the URL of an endpoint could otherwise
+ * reach services that only this machine can reach (SSRF).
  */
 export class TargetRules {
   readonly #allowed: AddressList;
@@ -41,8 +44,8 @@ export class TargetRules {
   }
 
   /**
-   * Returns why webhooks may not be sent to `host`, an address or a name as in a URL; undefined if they may. The addresses of a name need a
-   * check as well.
+   * Returns why webhooks may not be sent to `host`, an address or a name as in a URL; undefined if they may. The
+   * addresses of a name need a check as well.
    */
   reasonAgainst(host: string): string | undefined {
     const address = host.replace(/^\[|\]$/g, '');

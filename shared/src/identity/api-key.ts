@@ -69,8 +69,8 @@ export function makeApiKey(random: Random): { readonly key: string; readonly id:
 }
 
 /**
- * Returns the SHA-256 of a key, 32 bytes. A slow, salted hash is not needed: it protects passwords that can be guessed, but a key has 256
- * random bits. A fast hash matters, because every request computes it.
+ * Returns the SHA-256 of a key, 32 bytes. A slow, salted hash is not needed: it protects passwords that can be guessed,
+ * but a key has 256 random bits. A fast hash matters, because every request computes it.
  */
 export function apiKeyHash(key: string): Buffer {
   return createHash('sha256').update(key).digest();

@@ -1,7 +1,9 @@
 import { Counter, type Registry } from 'prom-client';
 import type { IdentityVerifier } from './identity.ts';
 
-/** Exposes how many requests `verifier` rejected because this server and the calling one have different clocks or keys. */
+/**
+ * Exposes how many requests `verifier` rejected because this server and the calling one have different clocks or keys.
+ */
 export function exposeIdentityRefusals(registry: Registry, { refusals }: IdentityVerifier): void {
   new Counter({
     name: 'grapevine_identity_refusals_total',

@@ -18,19 +18,25 @@ export interface Identity {
   readonly scopes: readonly GrantedScope[];
 }
 
-/** Milliseconds for which a header is valid: long enough for requests in a queue, short enough to make a leaked header useless. */
+/**
+ * Milliseconds for which a header is valid: long enough for requests in a queue, short enough to make a leaked header
+ * useless.
+ */
 const lifetimeMs = 30_000;
 /**
- * Milliseconds for which a header is reused for the same caller, because signing costs as much as several steps of a request. Two
- * thirds of the header's lifetime are left for the request.
+ * Milliseconds for which a header is reused for the same caller, because signing costs as much as several steps of a
+ * request. Two thirds of the header's lifetime are left for the request.
  */
 const reuseMs = 10_000;
 /**
- * Largest accepted difference between the clocks of two servers, in both directions. Without time synchronization, clocks drift by a few
- * seconds per week. Higher: a leaked header can be used for longer.
+ * Largest accepted difference between the clocks of two servers, in both directions. Without time synchronization,
+ * clocks drift by a few seconds per week. Higher: a leaked header can be used for longer.
  */
 const skewMs = 30_000;
-/** Longest accepted header: limits the work for forged ones. The longest list of scopes takes 8,000 characters before it is encoded. */
+/**
+ * Longest accepted header: limits the work for forged ones. The longest list of scopes takes 8,000 characters before it
+ * is encoded.
+ */
 const maxHeaderLength = 12_288;
 
 interface SignedHeader {
@@ -58,7 +64,8 @@ export class IdentitySigner {
     const { signing } = this.#keys;
     const known = this.#signed.get(identity);
     const ageMs = known === undefined ? Number.NaN : nowMs - known.madeMs;
-    // The age is negative if the wall clock was set back; the next hop would then reject the header as being from the future.
+    // The age is negative if the wall clock was set back; the next hop would then reject the header as being from the
+    // future.
     if (known?.key === signing && ageMs >= 0 && ageMs < reuseMs) return known.header;
     const header = this.#make(identity, nowMs);
     this.#signed.set(identity, { header, madeMs: nowMs, key: signing });
@@ -104,9 +111,10 @@ export class IdentityVerifier {
   }
 
   /**
-   * Returns the identity in `header`. Throws `UNAUTHENTICATED` if the header is missing, malformed or for another kind of service. If the
-   * clocks or keys of the two servers differ, BFFs throw `INTERNAL_AUTH_FAILED`, because their errors reach end users, whose
-   * credentials are valid. Nodes are called only by servers and throw `UNAUTHENTICATED` in this case too.
+   * Returns the identity in `header`. Throws `UNAUTHENTICATED` if the header is missing, malformed or for another kind
+   * of service. If the clocks or keys of the two servers differ, BFFs throw `INTERNAL_AUTH_FAILED`, because their
+   * errors reach end users, whose credentials are valid. Nodes are called only by servers and throw `UNAUTHENTICATED`
+   * in this case too.
    */
   verify(header: string | undefined): Identity {
     if (header === undefined || header.length > maxHeaderLength) throw refused('no usable identity header');

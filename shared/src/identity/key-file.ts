@@ -22,8 +22,8 @@ export interface KeyFileOptions {
 const maxTimerMs = 2 ** 31 - 1;
 
 /**
- * A file of passphrases that may change while the process runs. A missing or invalid file is logged, and the previous passphrases stay
- * active. Passphrases never appear in the log.
+ * A file of passphrases that may change while the process runs. A missing or invalid file is logged, and the previous
+ * passphrases stay active. Passphrases never appear in the log.
  */
 export class KeyFile implements Stoppable {
   readonly name = 'key file';
@@ -130,7 +130,10 @@ export class KeyFile implements Stoppable {
   }
 }
 
-/** Rejects a file that was read while it was being written: a truncated passphrase can still be long enough to be accepted. */
+/**
+ * Rejects a file that was read while it was being written: a truncated passphrase can still be long enough to be
+ * accepted.
+ */
 function requireComplete(passphrases: readonly string[], before: readonly string[], path: string): readonly string[] {
   const at = passphrases.findIndex((one) => before.some((whole) => whole !== one && whole.startsWith(one)));
   if (at === -1) return passphrases;

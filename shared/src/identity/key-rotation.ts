@@ -24,13 +24,13 @@ interface Retiring {
 }
 
 /**
- * Decides which passphrases of a changing list are active, so that processes that see a change at different times can always open each
- * other's messages. The first passphrase of the list seals, and all of them open. A new passphrase opens immediately but
- * seals only after `rotateAfterMs`, when every process opens with it. A removed one opens for twice this time, until no process seals with
- * it.
+ * Decides which passphrases of a changing list are active, so that processes that see a change at different times can
+ * always open each other's messages. The first passphrase of the list seals, and all of them open. A new passphrase
+ * opens immediately but seals only after `rotateAfterMs`, when every process opens with it. A removed one opens for
+ * twice this time, until no process seals with it.
  *
- * Every process must see every version of the list within half of `rotateAfterMs`. A process that misses a version would not notice that
- * a passphrase was removed and added again.
+ * Every process must see every version of the list within half of `rotateAfterMs`. A process that misses a version
+ * would not notice that a passphrase was removed and added again.
  */
 export class KeyRotation {
   readonly #rotateAfterMs: number;

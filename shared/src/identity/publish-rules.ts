@@ -18,14 +18,17 @@ const reservedHeaderPrefix = 'grapevine-';
 /** Bridges keep their positions and the name of the cluster in these topics. */
 const bridgeTopicPrefix = 'bridge/';
 
-/** Whether the caller may publish to `topic` as an end user. No pattern includes the topics whose messages Grapevine itself acts on. */
+/**
+ * Whether the caller may publish to `topic` as an end user. No pattern includes the topics whose messages Grapevine
+ * itself acts on.
+ */
 export function mayPost(identity: Identity, topic: string): boolean {
   return topicAccess(identity, 'messages:post').allows(topic) && !isSystemTopic(topic);
 }
 
 /**
- * Returns a message as it is stored for this caller. Throws `FORBIDDEN`, or `INVALID_ARGUMENT` if its key is too long for an end user. The
- * error has `index` as its extension `message`.
+ * Returns a message as it is stored for this caller. Throws `FORBIDDEN`, or `INVALID_ARGUMENT` if its key is too long
+ * for an end user. The error has `index` as its extension `message`.
  */
 export function draftAs(identity: Identity, draft: Draft, index: number): Draft {
   const { topic, key, headers } = draft;
@@ -69,8 +72,9 @@ function storedKey(
 }
 
 /**
- * Returns the idempotency key that is stored for an end user. If two nodes accept one key at the same moment, readers can get both messages
- * while a group gets only one. With the content in the key, the one that the group misses is an exact copy.
+ * Returns the idempotency key that is stored for an end user. If two nodes accept one key at the same moment, readers
+ * can get both messages while a group gets only one. With the content in the key, the one that the group misses is an
+ * exact copy.
  */
 function digestOf({ idempotencyKey, topic, key, contentType, headers, body }: Draft): string {
   const sortedHeaders = Object.entries(headers).sort(([a], [b]) => (a < b ? -1 : 1));

@@ -3,12 +3,15 @@ import { longestTopicName } from '../log/topic-syntax.ts';
 import { hasTopicSegment, topicSegment } from './topic-segment.ts';
 
 /**
- * A name in braces. What follows it cannot occur in an encoded value, so that the value has a clear end: with `users/{sub}*`, `ada` could
- * read the topics of `adam`.
+ * A name in braces. What follows it cannot occur in an encoded value, so that the value has a clear end: with
+ * `users/{sub}*`, `ada` could read the topics of `adam`.
  */
 const placeholder = /\{([^{}]+)\}(?=[/.]|$)/;
 
-/** More scopes than this cannot fit into `maxScopesLength`. Several lists in one template multiply, so the work needs a limit. */
+/**
+ * More scopes than this cannot fit into `maxScopesLength`. Several lists in one template multiply, so the work needs a
+ * limit.
+ */
 const maxScopes = Math.ceil(maxScopesLength / 'queues:work:x '.length);
 
 /** Whether `text` is a scope, whose topic may contain placeholders: `messages:read:users/{sub}/*`. */
@@ -28,8 +31,9 @@ export function templateProblem(text: string): string {
 }
 
 /**
- * Returns the scopes that a valid template gives: one for each combination of values. A value is text, a whole number, or a list of
- * these; anything else, and empty text, gives no scope. Throws a `RangeError` if there are too many scopes or a topic gets too long.
+ * Returns the scopes that a valid template gives: one for each combination of values. A value is text, a whole number,
+ * or a list of these; anything else, and empty text, gives no scope. Throws a `RangeError` if there are too many scopes
+ * or a topic gets too long.
  */
 export function fillScopeTemplate(template: string, valueFor: (name: string) => unknown): GrantedScope[] {
   // Splitting puts the names at the odd positions.

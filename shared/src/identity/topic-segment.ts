@@ -1,7 +1,8 @@
 /**
- * Returns `value` as a part of a topic name. Letters, digits, `_` and `-` stay; every other byte of its UTF-8 form becomes `:` and two
- * hexadecimal digits. Different values give different results, and no result contains `/`, `.`, `*` or a space. Throws a `TypeError` for
- * empty text and unpaired surrogates. Stored topic names depend on this encoding, and the client library has the same function.
+ * Returns `value` as a part of a topic name. Letters, digits, `_` and `-` stay; every other byte of its UTF-8 form
+ * becomes `:` and two hexadecimal digits. Different values give different results, and no result contains `/`, `.`, `*`
+ * or a space. Throws a `TypeError` for empty text and unpaired surrogates. Stored topic names depend on this encoding,
+ * and the client library has the same function.
  */
 export function topicSegment(value: string): string {
   if (!hasTopicSegment(value)) throw new TypeError('Expected text that is not empty and has no unpaired surrogates.');

@@ -5,8 +5,8 @@ import { certificateProblem } from '../http/tls-server.ts';
 import type { Identity, IdentityVerifier } from './identity.ts';
 
 /**
- * Returns the caller that a gateway has authenticated for a BFF. Throws `INTERNAL_AUTH_FAILED` if the gateway has no valid certificate
- * although this BFF uses TLS, and the errors of `IdentityVerifier`.
+ * Returns the caller that a gateway has authenticated for a BFF. Throws `INTERNAL_AUTH_FAILED` if the gateway has no
+ * valid certificate although this BFF uses TLS, and the errors of `IdentityVerifier`.
  */
 export function verifyGateway(
   verifier: IdentityVerifier,

@@ -1,6 +1,6 @@
 /**
- * The canonical encoding of one message. Each entry has exactly one encoding, and the decoder rejects all others. So the
- * message id, which is the leaf hash of these bytes, identifies the content.
+ * The canonical encoding of one message. Each entry has exactly one encoding, and the decoder rejects all others. So
+ * the message id, which is the leaf hash of these bytes, identifies the content.
  *
  * ```
  * version u8 = 1 · flags u8 (1: has key, 2: has idempotency key) · origin 16 · seq u48 · hlc u64
@@ -46,8 +46,8 @@ export const entryLimits = {
   key: 256,
   idempotencyKey: 128,
   /**
-   * The hard limit on disk and on the wire, above any configured limit. It limits how much memory a forged segment can make
-   * a node allocate.
+   * The hard limit on disk and on the wire, above any configured limit. It limits how much memory a forged segment can
+   * make a node allocate.
    */
   body: 1024 * 1024,
 } as const;
@@ -86,9 +86,9 @@ export function estimatedBytes(entry: UnplacedEntry): number {
 }
 
 /**
- * Returns the canonical encoding of `entry`. For fields that the publisher sets, throws a `GrapevineError` (`INVALID_TOPIC`,
- * `PAYLOAD_TOO_LARGE`, `INVALID_ARGUMENT`) with the name of the field that is outside `entryLimits`. Throws `RangeError` for
- * an invalid origin, seq or hlc, which the node sets.
+ * Returns the canonical encoding of `entry`. For fields that the publisher sets, throws a `GrapevineError`
+ * (`INVALID_TOPIC`, `PAYLOAD_TOO_LARGE`, `INVALID_ARGUMENT`) with the name of the field that is outside `entryLimits`.
+ * Throws `RangeError` for an invalid origin, seq or hlc, which the node sets.
  */
 export function encodeEntry(entry: Entry): Uint8Array {
   const writer = new ByteWriter(maxEntryBytes);
@@ -153,8 +153,8 @@ function originBytes(hex: string): Uint8Array {
 }
 
 /**
- * Decodes an entry. Throws `DecodeError` for any bytes that `encodeEntry` does not produce. `body` is a view of `bytes`:
- * copy it before reusing the buffer.
+ * Decodes an entry. Throws `DecodeError` for any bytes that `encodeEntry` does not produce. `body` is a view of
+ * `bytes`: copy it before reusing the buffer.
  */
 export function decodeEntry(bytes: Uint8Array): Entry {
   const reader = new ByteReader(bytes);
@@ -189,7 +189,10 @@ interface DecodedText {
 }
 /** Longer than any field, so it equals none. */
 const nothing: DecodedText = { bytes: new Uint8Array(2 ** 10), text: '' };
-/** The last value of fields that neighbouring entries mostly share: comparing them takes a tenth of the time of decoding them. */
+/**
+ * The last value of fields that neighbouring entries mostly share: comparing them takes a tenth of the time of decoding
+ * them.
+ */
 const lastDecoded: Record<RepeatedField, DecodedText> = {
   origin: nothing,
   topic: nothing,

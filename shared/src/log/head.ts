@@ -37,7 +37,9 @@ export interface HeadVerifier {
   verify(head: SignedHead): boolean;
 }
 
-/** Prefix of the signed bytes, so that the signature is not valid in another protocol or a later version of this one. */
+/**
+ * Prefix of the signed bytes, so that the signature is not valid in another protocol or a later version of this one.
+ */
 const context = new TextEncoder().encode('grapevine-head-v1\0');
 const headLength = context.length + 16 + 6 + 32 + 8;
 export const originLength = 16;

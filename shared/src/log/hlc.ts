@@ -1,6 +1,6 @@
 /**
- * Hybrid logical clock (Kulkarni et al., "Logical Physical Clocks", 2014) in 64 bits: 48 bits of milliseconds since the Unix
- * epoch, followed by a 16-bit counter for events within one millisecond. Values are compared as plain numbers.
+ * Hybrid logical clock (Kulkarni et al., "Logical Physical Clocks", 2014) in 64 bits: 48 bits of milliseconds since the
+ * Unix epoch, followed by a 16-bit counter for events within one millisecond. Values are compared as plain numbers.
  */
 import { toHex } from '../encoding/bytes.ts';
 import { DecodeError } from '../encoding/decode-error.ts';
@@ -8,26 +8,28 @@ import { DecodeError } from '../encoding/decode-error.ts';
 const counterBits = 16n;
 
 /**
- * Milliseconds by which a value from another node may be ahead of the wall clock. Values further ahead do not advance this
- * clock. The limit is much greater than the clock error of any machine with a time server. Without it, one node with a wrong clock would
- * permanently move the whole cluster into the future.
+ * Milliseconds by which a value from another node may be ahead of the wall clock. Values further ahead do not advance
+ * this clock. The limit is much greater than the clock error of any machine with a time server. Without it, one node
+ * with a wrong clock would permanently move the whole cluster into the future.
  */
 export const maxForwardMs = 60_000;
 
 /**
- * Milliseconds by which the last entry of a log may be ahead of the wall clock of its own node. The wall clock catches up
- * with a smaller lead within an hour. A larger lead means that the wall clock was wrong before, and all later entries would
- * get wrong times too.
+ * Milliseconds by which the last entry of a log may be ahead of the wall clock of its own node. The wall clock catches
+ * up with a smaller lead within an hour. A larger lead means that the wall clock was wrong before, and all later
+ * entries would get wrong times too.
  */
 export const maxAheadMs = 3_600_000;
 
 /**
- * The beginning of 2023. A wall clock that shows an earlier time was never set, as on machines without a battery, and is
- * ignored.
+ * The beginning of 2023. A wall clock that shows an earlier time was never set, as on machines without a battery, and
+ * is ignored.
  */
 const earliestWallMs = 1_672_531_200_000;
 
-/** Whether a node must start a new log, because after an entry at `hlc` it would date all further entries in the future. */
+/**
+ * Whether a node must start a new log, because after an entry at `hlc` it would date all further entries in the future.
+ */
 export function isFarAhead(hlc: bigint, wallMs: number): boolean {
   return wallMs >= earliestWallMs && hlcMs(hlc) > wallMs + maxAheadMs;
 }
@@ -80,8 +82,8 @@ export class HybridClock {
   }
 
   /**
-   * Reserves `count` consecutive values and returns the first. All are greater than any value returned or observed before.
-   * If the counter overflows, the values continue in the next millisecond, so they stay unique and ordered.
+   * Reserves `count` consecutive values and returns the first. All are greater than any value returned or observed
+   * before. If the counter overflows, the values continue in the next millisecond, so they stay unique and ordered.
    */
   tick(wallMs: number, count = 1): bigint {
     const now = packHlc(wallMs, 0);
@@ -91,8 +93,8 @@ export class HybridClock {
   }
 
   /**
-   * Advances past a value that this clock returned before a restart, however far ahead it is, so that it is not returned
-   * again. Use `isFarAhead` to check whether it is too far ahead.
+   * Advances past a value that this clock returned before a restart, however far ahead it is, so that it is not
+   * returned again. Use `isFarAhead` to check whether it is too far ahead.
    */
   recall(hlc: bigint): void {
     if (hlc > this.#last) this.#last = hlc;

@@ -1,6 +1,7 @@
 /**
- * Topics in which nodes keep records for each other. Clients cannot read or write them. The bodies of these records start with a byte that
- * no text contains, so a message that a client published there through an older release never counts as one.
+ * Topics in which nodes keep records for each other. Clients cannot read or write them. The bodies of these records
+ * start with a byte that no text contains, so a message that a client published there through an older release never
+ * counts as one.
  */
 const prefix = '.grapevine/';
 export const erasuresTopic = `${prefix}erasures`;

@@ -9,8 +9,8 @@ import { emptyRoot, hashLength, type TreeHash } from './tree-hash.ts';
 export type NodeSink = (level: number, first: number, hashes: Uint8Array) => void;
 
 /**
- * The right edge of an RFC 6962 tree. It stores only the roots of the complete subtrees, at most 48 hashes, which is enough
- * to append leaves and to compute the root. Appending takes one node hash per leaf on average.
+ * The right edge of an RFC 6962 tree. It stores only the roots of the complete subtrees, at most 48 hashes, which is
+ * enough to append leaves and to compute the root. Appending takes one node hash per leaf on average.
  */
 export class Frontier {
   readonly #hash: TreeHash;
@@ -23,8 +23,8 @@ export class Frontier {
   }
 
   /**
-   * Restores a tree of `size` leaves from the hashes that `peaks()` returned. Throws `RangeError` if they do not match the
-   * size.
+   * Restores a tree of `size` leaves from the hashes that `peaks()` returned. Throws `RangeError` if they do not match
+   * the size.
    */
   static fromPeaks(hash: TreeHash, size: number, hashes: readonly Uint8Array[]): Frontier {
     const places = peaks(size);
@@ -59,9 +59,9 @@ export class Frontier {
   }
 
   /**
-   * Appends one or more leaf hashes, concatenated. Appending many at once is faster. Calls `onComplete` for all nodes that
-   * become complete, including the leaves, from the lowest level up and from left to right. The callback may keep the
-   * arrays. They are new, except for the leaves, which are `leafHashes` itself.
+   * Appends one or more leaf hashes, concatenated. Appending many at once is faster. Calls `onComplete` for all nodes
+   * that become complete, including the leaves, from the lowest level up and from left to right. The callback may keep
+   * the arrays. They are new, except for the leaves, which are `leafHashes` itself.
    */
   append(leafHashes: Uint8Array, onComplete?: NodeSink): void {
     if (leafHashes.length % hashLength !== 0) {
@@ -83,21 +83,24 @@ export class Frontier {
   }
 
   /**
-   * Returns the hashes that have both siblings now, including the waiting peak before `run`. A last hash without a sibling
-   * becomes the waiting peak.
+   * Returns the hashes that have both siblings now, including the waiting peak before `run`. A last hash without a
+   * sibling becomes the waiting peak.
    */
   #pairUp(level: number, run: Uint8Array): Uint8Array {
     const waiting = this.#peaks[level];
     const children = waiting === undefined ? run : concat(waiting, run);
     const paired = children.length - (children.length % (2 * hashLength));
-    // Copy the hash, so that it does not keep the whole batch in memory. `slice()` would return a view if the caller passed
-    // a Buffer.
+    // Copy the hash, so that it does not keep the whole batch in memory. `slice()` would return a view if the caller
+    // passed a Buffer.
     this.#peaks[level] = paired < children.length ? new Uint8Array(children.subarray(paired)) : undefined;
     return children.subarray(0, paired);
   }
 }
 
-/** The root over complete subtrees, largest first. Each is combined with everything to its right (RFC 6962, section 2.1). */
+/**
+ * The root over complete subtrees, largest first. Each is combined with everything to its right (RFC 6962, section
+ * 2.1).
+ */
 export function foldPeaks(hash: TreeHash, hashes: readonly Uint8Array[]): Uint8Array {
   const last = hashes.at(-1);
   if (last === undefined) return emptyRoot();

@@ -1,8 +1,8 @@
 /**
- * Positions of nodes in an RFC 6962 tree, without their hashes. Node `(level, index)` covers the leaves from `index·2^level`
- * up to but excluding `(index+1)·2^level`. It is complete if the tree has all of them; at the right edge it may cover fewer.
- * Sizes go up to 2^48, which is too large for JavaScript's 32-bit operators, so this code uses division and remainder
- * instead.
+ * Positions of nodes in an RFC 6962 tree, without their hashes. Node `(level, index)` covers the leaves from
+ * `index·2^level` up to but excluding `(index+1)·2^level`. It is complete if the tree has all of them; at the right
+ * edge it may cover fewer. Sizes go up to 2^48, which is too large for JavaScript's 32-bit operators, so this code uses
+ * division and remainder instead.
  */
 
 export interface NodeId {
@@ -14,8 +14,8 @@ export interface NodeId {
 export const maxTreeSize = 2 ** 48;
 
 /**
- * The complete subtrees that make up a tree of `size` leaves, from the largest (leftmost) to the smallest: one per bit set
- * in `size`.
+ * The complete subtrees that make up a tree of `size` leaves, from the largest (leftmost) to the smallest: one per bit
+ * set in `size`.
  */
 export function peaks(size: number): NodeId[] {
   requireSize(size);
@@ -48,8 +48,8 @@ export function isComplete({ level, index }: NodeId, size: number): boolean {
 }
 
 /**
- * The nodes whose hashes prove that leaf `index` is in a tree of `size` leaves, in the order of RFC 6962, section 2.1.1.
- * Some may be incomplete.
+ * The nodes whose hashes prove that leaf `index` is in a tree of `size` leaves, in the order of RFC 6962, section
+ * 2.1.1. Some may be incomplete.
  */
 export function inclusionPath(index: number, size: number): NodeId[] {
   requireSize(size);
@@ -59,7 +59,9 @@ export function inclusionPath(index: number, size: number): NodeId[] {
   return siblingsUpwards({ level: 0, index }, size);
 }
 
-/** The nodes whose hashes prove that the complete subtree `id` is in a tree of `size` leaves, from its sibling upwards. */
+/**
+ * The nodes whose hashes prove that the complete subtree `id` is in a tree of `size` leaves, from its sibling upwards.
+ */
 export function subtreePath(id: NodeId, size: number): NodeId[] {
   requireSize(size);
   if (!isComplete(id, size)) throw new RangeError(`Expected a complete subtree of ${size} leaves.`);
@@ -67,8 +69,8 @@ export function subtreePath(id: NodeId, size: number): NodeId[] {
 }
 
 /**
- * The nodes whose hashes prove that the tree of `to` leaves begins with the tree of `from` leaves, in the order of RFC 6962,
- * section 2.1.2. Empty if `from` is 0 or equal to `to`, because no proof is needed.
+ * The nodes whose hashes prove that the tree of `to` leaves begins with the tree of `from` leaves, in the order of RFC
+ * 6962, section 2.1.2. Empty if `from` is 0 or equal to `to`, because no proof is needed.
  */
 export function consistencyPath(from: number, to: number): NodeId[] {
   requireSize(to);
@@ -77,8 +79,8 @@ export function consistencyPath(from: number, to: number): NodeId[] {
   if (from === 0 || from === to) return [];
   const lastPeak = peaks(from).at(-1) ?? { level: 0, index: 0 };
   const upwards = siblingsUpwards(lastPeak, to);
-  // The verifier already has the old root. If that is not itself a node of the new tree, the verifier also needs the last
-  // peak.
+  // The verifier already has the old root. If that is not itself a node of the new tree, the verifier also needs the
+  // last peak.
   return lastPeak.index === 0 ? upwards : [lastPeak, ...upwards];
 }
 

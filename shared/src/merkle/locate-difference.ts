@@ -32,10 +32,10 @@ const requestCount = 8;
 export const maxDepth = 8;
 
 /**
- * Finds the first leaf in which two trees of `size` leaves differ, by following the hashes that differ from the root down.
- * This takes 8 requests and 1,760 bytes of hashes for a million leaves. Throws `WrongTree` if the other tree contradicts
- * itself, and `RangeError` if the trees are equal. If either has pruned that leaf, returns the first leaf of the
- * smallest subtree around it that both still have, with the hashes of that subtree.
+ * Finds the first leaf in which two trees of `size` leaves differ, by following the hashes that differ from the root
+ * down. This takes 8 requests and 1,760 bytes of hashes for a million leaves. Throws `WrongTree` if the other tree
+ * contradicts itself, and `RangeError` if the trees are equal. If either has pruned that leaf, returns the first leaf
+ * of the smallest subtree around it that both still have, with the hashes of that subtree.
  */
 export async function locateDifference(
   tree: NodeReader,

@@ -6,9 +6,10 @@
  *   type u8 (0 leaf, 1 inner) · length i32 · signature
  * ```
  *
- * The signature of a leaf is any bytes that identify it. The signature of an inner node is the Adler-32 of its children's
- * signatures as a u64, or that of its only child. The leaves determine all other bytes, so the decoder accepts exactly what
- * the encoder produces. Adler-32 detects accidental errors, but no forgeries: compare RFC 6962 roots for a proof.
+ * The signature of a leaf is any bytes that identify it. The signature of an inner node is the Adler-32 of its
+ * children's signatures as a u64, or that of its only child. The leaves determine all other bytes, so the decoder
+ * accepts exactly what the encoder produces. Adler-32 detects accidental errors, but no forgeries: compare RFC 6962
+ * roots for a proof.
  */
 import { ByteReader, ByteWriter, equalBytes, toHex } from '../encoding/bytes.ts';
 import { DecodeError } from '../encoding/decode-error.ts';
@@ -46,8 +47,8 @@ export function serializeTree(leaves: readonly Uint8Array[]): Uint8Array {
 }
 
 /**
- * Decodes a tree and returns its leaf signatures as views of `bytes`. Throws `DecodeError` for anything that `serializeTree`
- * does not produce.
+ * Decodes a tree and returns its leaf signatures as views of `bytes`. Throws `DecodeError` for anything that
+ * `serializeTree` does not produce.
  */
 export function deserializeTree(bytes: Uint8Array): Uint8Array[] {
   const reader = new ByteReader(bytes);
@@ -59,7 +60,8 @@ export function deserializeTree(bytes: Uint8Array): Uint8Array[] {
   while (nodes.length < count) {
     const type = reader.u8();
     if (type > innerType) throw new DecodeError(`Node ${nodes.length}: expected type 0 or 1, found ${type}.`);
-    // All leaves are on the lowest level, because even a promoted leaf gets its own inner nodes. So the leaves come last.
+    // All leaves are on the lowest level, because even a promoted leaf gets its own inner nodes. So the leaves come
+    // last.
     if (type === innerType && inner < nodes.length)
       throw new DecodeError(`Node ${nodes.length}: inner node after a leaf.`);
     inner += type;

@@ -1,8 +1,8 @@
 /**
- * How the nodes of a tree are stored on disk. Tile `(group, tile)` contains 64 neighbouring nodes of level `6·group` and
- * their complete ancestors below level `6·group + 6`, in the order in which they become complete. So a tile only grows at
- * its end, and its number of leaves determines its length. A full tile has 64+32+16+8+4+2 = 126 hashes: 4,032 bytes, one
- * page.
+ * How the nodes of a tree are stored on disk. Tile `(group, tile)` contains 64 neighbouring nodes of level `6·group`
+ * and their complete ancestors below level `6·group + 6`, in the order in which they become complete. So a tile only
+ * grows at its end, and its number of leaves determines its length. A full tile has 64+32+16+8+4+2 = 126 hashes: 4,032
+ * bytes, one page.
  */
 import { DecodeError } from '../encoding/decode-error.ts';
 import { pooledBytes } from '../encoding/pooled-bytes.ts';
@@ -38,7 +38,9 @@ export function locate(level: number, index: number): TileId & { readonly offset
   return { group: (level - local) / tileLevels, tile, offset: offsetOf(local, index - tile * perTile) };
 }
 
-/** Number of hashes in a tile with `leaves` nodes on its lowest level: those nodes and all ancestors that they complete. */
+/**
+ * Number of hashes in a tile with `leaves` nodes on its lowest level: those nodes and all ancestors that they complete.
+ */
 export function hashesInTile(leaves: number): number {
   let hashes = 0;
   for (let local = 0; local < tileLevels; local++) hashes += leaves >>> local;
@@ -46,7 +48,8 @@ export function hashesInTile(leaves: number): number {
 }
 
 /**
- * Reads nodes from the tiles of one snapshot. Caches the last tile of each group, because proofs read neighbouring nodes.
+ * Reads nodes from the tiles of one snapshot. Caches the last tile of each group, because proofs read neighbouring
+ * nodes.
  */
 export class TileReader implements NodeReader {
   readonly #read: ReadTile;
@@ -150,8 +153,8 @@ export class TileWriter {
 
   /**
    * A `NodeSink`. Nodes must arrive in the order of `Frontier.append`. Throws `DecodeError` if the stored tile does not
-   * contain exactly the nodes before `first`: the tiles then no longer match the tree, and writing would make the damage
-   * permanent.
+   * contain exactly the nodes before `first`: the tiles then no longer match the tree, and writing would make the
+   * damage permanent.
    */
   add(level: number, first: number, hashes: Uint8Array): void {
     const local = level % tileLevels;
@@ -207,7 +210,10 @@ export class TileWriter {
   }
 }
 
-/** A node becomes complete with the last leaf below it, immediately after its own descendants on the path from that leaf. */
+/**
+ * A node becomes complete with the last leaf below it, immediately after its own descendants on the path from that
+ * leaf.
+ */
 function offsetOf(local: number, place: number): number {
   return (hashesByLeaves[((place + 1) << local) - 1] ?? 0) + local;
 }

@@ -5,8 +5,8 @@ import { pooledBytes } from '../encoding/pooled-bytes.ts';
 export const hashLength = 32;
 
 /**
- * The hashes of an RFC 6962 tree (section 2.1). Leaves and inner nodes have different prefixes, so that an inner node cannot
- * pass for a leaf. Code receives the implementation as a parameter, because browsers have no node:crypto.
+ * The hashes of an RFC 6962 tree (section 2.1). Leaves and inner nodes have different prefixes, so that an inner node
+ * cannot pass for a leaf. Code receives the implementation as a parameter, because browsers have no node:crypto.
  */
 export interface TreeHash {
   /** SHA-256(0x00 ‖ data). */
@@ -66,8 +66,8 @@ export const nobleTreeHash = treeHashWith(sha256);
 const rootOfNothing = sha256(new Uint8Array(0));
 
 /**
- * The root of a tree without leaves: SHA-256 of nothing. Returns a new array each time, so that callers cannot change it for
- * others.
+ * The root of a tree without leaves: SHA-256 of nothing. Returns a new array each time, so that callers cannot change
+ * it for others.
  */
 export function emptyRoot(): Uint8Array {
   return rootOfNothing.slice();

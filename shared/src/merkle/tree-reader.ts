@@ -22,8 +22,8 @@ export function inclusionProof(reader: NodeReader, hash: TreeHash, index: number
 }
 
 /**
- * Proves that the complete subtree `id` is in the tree of `size` leaves. Throws `RangeError` if the subtree is incomplete
- * there.
+ * Proves that the complete subtree `id` is in the tree of `size` leaves. Throws `RangeError` if the subtree is
+ * incomplete there.
  */
 export function subtreeProof(reader: NodeReader, hash: TreeHash, id: NodeId, size: number): Uint8Array[] {
   return subtreePath(id, size).map((sibling) => subtree(reader, hash, sibling, size));
@@ -34,7 +34,10 @@ export function consistencyProof(reader: NodeReader, hash: TreeHash, from: numbe
   return consistencyPath(from, to).map((id) => subtree(reader, hash, id, to));
 }
 
-/** The hash of the subtree `id` in a tree of `size` leaves, where it may be incomplete. Throws `RangeError` if it has no leaves there. */
+/**
+ * The hash of the subtree `id` in a tree of `size` leaves, where it may be incomplete. Throws `RangeError` if it has no
+ * leaves there.
+ */
 export function subtree(reader: NodeReader, hash: TreeHash, id: NodeId, size: number): Uint8Array {
   const start = id.index * 2 ** id.level;
   if (start >= size) throw new RangeError(`Expected a subtree that starts below leaf ${size}, found leaf ${start}.`);

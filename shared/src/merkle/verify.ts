@@ -34,7 +34,9 @@ export interface SubtreeClaim {
   readonly root: Uint8Array;
 }
 
-/** Whether `path` proves that the tree of `size` leaves with `root` has the complete subtree `id` with the hash `node`. */
+/**
+ * Whether `path` proves that the tree of `size` leaves with `root` has the complete subtree `id` with the hash `node`.
+ */
 export function verifySubtree({ hash, node: subtree, id, size, path, root }: SubtreeClaim): boolean {
   if (!isSize(size) || !isSize(id.index) || !isComplete(id, size)) return false;
   if (![subtree, root, ...path].every(isHash)) return false;
@@ -68,8 +70,8 @@ export interface ConsistencyClaim {
 }
 
 /**
- * Whether `path` proves that the tree of `to` leaves begins with the tree of `from` leaves. Every tree begins with the empty
- * tree and with itself; the path is empty in both cases.
+ * Whether `path` proves that the tree of `to` leaves begins with the tree of `from` leaves. Every tree begins with the
+ * empty tree and with itself; the path is empty in both cases.
  */
 export function verifyConsistency({ hash, from, to, path, fromRoot, toRoot }: ConsistencyClaim): boolean {
   if (!isSize(from) || !isSize(to) || from > to || ![fromRoot, toRoot, ...path].every(isHash)) return false;
@@ -77,7 +79,8 @@ export function verifyConsistency({ hash, from, to, path, fromRoot, toRoot }: Co
   if (from === 0) return path.length === 0 && equalBytes(fromRoot, emptyRoot());
   let [node, last] = [from - 1, to - 1];
   while (node % 2 === 1) [node, last] = [half(node), half(last)];
-  // If the old tree is one complete subtree of the new one, its root is not part of the path, because the verifier knows it.
+  // If the old tree is one complete subtree of the new one, its root is not part of the path, because the verifier
+  // knows it.
   const [first, ...rest] = node === 0 ? [fromRoot, ...path] : path;
   if (first === undefined) return false;
   let [older, newer] = [first, first];

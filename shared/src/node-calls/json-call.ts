@@ -3,7 +3,10 @@ import type { HttpRequestOptions, OutgoingRequest, ReceivedHeaders, ResponseSink
 import type { HttpClient } from '../http-client/http-client.ts';
 import { failureOf, NodeFailure } from './node-failure.ts';
 
-/** Largest response in bytes: a page of 100 bodies of 256 KiB in which JSON escapes every byte. Limits the memory that a faulty node can fill. */
+/**
+ * Largest response in bytes: a page of 100 bodies of 256 KiB in which JSON escapes every byte. Limits the memory that a
+ * faulty node can fill.
+ */
 const maxResponseBytes = 192 * 1024 * 1024;
 
 export interface ChannelRequest {

@@ -1,9 +1,15 @@
 import { connectionError } from '../http/connection-error.ts';
 
-/** A node sent no valid response. Clients never see this error: `cluster-calls.ts` converts the last one into a `GrapevineError`. */
+/**
+ * A node sent no valid response. Clients never see this error: `cluster-calls.ts` converts the last one into a
+ * `GrapevineError`.
+ */
 export class NodeFailure extends Error {
   override readonly name = 'NodeFailure';
-  /** `refused`: there was no connection, so the node did not receive the request. After `timeout` and `broken`, the outcome is unknown. */
+  /**
+   * `refused`: there was no connection, so the node did not receive the request. After `timeout` and `broken`, the
+   * outcome is unknown.
+   */
   readonly kind: 'refused' | 'timeout' | 'broken';
 
   constructor(kind: NodeFailure['kind'], message: string, cause?: unknown) {
@@ -12,7 +18,10 @@ export class NodeFailure extends Error {
   }
 }
 
-/** A node does not accept this service, because their clocks or keys differ. It did not execute the request; another node may accept it. */
+/**
+ * A node does not accept this service, because their clocks or keys differ. It did not execute the request; another
+ * node may accept it.
+ */
 export class NotAccepted extends NodeFailure {
   constructor(reason: string) {
     super('refused', reason);

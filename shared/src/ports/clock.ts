@@ -1,4 +1,7 @@
-/** Source of time and of timers. Tests and the simulator replace it, for example to simulate years in seconds or clocks that differ. */
+/**
+ * Source of time and of timers. Tests and the simulator replace it, for example to simulate years in seconds or clocks
+ * that differ.
+ */
 export interface Clock {
   /** Wall-clock time in whole milliseconds since the Unix epoch. May jump in both directions. */
   wallMs(): number;
@@ -53,7 +56,10 @@ export class ManualClock implements Clock {
     return timer;
   }
 
-  /** Runs the timers that become due, each at its own time. Those that their callbacks set run too, but not those set after an `await`. */
+  /**
+   * Runs the timers that become due, each at its own time. Those that their callbacks set run too, but not those set
+   * after an `await`.
+   */
   advance(ms: number): void {
     const endMs = this.#monotonicMs + ms;
     for (let next = this.#firstTimer(); next !== undefined && next.dueMs <= endMs; next = this.#firstTimer()) {

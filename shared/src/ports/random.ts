@@ -15,7 +15,10 @@ export const systemRandom: Random = {
   bytes: (length) => crypto.getRandomValues(new Uint8Array(length)),
 };
 
-/** A small, fast, reproducible generator (sfc32 by Chris Doty-Humphrey). Never use it for keys: its output can be predicted. */
+/**
+ * A small, fast, reproducible generator (sfc32 by Chris Doty-Humphrey). Never use it for keys: its output can be
+ * predicted.
+ */
 export class SeededRandom implements Random {
   #a = 0x9e3779b9;
   #b = 0x243f6a88;

@@ -16,19 +16,22 @@ export interface ProcessPort extends ParentPort {
   readonly connected?: boolean;
 }
 
-/** Deadline for stopping the whole process: longer than any single part needs, shorter than supervisors usually allow (10 s). */
+/**
+ * Deadline for stopping the whole process: longer than any single part needs, shorter than supervisors usually allow
+ * (10 s).
+ */
 const stopDeadlineMs = 9_000;
 
 /**
- * Exit code of a process that asks for a restart, such as a node that changes to a new origin (EX_TEMPFAIL of sysexits(3)). Supervisors
- * must not treat it as a failed start.
+ * Exit code of a process that asks for a restart, such as a node that changes to a new origin (EX_TEMPFAIL of
+ * sysexits(3)). Supervisors must not treat it as a failed start.
  */
 export const restartCode = 75;
 
 /**
- * Runs a service until SIGTERM, SIGINT or the end of its supervisor. Then stops its parts in the reverse order of their start and
- * exits with 0. Exits with 1 after an uncaught error, or if stopping fails or takes too long. If the service needs a restart, `ended`
- * resolves with the reason, and the exit code is `restartCode`.
+ * Runs a service until SIGTERM, SIGINT or the end of its supervisor. Then stops its parts in the reverse order of their
+ * start and exits with 0. Exits with 1 after an uncaught error, or if stopping fails or takes too long. If the service
+ * needs a restart, `ended` resolves with the reason, and the exit code is `restartCode`.
  */
 export function runUntilSignalled(
   parts: readonly Stoppable[],
@@ -55,7 +58,8 @@ export function runUntilSignalled(
   void ended?.then((reason) => stop(reason, restartCode));
   port.on('SIGTERM', () => stop('SIGTERM', 0));
   port.on('SIGINT', () => stop('SIGINT', 0));
-  // A child whose supervisor was killed must not keep its ports. The supervisor may even end while the child is starting.
+  // A child whose supervisor was killed must not keep its ports. The supervisor may even end while the child is
+  // starting.
   const stopOrphan = (): void => stop('the supervisor has ended', 0);
   if (port.connected === true) port.on('disconnect', stopOrphan);
   else if (port.connected === false) stopOrphan();

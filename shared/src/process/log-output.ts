@@ -2,11 +2,17 @@ import { write } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { DestinationStream } from 'pino';
 
-/** Lines are written in batches of this many bytes, because a system call for each line would cost more than the rest of logging it. */
+/**
+ * Lines are written in batches of this many bytes, because a system call for each line would cost more than the rest of
+ * logging it.
+ */
 const batchBytes = 128 * 1024;
 /** Longest time that a line waits for its batch. Waiting lines are lost only if the process is killed. */
 const batchMs = 100;
-/** Limit for waiting lines in bytes. If the reader is too slow, further lines are dropped, and a log line reports how many. */
+/**
+ * Limit for waiting lines in bytes. If the reader is too slow, further lines are dropped, and a log line reports how
+ * many.
+ */
 const maxWaitingBytes = 8 * 1024 * 1024;
 /** One UTF-16 unit takes at most this many bytes of UTF-8. */
 const bytesPerUnit = 3;
@@ -23,13 +29,15 @@ const endCheckMs = 2;
 const noReaderCodes = new Set(['EPIPE', 'EBADF']);
 
 /**
- * Writes log lines to a file descriptor, in batches and without blocking the event loop. If the reader is slow or the disk is full, lines
- * wait in memory up to a limit; further ones are dropped. Without a reader, all lines are dropped. The process always ends, unlike
- * with pino's buffered output, which waits forever for a pipe without a reader.
+ * Writes log lines to a file descriptor, in batches and without blocking the event loop. If the reader is slow or the
+ * disk is full, lines wait in memory up to a limit; further ones are dropped. Without a reader, all lines are dropped.
+ * The process always ends, unlike with pino's buffered output, which waits forever for a pipe without a reader.
  */
 export class LogOutput implements DestinationStream {
   readonly #fd: number;
-  /** Lines wait as bytes. As text, their many parts would survive garbage collections, which then take twice as long. */
+  /**
+   * Lines wait as bytes. As text, their many parts would survive garbage collections, which then take twice as long.
+   */
   #waiting = Buffer.allocUnsafeSlow(2 * batchBytes);
   #waitingBytes = 0;
   /** The batch that is being written. */

@@ -14,7 +14,10 @@ export interface LogOptions {
 /** Standard output (stdout(3)). */
 const standardOutput = 1;
 
-/** Creates a logger that writes one JSON object per line, with an ISO time. Credentials in the member `headers` are redacted. */
+/**
+ * Creates a logger that writes one JSON object per line, with an ISO time. Credentials in the member `headers` are
+ * redacted.
+ */
 export function createLogger(options: LogOptions): Logger {
   const settings = {
     name: options.name,
@@ -42,7 +45,10 @@ function timeMember(): string {
   return `,"time":"${lastSecond.text}${String(ms).padStart(3, '0')}Z"`;
 }
 
-/** Resolves when all buffered lines of `logger` are written, after half a second at most. Call it before the process ends. */
+/**
+ * Resolves when all buffered lines of `logger` are written, after half a second at most. Call it before the process
+ * ends.
+ */
 export async function flushLog(logger: Logger): Promise<void> {
   const output: unknown = Reflect.get(logger, pino.symbols.streamSym);
   if (output instanceof LogOutput) await output.end();
@@ -51,7 +57,9 @@ export async function flushLog(logger: Logger): Promise<void> {
 /** Longest path to log. */
 const loggedPathLength = 512;
 
-/** Returns the path of a request target for a log line. Queries are never logged, because they can contain private data. */
+/**
+ * Returns the path of a request target for a log line. Queries are never logged, because they can contain private data.
+ */
 export function loggedPath(target: string): string {
   const query = target.indexOf('?');
   return target.slice(0, query === -1 ? loggedPathLength : Math.min(query, loggedPathLength));

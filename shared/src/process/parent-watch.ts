@@ -9,9 +9,10 @@ export interface ParentPort {
 const intervalMs = 500;
 
 /**
- * Calls `onGone` once when the parent process ends, if GRAPEVINE_PARENT contains its id. This is for parents such as npm, which exist only
- * to run this process and may be killed without forwarding the signal. If the variable was inherited from a more distant ancestor, the
- * ids differ, and nothing is watched. The returned function stops the watch.
+ * Calls `onGone` once when the parent process ends, if GRAPEVINE_PARENT contains its id. This is for parents such as
+ * npm, which exist only to run this process and may be killed without forwarding the signal. If the variable was
+ * inherited from a more distant ancestor, the ids differ, and nothing is watched. The returned function stops the
+ * watch.
  */
 export function watchParent(port: ParentPort, onGone: () => void): () => void {
   const parent = port.ppid;

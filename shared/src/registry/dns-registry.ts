@@ -7,7 +7,8 @@ import { systemSearchList } from './search-list.ts';
 export interface DnsRegistryOptions {
   readonly name: string;
   /**
-   * Port of the peers at all addresses of `name`. Without it, the SRV records of `name` contain hosts and ports (RFC 2782).
+   * Port of the peers at all addresses of `name`. Without it, the SRV records of `name` contain hosts and ports (RFC
+   * 2782).
    */
   readonly port?: number | undefined;
   /** The address family to which this process can send: A records for 4, AAAA records for 6. */
@@ -25,9 +26,9 @@ export interface DnsRegistryOptions {
 const queryLimits = { timeout: 2_000, tries: 2 } as const;
 
 /**
- * Peers from DNS, which is queried at an interval. A failure, an empty response or an invalid address does not change the
- * list. If the first query fails, the process starts without peers, because the name may only exist once this process is
- * running.
+ * Peers from DNS, which is queried at an interval. A failure, an empty response or an invalid address does not change
+ * the list. If the first query fails, the process starts without peers, because the name may only exist once this
+ * process is running.
  */
 export class DnsRegistry implements PeerRegistry {
   readonly name = 'DNS registry';
@@ -82,8 +83,8 @@ export class DnsRegistry implements PeerRegistry {
   }
 
   /**
-   * Returns the peers in a stable order, because servers change the order of their records. Throws if there are none, or if
-   * one is invalid.
+   * Returns the peers in a stable order, because servers change the order of their records. Throws if there are none,
+   * or if one is invalid.
    */
   async #resolve(): Promise<readonly PeerAddress[]> {
     const found = await this.#search();

@@ -45,8 +45,8 @@ export class FileRegistry implements PeerRegistry {
 }
 
 /**
- * Throws `CONFIG_INVALID` with the line number. Rejects a file that is empty or ends within a line, because the rest may be
- * missing.
+ * Throws `CONFIG_INVALID` with the line number. Rejects a file that is empty or ends within a line, because the rest
+ * may be missing.
  */
 function parsePeerList(text: string, path: string): readonly PeerAddress[] {
   const lines = text.split('\n');

@@ -18,8 +18,8 @@ export const maxPeers = 1_024;
 const hostPattern = /^[A-Za-z0-9._:-]{1,253}$/;
 
 /**
- * Checks an address. Throws `CONFIG_INVALID` if the host is neither a name nor the address of a single machine, or if the
- * port is not between 1 and 65535. `source` is the start of the error message.
+ * Checks an address. Throws `CONFIG_INVALID` if the host is neither a name nor the address of a single machine, or if
+ * the port is not between 1 and 65535. `source` is the start of the error message.
  */
 export function checkedAddress(host: string, port: number, source: string): PeerAddress {
   const family = isIP(host);

@@ -4,9 +4,9 @@ import type { PeerAddress } from './peer-address.ts';
 export type PeersListener = (peers: readonly PeerAddress[]) => void;
 
 /**
- * The source from which a process learns its peers: other nodes for a node, instances of an upstream for the gateway. All
- * addresses are checked and unique, and there are at most `maxPeers`. After an error or an invalid list, the last valid list
- * stays in use and the reason is logged.
+ * The source from which a process learns its peers: other nodes for a node, instances of an upstream for the gateway.
+ * All addresses are checked and unique, and there are at most `maxPeers`. After an error or an invalid list, the last
+ * valid list stays in use and the reason is logged.
  */
 export interface PeerRegistry extends Stoppable {
   /** The current peers, in a stable order. */

@@ -18,8 +18,9 @@ export interface BreakerOptions {
   /** After this time, a call of `run` fails with `ETIMEDOUT`. Default: never. */
   readonly timeoutMs?: number;
   /**
-   * Is asked whenever failures have reached the threshold, and must not reject. A closed breaker stays closed until the result is true. If it is
-   * false, the breaker closes and forgets these failures. Default: failures need no confirmation.
+   * Is asked whenever failures have reached the threshold, and must not reject. A closed breaker stays closed until the
+   * result is true. If it is false, the breaker closes and forgets these failures. Default: failures need no
+   * confirmation.
    */
   readonly confirm?: (() => Promise<boolean>) | undefined;
   readonly clock: Clock;
@@ -54,11 +55,11 @@ const fail = (): never => {
 };
 
 /**
- * A circuit breaker. It opens when too many calls fail, so that a failing peer gets no more of them. After a while it is half open: one call
- * is admitted as a trial, and its outcome closes or reopens the breaker.
+ * A circuit breaker. It opens when too many calls fail, so that a failing peer gets no more of them. After a while it
+ * is half open: one call is admitted as a trial, and its outcome closes or reopens the breaker.
  *
- * opossum counts the calls and decides. Its timers are replaced by a look at the clock whenever the breaker is used, so an idle process
- * does not wake up, and tests control the time.
+ * opossum counts the calls and decides. Its timers are replaced by a look at the clock whenever the breaker is used, so
+ * an idle process does not wake up, and tests control the time.
  */
 export class Breaker {
   readonly #options: BreakerOptions;
@@ -118,8 +119,8 @@ export class Breaker {
   }
 
   /**
-   * Follows a call that has just started, even if the breaker did not admit it. `outcome` must not reject. A call that `mayTakeLong`, such as
-   * a long poll, is not a trial: a healthy peer would get no other call for as long as it lasts.
+   * Follows a call that has just started, even if the breaker did not admit it. `outcome` must not reject. A call that
+   * `mayTakeLong`, such as a long poll, is not a trial: a healthy peer would get no other call for as long as it lasts.
    */
   follow(outcome: Promise<CallOutcome>, mayTakeLong: boolean): void {
     const { state } = this;
@@ -198,7 +199,10 @@ export class Breaker {
     else this.close();
   }
 
-  /** opossum has no method that makes a circuit half open, but it can create one in that state. Calls from before cannot decide its trial. */
+  /**
+   * opossum has no method that makes a circuit half open, but it can create one in that state. Calls from before cannot
+   * decide its trial.
+   */
   #endPause(): void {
     this.#circuit.shutdown();
     this.#circuit = this.#createCircuit({ state: { closed: false, halfOpen: true } });
@@ -207,7 +211,10 @@ export class Breaker {
     if (this.#ratio === undefined && !this.#isFailing) this.close();
   }
 
-  /** opossum counts a call at its start. If that has left the window when the call fails, as with long timeouts, it counts as a new call. */
+  /**
+   * opossum counts a call at its start. If that has left the window when the call fails, as with long timeouts, it
+   * counts as a new call.
+   */
   #judge(outcome: Promise<CallOutcome>): Promise<void> {
     const rotations = this.#rotations;
     return outcome.then((known) => {

@@ -4,8 +4,8 @@ import type { Breaker } from './breaker.ts';
 const maxParts = 1_024;
 
 /**
- * A breaker for each part of a peer that is failing, such as a route. Callers can open them, so they must only choose among peers, and refuse
- * nothing. A part that works has no breaker and costs nothing.
+ * A breaker for each part of a peer that is failing, such as a route. Callers can open them, so they must only choose
+ * among peers, and refuse nothing. A part that works has no breaker and costs nothing.
  */
 export class PartBreakers {
   readonly #create: () => Breaker;

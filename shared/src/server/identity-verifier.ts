@@ -46,8 +46,9 @@ const cooldownMs = 1_000;
 const keysMaxAgeMs = 60_000;
 
 /**
- * Returns a function that verifies the identity which the gateway has added to a request. That function rejects with an `IdentityError`,
- * also for requests on public routes, which have no identity. Create it once: it caches the gateway's keys.
+ * Returns a function that verifies the identity which the gateway has added to a request. That function rejects with an
+ * `IdentityError`, also for requests on public routes, which have no identity. Create it once: it caches the gateway's
+ * keys.
  */
 export function identityVerifier({
   gateway,

@@ -6,8 +6,9 @@ import { fillScopeTemplate, isScopeTemplate, segmentValueText, templateProblem }
 export type ScopeValue = string | number;
 
 /**
- * A template tag that returns the text for the claim `scope` of a token. White space separates scopes. Values are encoded with
- * `topicSegment`, so that they cannot widen a scope or add another; a list gives one scope for each of its values.
+ * A template tag that returns the text for the claim `scope` of a token. White space separates scopes. Values are
+ * encoded with `topicSegment`, so that they cannot widen a scope or add another; a list gives one scope for each of its
+ * values.
  *
  *     scopes`messages:read:rooms/${rooms} messages:post:users/${user.id}/*`
  *

@@ -27,8 +27,9 @@ export interface ProbeSources {
 type Probe = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
 
 /**
- * Returns the handlers of a BFF's `/healthz`, `/readyz` (a node is reachable) and `/metrics`, by path. They need no authentication; no
- * built-in route of the gateway leads to them. The gateway sends an identity to `/readyz` to check whether the BFF accepts its signatures.
+ * Returns the handlers of a BFF's `/healthz`, `/readyz` (a node is reachable) and `/metrics`, by path. They need no
+ * authentication; no built-in route of the gateway leads to them. The gateway sends an identity to `/readyz` to check
+ * whether the BFF accepts its signatures.
  */
 export function bffProbes({ cluster, verifier, registry }: ProbeSources): ReadonlyMap<string, Probe> {
   const serveReadiness: Probe = async (request, response) => {

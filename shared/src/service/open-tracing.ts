@@ -19,8 +19,8 @@ const exportTimeoutMs = 2_000;
 const maxExports = 4;
 
 /**
- * Sets up tracing with OpenTelemetry over OTLP/HTTP. Returns undefined if no collector is configured; then the libraries, which take 150 ms
- * and 30 MB, are not loaded.
+ * Sets up tracing with OpenTelemetry over OTLP/HTTP. Returns undefined if no collector is configured; then the
+ * libraries, which take 150 ms and 30 MB, are not loaded.
  */
 export async function openTracing(
   { endpoint, ratio }: TracingConfig,

@@ -41,8 +41,9 @@ export interface Service {
 }
 
 /**
- * Runs a service as a process. `--config <file>` and the environment configure it, a `ready` message reports its ports to the supervisor or
- * its state to systemd, and signals stop it gracefully. Invalid configuration prints one line to standard error and exits with 1.
+ * Runs a service as a process. `--config <file>` and the environment configure it, a `ready` message reports its ports
+ * to the supervisor or its state to systemd, and signals stop it gracefully. Invalid configuration prints one line to
+ * standard error and exits with 1.
  */
 export async function runService(service: Service, port: ServiceProcess): Promise<void> {
   let { name } = service;
@@ -77,7 +78,10 @@ export async function runService(service: Service, port: ServiceProcess): Promis
   }
 }
 
-/** Returns a better error if `error` is about a file that is beside the configuration file instead of in the working directory. */
+/**
+ * Returns a better error if `error` is about a file that is beside the configuration file instead of in the working
+ * directory.
+ */
 function misplacedFileError(error: unknown, config: Config, { file }: ConfigSources): GrapevineError | undefined {
   if (!(error instanceof GrapevineError) || error.code !== 'CONFIG_INVALID') return undefined;
   const missing = missingFiles(config).find(({ path }) => error.message.includes(path));

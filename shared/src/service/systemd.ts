@@ -7,11 +7,11 @@ export type ServiceState = 'READY=1' | 'RELOADING=1' | 'STOPPING=1';
 const timeoutMs = 7_000;
 
 /**
- * Reports the state of this process to systemd, in the order of the calls. Does nothing unless systemd started the process with
- * `Type=notify`.
+ * Reports the state of this process to systemd, in the order of the calls. Does nothing unless systemd started the
+ * process with `Type=notify`.
  *
- * systemd listens on a Unix datagram socket, which Node cannot open. Therefore its own program `systemd-notify` sends the messages, and
- * the unit needs `NotifyAccess=all`.
+ * systemd listens on a Unix datagram socket, which Node cannot open. Therefore its own program `systemd-notify` sends
+ * the messages, and the unit needs `NotifyAccess=all`.
  */
 export class SystemdNotifier {
   readonly #env: Readonly<Record<string, string | undefined>>;

@@ -30,10 +30,16 @@ function percentileStatistic(percentile: number): Statistic {
   };
 }
 
-/** For `collectDefaultMetrics`: its own measurement of the event loop wakes up an idle process 100 times per second. This makes it sleep. */
+/**
+ * For `collectDefaultMetrics`: its own measurement of the event loop wakes up an idle process 100 times per second.
+ * This makes it sleep.
+ */
 export const withoutLagTimer = { eventLoopMonitoringPrecision: 2 ** 31 - 1 };
 
-/** Replaces prom-client's metrics of the event loop by metrics with the same names, measured whenever the event loop runs anyway. */
+/**
+ * Replaces prom-client's metrics of the event loop by metrics with the same names, measured whenever the event loop
+ * runs anyway.
+ */
 export function exposeEventLoopLag(registry: Registry): void {
   const delays = monitorEventLoopDelay({ samplePerIteration: true });
   delays.enable();

@@ -3,7 +3,10 @@ import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 import { release } from '../process/release.ts';
 import { exposeEventLoopLag, withoutLagTimer } from './event-loop-lag.ts';
 
-/** Creates the metrics registry of a process. It includes Node's default metrics; every series has the labels `service` and `instance`. */
+/**
+ * Creates the metrics registry of a process. It includes Node's default metrics; every series has the labels `service`
+ * and `instance`.
+ */
 export function createMetrics(service: string, instance: string): Registry {
   const registry = new Registry();
   registry.setDefaultLabels({ service, instance });

@@ -1,9 +1,10 @@
 /**
- * Checkpoints for pipelines. A producer sends the tree of its messages since the last checkpoint after them, and a consumer further down compares
- * it with what it received. The leaves of the tree (see `thex-tree.ts`) are:
+ * Checkpoints for pipelines. A producer sends the tree of its messages since the last checkpoint after them, and a
+ * consumer further down compares it with what it received. The leaves of the tree (see `thex-tree.ts`) are:
  *
  * ```
- * "grapevine-pipeline-v1" · the checkpoint's number in decimal digits · for each message: SHA-256 of its body, then its id in UTF-8
+ * "grapevine-pipeline-v1" · the checkpoint's number in decimal digits
+ *   · for each message: SHA-256 of its body, then its id in UTF-8
  * ```
  */
 import { sha256 } from '@noble/hashes/sha2.js';

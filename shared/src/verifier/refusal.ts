@@ -13,7 +13,8 @@ export class Refusal extends Error {
 }
 
 /**
- * Runs a verification and converts a thrown `Refusal` to a result. Other errors are defects of this code and are thrown on.
+ * Runs a verification and converts a thrown `Refusal` to a result. Other errors are defects of this code and are thrown
+ * on.
  */
 export function refusable<T extends { readonly valid: true }>(verification: () => T): T | Refused {
   try {

@@ -33,8 +33,9 @@ export function verifyConsistencyProof(document: unknown): ProvenGrowth | Refuse
 }
 
 /**
- * Verifies `{older, newer, root, path}`, the evidence of a fork: the newer log provably had `root` at the size of the older head, which has another
- * root. Only the key of the origin can produce such evidence. Never throws, and has the steps of `verifyConsistencyProof`.
+ * Verifies `{older, newer, root, path}`, the evidence of a fork: the newer log provably had `root` at the size of the
+ * older head, which has another root. Only the key of the origin can produce such evidence. Never throws, and has the
+ * steps of `verifyConsistencyProof`.
  */
 export function verifyForkProof(document: unknown): ProvenFork | Refused {
   return refusable(() => {

@@ -52,8 +52,8 @@ export interface ProvenMessage {
 }
 
 /**
- * Verifies the proof of a message, as `proof(id)` of the client returns it. Never throws. If the proof is invalid, the result names the
- * first step that failed:
+ * Verifies the proof of a message, as `proof(id)` of the client returns it. Never throws. If the proof is invalid, the
+ * result names the first step that failed:
  * - `document`: the document does not have the form of a proof.
  * - `id`: the id is not the expected one, or not the hash of the entry's bytes.
  * - `entry`: the bytes are not an entry.

@@ -1,10 +1,15 @@
 import type { WebSocket } from 'ws';
 
-/** Milliseconds between two pings of a socket. Proxies close connections after 30 s or more without data; a ping costs as much as two results. */
+/**
+ * Milliseconds between two pings of a socket. Proxies close connections after 30 s or more without data; a ping costs
+ * as much as two results.
+ */
 const pingMs = 25_000;
 /** Sockets are pinged in this many groups, one after the other, so that results do not wait for thousands of pings. */
 const groups = 10;
-/** Consecutive pings without a response that are allowed, because earlier data may still be on its way to the client. */
+/**
+ * Consecutive pings without a response that are allowed, because earlier data may still be on its way to the client.
+ */
 const maxUnanswered = 2;
 
 /** Detects vanished clients and keeps the connections of the others open. */

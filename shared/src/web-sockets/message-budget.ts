@@ -1,8 +1,8 @@
 import type { Clock } from '../ports/clock.ts';
 
 /**
- * Messages that a client may send in a burst, and per second on average. The gateway counts a WebSocket as one request, so its messages are
- * limited here. A page opens only a few subscriptions.
+ * Messages that a client may send in a burst, and per second on average. The gateway counts a WebSocket as one request,
+ * so its messages are limited here. A page opens only a few subscriptions.
  */
 const messageBurst = 200;
 export const messagesPerSecond = 20;

@@ -14,7 +14,10 @@ const roomOf = (index: number): string => `room/${index % rooms}`;
 const topicsOf = (user: number): string[] =>
   Array.from({ length: crowd.topicsEach }, (_, i) => roomOf(user * crowd.topicsEach + i));
 
-/** Returns the subscriptions that got a message, the memory of a connection in KB, and by what factor they raise the CPU time of other publishes. */
+/**
+ * Returns the subscriptions that got a message, the memory of a connection in KB, and by what factor they raise the CPU
+ * time of other publishes.
+ */
 export async function measureCrowd(start: (sockets: number) => Promise<LiveServer>, quick: boolean) {
   await using resources = new AsyncDisposableStack();
   const server = resources.use(await start(crowd.sockets));

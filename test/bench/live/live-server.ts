@@ -9,7 +9,9 @@ import { cpuMicroseconds, privateMegabytes, processTree } from '../process-cost.
 export interface LiveServer extends AsyncDisposable {
   /** Its first process. */
   readonly pid: number;
-  /** Opens the WebSocket of a user, and resolves when the server has read its subscriptions. Rejects if it is refused. */
+  /**
+   * Opens the WebSocket of a user, and resolves when the server has read its subscriptions. Rejects if it is refused.
+   */
   subscribe(user: number, topics: readonly string[]): Promise<WebSocket>;
   /** Rejects unless the message was accepted. */
   publish(topic: string, body: string): Promise<void>;

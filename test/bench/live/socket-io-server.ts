@@ -1,4 +1,7 @@
-/** socket.io as its guide sets it up: a JWT for each connection, and a room for each topic. The argument is the secret, in hex. */
+/**
+ * socket.io as its guide sets it up: a JWT for each connection, and a room for each topic. The argument is the secret,
+ * in hex.
+ */
 import { randomUUID } from 'node:crypto';
 import { createServer, type Server } from 'node:http';
 import { json } from 'node:stream/consumers';

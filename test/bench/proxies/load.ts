@@ -44,7 +44,10 @@ export async function putLoad({ port, child, name }: ProxyProcess, load: Load, s
 /** Requests that share a connection, as those of a browser or a service do. */
 const http2Streams = 8;
 
-/** Sends the load by HTTP/2 with h2load, with as many requests at once. They all have the first token. Fails on any error. */
+/**
+ * Sends the load by HTTP/2 with h2load, with as many requests at once. They all have the first token. Fails on any
+ * error.
+ */
 export async function putHttp2Load(
   { port, child, name }: ProxyProcess,
   { connections, seconds, path, tokens }: Load,

@@ -10,7 +10,10 @@ import type { ProxyProcess } from './contenders.ts';
 /** Deadline for nginx to listen, in milliseconds. */
 const startMs = 10_000;
 
-/** Starts nginx with all its files in `folder`. `lines` are the content of its `http` block, `modules` the paths of dynamic modules. */
+/**
+ * Starts nginx with all its files in `folder`. `lines` are the content of its `http` block, `modules` the paths of
+ * dynamic modules.
+ */
 export async function startNginx(
   name: string,
   folder: string,

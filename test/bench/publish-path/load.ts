@@ -28,7 +28,10 @@ export interface Load {
 
 const callers = 100;
 
-/** Sends `request` for some seconds. Each client waits for its response before it sends the next request. Fails on any error. */
+/**
+ * Sends `request` for some seconds. Each client waits for its response before it sends the next request. Fails on any
+ * error.
+ */
 export async function putLoad(
   stack: Pick<Stack, 'name' | 'port' | 'tokenKey' | 'processes'>,
   request: PathRequest,

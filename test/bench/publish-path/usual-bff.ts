@@ -1,4 +1,7 @@
-/** The BFF of the usual stack: a REST and a GraphQL API for one Redis stream per topic. Argument: port of the Redis primary. */
+/**
+ * The BFF of the usual stack: a REST and a GraphQL API for one Redis stream per topic. Argument: port of the Redis
+ * primary.
+ */
 import express, { type RequestHandler } from 'express';
 import { z } from 'zod';
 import { announce } from '../proxies/proxy-process.ts';
@@ -50,7 +53,10 @@ const pageQuerySchema = z.object({
   limit: z.coerce.number().int().min(1).max(100).default(20),
 });
 
-/** Appends a message unless its key was used in the last day, and returns its id. A script does both atomically and in one round trip. */
+/**
+ * Appends a message unless its key was used in the last day, and returns its id. A script does both atomically and in
+ * one round trip.
+ */
 const appendOnce = await client.scriptLoad(`
   local id = redis.call('GET', KEYS[2])
   if id then return id end

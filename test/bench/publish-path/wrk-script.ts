@@ -1,6 +1,9 @@
 import { type PathRequest, placeholder } from './requests.ts';
 
-/** Returns a wrk script that sends `request` with each of `tokens` in turn. Requests that do not vary are formatted once, so that wrk needs little CPU time. */
+/**
+ * Returns a wrk script that sends `request` with each of `tokens` in turn. Requests that do not vary are formatted
+ * once, so that wrk needs little CPU time.
+ */
 export function wrkScript({ method, path, body, headers, values }: PathRequest, tokens: readonly string[]): string {
   const all = { Host: '127.0.0.1', ...(body === undefined ? {} : { 'Content-Type': 'application/json' }), ...headers };
   const fields = Object.entries(all).map(([name, value]) => `["${name}"] = fill("${value}")`);

@@ -3,12 +3,16 @@ import { closeSync, mkdirSync, openSync, rmSync, writeFileSync, writeSync } from
 import { join } from 'node:path';
 
 /**
- * How a JetStream server flushes each message before it acknowledges it. Since release 2.10, it has an option. Debian 12 has an earlier
- * one; there, the file system does it: with the attribute `S` on a folder of ext4, every write to its new files is synchronous.
+ * How a JetStream server flushes each message before it acknowledges it. Since release 2.10, it has an option. Debian
+ * 12 has an earlier one; there, the file system does it: with the attribute `S` on a folder of ext4, every write to its
+ * new files is synchronous.
  */
 export type SyncMethod = 'option' | 'file attribute';
 
-/** Synchronous writes take this many times as long as others, or the attribute has no effect. With it, they wait for the disk. */
+/**
+ * Synchronous writes take this many times as long as others, or the attribute has no effect. With it, they wait for the
+ * disk.
+ */
 const minSlowdown = 10;
 const sampleWrites = 20;
 
@@ -31,7 +35,10 @@ export function findSyncMethod(folder: string): SyncMethod | undefined {
   }
 }
 
-/** Makes all writes to files synchronous that are created in this folder from now on. Throws if the file system cannot do that. */
+/**
+ * Makes all writes to files synchronous that are created in this folder from now on. Throws if the file system cannot
+ * do that.
+ */
 export function makeSynchronous(folder: string): void {
   const { status, stderr, error } = spawnSync('chattr', ['+S', folder], { encoding: 'utf8' });
   if (status !== 0) throw error ?? new Error(stderr);

@@ -1,6 +1,7 @@
 /**
- * Shows that a history can outgrow the disks of its nodes: `--disk-megabytes 100 --history-megabytes 1000 --body-bytes 8192 --nodes 2
- * --servers 3`. Each of the NATS servers stores the whole history. With `--s3`, the archive is in SeaweedFS instead.
+ * Shows that a history can outgrow the disks of its nodes: `--disk-megabytes 100 --history-megabytes 1000 --body-bytes
+ * 8192 --nodes 2 --servers 3`. Each of the NATS servers stores the whole history. With `--s3`, the archive is in
+ * SeaweedFS instead.
  */
 import { parseArgs } from 'node:util';
 import { outgrowDisk } from './outgrow-disk.ts';

@@ -44,9 +44,10 @@ const deadlineMs = 5 * 60_000;
 const slowestBytesPerMs = 5_000;
 
 /**
- * Publishes a history to nodes that have no room for it, without pauses unless a disk is full, while they move it to an archive. Then kills one of its
- * servers if there are several, reads the whole history from one node, compares every byte, verifies proofs as browsers do, and checks the archive. In S3,
- * it also erases a message and alters an object. Calls `report` after each step.
+ * Publishes a history to nodes that have no room for it, without pauses unless a disk is full, while they move it to an
+ * archive. Then kills one of its servers if there are several, reads the whole history from one node, compares every
+ * byte, verifies proofs as browsers do, and checks the archive. In S3, it also erases a message and alters an object.
+ * Calls `report` after each step.
  */
 export async function outgrowDisk(sizes: Sizes, report: (line: string) => void): Promise<void> {
   const { diskBytes, historyBytes, bodyBytes } = sizes;

@@ -1,4 +1,6 @@
-/** What an auditor can do by each API, `grapevine audit` across erasure and retention, and the example of a pipeline. */
+/**
+ * What an auditor can do by each API, `grapevine audit` across erasure and retention, and the example of a pipeline.
+ */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,7 @@
-/** `grapevine audit` while real nodes are upgraded, stop, are replaced, fork a log and lose their data. The tests build on each other. */
+/**
+ * `grapevine audit` while real nodes are upgraded, stop, are replaced, fork a log and lose their data. The tests build
+ * on each other.
+ */
 import assert from 'node:assert/strict';
 import { cp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

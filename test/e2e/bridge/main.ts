@@ -1,6 +1,7 @@
 /**
- * `node test/e2e/bridge/main.ts --messages 1000000 --kills 20`: messages on their way to NATS JetStream and back, while the bridge, the
- * server and the node are killed; with `--redis`, to Redis Streams. Ends with status 1 when one is lost, stored twice, or out of order.
+ * `node test/e2e/bridge/main.ts --messages 1000000 --kills 20`: messages on their way to NATS JetStream and back, while
+ * the bridge, the server and the node are killed; with `--redis`, to Redis Streams. Ends with status 1 when one is
+ * lost, stored twice, or out of order.
  */
 import process from 'node:process';
 import { parseArgs } from 'node:util';

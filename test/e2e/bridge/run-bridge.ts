@@ -8,7 +8,9 @@ import type { OtherSystem } from './other-system.ts';
 
 const [published, copied] = ['orders/eu', 'copies/eu'];
 const batch = 100;
-/** Messages that are published but not back yet, at most, so that the kills happen during the work and not before it. */
+/**
+ * Messages that are published but not back yet, at most, so that the kills happen during the work and not before it.
+ */
 const maxOpen = 10_000;
 /** Longest time without progress, on a busy machine. */
 const progressMs = 120_000;
@@ -25,8 +27,8 @@ export interface BridgeRunOptions {
 }
 
 /**
- * Copies messages to another system and back to another topic, while the bridge, that system and the node are killed. Every message must
- * arrive once at both places, those with the same key in their order.
+ * Copies messages to another system and back to another topic, while the bridge, that system and the node are killed.
+ * Every message must arrive once at both places, those with the same key in their order.
  */
 export async function runBridge({ startSystem, messages, kills, print }: BridgeRunOptions): Promise<void> {
   const startedMs = performance.now();

@@ -17,7 +17,10 @@ const { values } = parseArgs({
 const messages = Number(values.messages);
 const longestMs = 30 * 60_000;
 
-/** Current private memory and peak resident memory, which includes the page cache of the data files, as Linux reports them. */
+/**
+ * Current private memory and peak resident memory, which includes the page cache of the data files, as Linux reports
+ * them.
+ */
 async function memoryOf({ pid }: NodeProcess): Promise<string> {
   const status = await readFile(`/proc/${pid}/status`, 'utf8').catch(() => '');
   const megabytes = (field: string): string => {

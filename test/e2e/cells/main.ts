@@ -1,4 +1,7 @@
-/** Runs the commands of docs/cells.md on machines that are network namespaces, and checks that the two cells are separate. */
+/**
+ * Runs the commands of docs/cells.md on machines that are network namespaces, and checks that the two cells are
+ * separate.
+ */
 import assert from 'node:assert/strict';
 import { appendFile, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -29,8 +29,8 @@ export interface ProxyOptions {
 }
 
 /**
- * A proxy between nodes. The others know each node by a separate address, and all datagrams and connections to it pass through
- * here to be lost, delayed, reordered, duplicated or cut off. (On Linux, all of 127.0.0.0/8 is loopback.)
+ * A proxy between nodes. The others know each node by a separate address, and all datagrams and connections to it pass
+ * through here to be lost, delayed, reordered, duplicated or cut off. (On Linux, all of 127.0.0.0/8 is loopback.)
  */
 export class ProxyNetwork implements AsyncDisposable {
   readonly counts = { passed: 0, lost: 0, doubled: 0, cutOff: 0 };

@@ -25,9 +25,10 @@ export interface ChaosOptions {
 }
 
 /**
- * Runs real nodes while several clients publish with `acks=2`. Nodes are killed and stopped in turn, one loses its data folder, and
- * the network loses, delays, duplicates, reorders and cuts off datagrams. Afterwards every acknowledged message must be on every node,
- * once and in order. The seed determines the faults; their exact timing depends on the machine.
+ * Runs real nodes while several clients publish with `acks=2`. Nodes are killed and stopped in turn, one loses its data
+ * folder, and the network loses, delays, duplicates, reorders and cuts off datagrams. Afterwards every acknowledged
+ * message must be on every node, once and in order. The seed determines the faults; their exact timing depends on the
+ * machine.
  */
 export async function runChaos({ seed, seconds, print }: ChaosOptions): Promise<void> {
   const startedMs = performance.now();
@@ -107,7 +108,10 @@ function twice(bodies: readonly string[]): string[] {
   return bodies.filter((body) => seen.size === seen.add(body).size);
 }
 
-/** Checks the order of a client's messages: it publishes one after another, so those at one node are in that order in its log. */
+/**
+ * Checks the order of a client's messages: it publishes one after another, so those at one node are in that order in
+ * its log.
+ */
 function checkOrder(acknowledged: readonly Acknowledged[]): void {
   const newest = new Map<string, Acknowledged>();
   for (const message of acknowledged) {

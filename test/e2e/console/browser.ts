@@ -21,7 +21,10 @@ export async function startBrowser(): Promise<Browser> {
   }
 }
 
-/** A browser that starts on a busy machine may never draw anything, and clicks and screenshots would wait for it in vain. */
+/**
+ * A browser that starts on a busy machine may never draw anything, and clicks and screenshots would wait for it in
+ * vain.
+ */
 async function canDraw(browser: Browser): Promise<boolean> {
   const page = await browser.newPage();
   const isDrawn = page.screenshot({ timeout: drawMs }).then(
@@ -37,7 +40,8 @@ function launch(): Promise<Browser> {
     timeout: launchMs,
     // Users' browsers keep pages for the back button.
     ignoreDefaultArgs: ['--disable-back-forward-cache'],
-    // The sandbox does not work as root, for example in a container, and only our own page is opened. Shared memory is small there, too.
+    // The sandbox does not work as root, for example in a container, and only our own page is opened. Shared memory is
+    // small there, too.
     args: ['--no-sandbox', '--disable-dev-shm-usage', '--disable-gpu'],
   });
 }

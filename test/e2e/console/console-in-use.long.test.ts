@@ -1,4 +1,7 @@
-/** The console in a real browser, as an operator uses it: with long names, busy topics, narrow tokens, the back button and a bad connection. */
+/**
+ * The console in a real browser, as an operator uses it: with long names, busy topics, narrow tokens, the back button
+ * and a bad connection.
+ */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { connect } from '@grapevine/client/connect.ts';

@@ -18,7 +18,10 @@ export type Tone = 'equal' | 'behind' | 'forked' | 'unreachable';
 /** The console in a browser tab. Records all errors of the page. */
 export class ConsolePage {
   readonly page: Page;
-  /** Errors that the browser reports, including violations of the page's policy, and requests to other hosts than the gateway. */
+  /**
+   * Errors that the browser reports, including violations of the page's policy, and requests to other hosts than the
+   * gateway.
+   */
   readonly complaints: string[] = [];
   readonly #url: string;
 

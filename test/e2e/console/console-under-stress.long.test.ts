@@ -1,4 +1,7 @@
-/** The console in a real browser, with many tabs and groups, and while its cluster fails. The tests depend on each other. */
+/**
+ * The console in a real browser, with many tabs and groups, and while its cluster fails. The tests depend on each
+ * other.
+ */
 import assert from 'node:assert/strict';
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -37,7 +40,10 @@ const first = () => nodeApis(cluster)[0] ?? assert.fail();
 const publish = (...bodies: readonly string[]) =>
   first().publish({ messages: bodies.map((body) => ({ topic: 'console', body })) });
 
-/** Starts node-1 from its backup where the others do not see it, as after a restore behind a partition; returns its folder. */
+/**
+ * Starts node-1 from its backup where the others do not see it, as after a restore behind a partition; returns its
+ * folder.
+ */
 async function restoreAndWriteAlone(body: string): Promise<string> {
   const family = resources.use(
     await NodeFamily.create({ dataDir: join(dataDir, 'alone'), basePort: await freeBasePort(1) }),

@@ -1,7 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Accepted, ApiError, type Client } from '../clients.ts';
 
-/** Interval between two messages of a client, in milliseconds: several while a node is down, but few enough to let it start. */
+/**
+ * Interval between two messages of a client, in milliseconds: several while a node is down, but few enough to let it
+ * start.
+ */
 const pauseMs = 16;
 
 export interface PublishedMessage extends Accepted {

@@ -7,8 +7,8 @@ import { until } from '../../fixtures/until.ts';
 const settleMs = 400;
 
 /**
- * Flips one bit of a text wherever it occurs in a node's database. Changes the file in place, because the node has it mapped.
- * First waits until the text is there and no longer moves, since the node moves pages as it writes.
+ * Flips one bit of a text wherever it occurs in a node's database. Changes the file in place, because the node has it
+ * mapped. First waits until the text is there and no longer moves, since the node moves pages as it writes.
  */
 export async function flipBitIn(nodeFolder: string, text: string): Promise<void> {
   const path = join(nodeFolder, 'db', 'data.mdb');

@@ -14,7 +14,10 @@ import { root } from '../../runner/test-files.ts';
 import { request } from '../clients.ts';
 import { grapevine, spawnGrapevine } from '../command.ts';
 
-/** Starts a service. `ready` resolves when it logs that it listens; `output` has all that it has printed, to explain a failure. */
+/**
+ * Starts a service. `ready` resolves when it logs that it listens; `output` has all that it has printed, to explain a
+ * failure.
+ */
 function startService(name, args, environment) {
   const { child, ended } = spawnGrapevine(args, environment);
   const output = [];

@@ -1,6 +1,7 @@
 /**
- * Nodes whose disks give trouble. The file systems are real ones in mount namespaces of the nodes' own: a small tmpfs that
- * something else fills, a folder that is mounted read-only. Errors and delays are put into the system calls of running nodes.
+ * Nodes whose disks give trouble. The file systems are real ones in mount namespaces of the nodes' own: a small tmpfs
+ * that something else fills, a folder that is mounted read-only. Errors and delays are put into the system calls of
+ * running nodes.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -134,7 +135,8 @@ describe('a node whose disk', () => {
   });
 
   for (const [what, calls, files] of [
-    // Of the journal alone: where a page of the database cannot be written, LMDB's own handling of it may end the process.
+    // Of the journal alone: where a page of the database cannot be written, LMDB's own handling of it may end the
+    // process.
     ['fails to write its journal', ['pwrite64'], ['journal-0', 'journal-1']],
     ['fails to sync its database', ['fdatasync'], []],
   ] as const) {

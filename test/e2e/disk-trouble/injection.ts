@@ -2,7 +2,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 
-/** The injected result of a system call, in the syntax of `strace --inject`: `error=EIO`, or a delay in microseconds. */
+/**
+ * The injected result of a system call, in the syntax of `strace --inject`: `error=EIO`, or a delay in microseconds.
+ */
 export type Outcome = 'error=EIO' | `delay_enter=${number}`;
 
 /** Injects results into a running process's system calls until it is disposed of. */

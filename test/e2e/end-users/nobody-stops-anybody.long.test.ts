@@ -76,7 +76,10 @@ const usualCalls = [
   ['/grapevine.v1.Messages/List', { topic: 'rooms/quiet' }],
 ];
 
-/** Resolves with what went wrong, if anything. The user has an address of their own, as rates are also counted by address. */
+/**
+ * Resolves with what went wrong, if anything. The user has an address of their own, as rates are also counted by
+ * address.
+ */
 function usualCall(token, path, json) {
   const headers = { authorization: `Bearer ${token}`, ...(json && { 'content-type': 'application/json' }) };
   const options = { method: json ? 'POST' : 'GET', headers, localAddress: '127.0.0.2', agent: false };

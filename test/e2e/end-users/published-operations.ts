@@ -23,7 +23,10 @@ import { errorOf, request } from '../clients.ts';
 /** The values for all parameters and fields of these names, wherever an operation has them. */
 export type Values = Readonly<Record<string, unknown>>;
 
-/** Resolves with the code of the error, also that of an item in a batch, or with `ok`. A stream is read up to its first event, or until `signal` aborts. */
+/**
+ * Resolves with the code of the error, also that of an item in a batch, or with `ok`. A stream is read up to its first
+ * event, or until `signal` aborts.
+ */
 export type Operation = (token: string, values: Values, signal?: AbortSignal) => Promise<string>;
 
 /** Returns the operations by names such as `GraphQL publish`, `REST sendOutbox` and `gRPC Messages/Publish`. */

@@ -18,8 +18,8 @@ let nodes: NodeProcess[];
 const kept: string[] = [];
 
 /**
- * Publishes texts at two nodes at once, each with one idempotency key, as a client that retries too early. Returns the id that one
- * node reported for each.
+ * Publishes texts at two nodes at once, each with one idempotency key, as a client that retries too early. Returns the
+ * id that one node reported for each.
  */
 async function publishTwice(): Promise<string[]> {
   const ids: string[] = [];

@@ -26,8 +26,8 @@ const forgeries: readonly Forgery[] = [altered, signedByForger, signedInItsName]
 const anyBudget = 64 * 1024;
 
 /**
- * A member with the cluster's key and a key of its own. It pulls a log like any member, and offers forged segments of it to
- * others.
+ * A member with the cluster's key and a key of its own. It pulls a log like any member, and offers forged segments of
+ * it to others.
  */
 export class Forger implements Disposable {
   readonly signer = signerFromKey(new Uint8Array(32).fill(66));

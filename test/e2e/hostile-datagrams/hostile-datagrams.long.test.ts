@@ -15,7 +15,10 @@ const target = 'node-1';
 const perKind = 2_500;
 /** UDP loses what a receive buffer has no room for; so many of these always fit. */
 const burst = 50;
-/** Of resident memory, in bytes: what a busy garbage collector may leave for later, but not a few kilobytes per datagram. */
+/**
+ * Of resident memory, in bytes: what a busy garbage collector may leave for later, but not a few kilobytes per
+ * datagram.
+ */
 const allowedGrowth = 96 * 1024 * 1024;
 const droppedSeries = 'grapevine_datagrams_dropped_total';
 

@@ -13,8 +13,8 @@ const repeaterOrigin = '5b'.repeat(16);
 const maxRandomBytes = 2_000;
 
 /**
- * Makes datagrams that a node has to drop. Some are sealed with the cluster's own key and then changed, so that only the
- * change makes them invalid.
+ * Makes datagrams that a node has to drop. Some are sealed with the cluster's own key and then changed, so that only
+ * the change makes them invalid.
  */
 export class HostileDatagrams {
   readonly #random: SeededRandom;

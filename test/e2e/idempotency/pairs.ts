@@ -97,7 +97,10 @@ export class KeyedCluster implements AsyncDisposable {
     return cluster;
   }
 
-  /** Publishes pairs by GraphQL, by REST and by one of each in turn. With `missing`, the third node is stopped meanwhile. */
+  /**
+   * Publishes pairs by GraphQL, by REST and by one of each in turn. With `missing`, the third node is stopped
+   * meanwhile.
+   */
   async run(pairs: number, missing = false): Promise<PairsReport> {
     const took: number[] = [];
     const done: Pair[] = [];

@@ -56,8 +56,8 @@ async function status() {
 }
 
 /**
- * Reads everything that two nodes held when it was accepted, over and over through both APIs, until `signal` aborts; any error
- * ends it. What one node alone holds cannot be read while that one is dead.
+ * Reads everything that two nodes held when it was accepted, over and over through both APIs, until `signal` aborts;
+ * any error ends it. What one node alone holds cannot be read while that one is dead.
  */
 async function readOn(signal: AbortSignal): Promise<number> {
   let reads = 0;

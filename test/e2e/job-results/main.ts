@@ -1,6 +1,7 @@
 /**
- * `node test/e2e/job-results/main.ts --callers 10000 --seed 7`: callers of `result()` while workers, nodes and bff-web are killed. Ends with status 1
- * when one gets a wrong result or none. The seed determines the faults; their exact timing depends on the machine.
+ * `node test/e2e/job-results/main.ts --callers 10000 --seed 7`: callers of `result()` while workers, nodes and bff-web
+ * are killed. Ends with status 1 when one gets a wrong result or none. The seed determines the faults; their exact
+ * timing depends on the machine.
  */
 import process from 'node:process';
 import { parseArgs } from 'node:util';

@@ -34,8 +34,9 @@ interface Received {
 const isBad = (number: number): boolean => number % 50 === 0;
 
 /**
- * End users add jobs in waves and wait for their results, and each wave meets a fault. Every caller must get what its own job returned, or the
- * reason for which the worker rejected it. Afterwards, an operator must read the same from another owner.
+ * End users add jobs in waves and wait for their results, and each wave meets a fault. Every caller must get what its
+ * own job returned, or the reason for which the worker rejected it. Afterwards, an operator must read the same from
+ * another owner.
  */
 export async function runCallers({ seed, callers, faults, print }: CallersOptions): Promise<void> {
   const startedMs = performance.now();

@@ -1,6 +1,6 @@
 /**
- * A program that uses the generated types with the compiler's strictest settings. It omits everything that must be optional, and
- * uses everything that must be present without a check.
+ * A program that uses the generated types with the compiler's strictest settings. It omits everything that must be
+ * optional, and uses everything that must be present without a check.
  */
 export const clientProgram = `
 import createClient from 'openapi-fetch';

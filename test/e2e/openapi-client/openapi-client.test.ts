@@ -23,7 +23,10 @@ before(async () => {
   ({ connect: connectClient } = (await import(program)) as { connect: typeof connectClient });
 });
 
-/** Generates types from the document that the cluster serves, beside a program that uses them; returns the program's path. */
+/**
+ * Generates types from the document that the cluster serves, beside a program that uses them; returns the program's
+ * path.
+ */
 async function writeProgram(): Promise<string> {
   // Below the project, where the program finds the packages that it imports.
   const output = resolve(import.meta.dirname, '../../output');

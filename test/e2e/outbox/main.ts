@@ -1,6 +1,7 @@
 /**
- * `node test/e2e/outbox/main.ts --rows 100000 --kills 9`: rows of concurrent transactions on their way from a PostgreSQL outbox to a topic, while
- * the bridge, the server and nodes are killed. Ends with status 1 when one is lost, stored twice, or out of order.
+ * `node test/e2e/outbox/main.ts --rows 100000 --kills 9`: rows of concurrent transactions on their way from a
+ * PostgreSQL outbox to a topic, while the bridge, the server and nodes are killed. Ends with status 1 when one is lost,
+ * stored twice, or out of order.
  */
 import process from 'node:process';
 import { parseArgs } from 'node:util';

@@ -23,8 +23,8 @@ export interface OutboxRunOptions {
 }
 
 /**
- * Inserts rows in concurrent transactions, some long and some rolled back, while the bridge, PostgreSQL and nodes are killed. Each committed
- * row must be published once, and those of a key in the order of their commits.
+ * Inserts rows in concurrent transactions, some long and some rolled back, while the bridge, PostgreSQL and nodes are
+ * killed. Each committed row must be published once, and those of a key in the order of their commits.
  */
 export async function runOutbox({ rows, kills, nodes, print }: OutboxRunOptions): Promise<void> {
   const startedMs = performance.now();

@@ -10,7 +10,10 @@ const [longShare, rolledBackShare] = [0.02, 0.1];
 const longMs = 1_000;
 const reconnectMs = 120_000;
 
-/** The application's own table. The versions of an account are the order of its commits, and their sum is the number of committed rows. */
+/**
+ * The application's own table. The versions of an account are the order of its commits, and their sum is the number of
+ * committed rows.
+ */
 export const accountsTable = `CREATE TABLE accounts AS SELECT id, 0 AS version FROM generate_series(1, ${keys}) id;
   ALTER TABLE accounts ADD PRIMARY KEY (id)`;
 
@@ -38,7 +41,9 @@ export interface Written {
   failed: number;
 }
 
-/** Runs one transaction after the other while `wantsMore` resolves with true. Connects again when the server is killed. */
+/**
+ * Runs one transaction after the other while `wantsMore` resolves with true. Connects again when the server is killed.
+ */
 export async function writeRows(
   server: PostgresServer,
   random: Random,

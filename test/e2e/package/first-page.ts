@@ -1,4 +1,7 @@
-/** "A first page" of the client guide, followed step by step in a project that has installed the package. Only the ports differ. */
+/**
+ * "A first page" of the client guide, followed step by step in a project that has installed the package. Only the ports
+ * differ.
+ */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';

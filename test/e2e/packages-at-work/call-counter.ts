@@ -1,6 +1,6 @@
 /**
- * Loaded into every process of a cluster with `--import`. Each connection to its socket gets the calls of each package's entry function since the
- * previous one, as V8 counted them. The product is not changed for this.
+ * Loaded into every process of a cluster with `--import`. Each connection to its socket gets the calls of each
+ * package's entry function since the previous one, as V8 counted them. The product is not changed for this.
  */
 import { readFileSync } from 'node:fs';
 import { Session } from 'node:inspector/promises';

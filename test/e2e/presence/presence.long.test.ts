@@ -38,7 +38,10 @@ async function tokenOf(subject, ...flags) {
   return stdout.trim();
 }
 
-/** Opens a tab that is present in a topic, and notes what it sees. Only pages of a local server may connect to one, so it is the console. */
+/**
+ * Opens a tab that is present in a topic, and notes what it sees. Only pages of a local server may connect to one, so
+ * it is the console.
+ */
 async function openTab(gateway, name, topic) {
   const page = await (await browser.newContext()).newPage();
   await page.route('**/client/src/**/*.ts', async (route) => {

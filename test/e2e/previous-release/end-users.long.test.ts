@@ -1,4 +1,7 @@
-/** Processes of the previous release do not know `messages:post`. They must refuse its publishes, and serve everything else. */
+/**
+ * Processes of the previous release do not know `messages:post`. They must refuse its publishes, and serve everything
+ * else.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect } from '@grapevine/client/connect.ts';

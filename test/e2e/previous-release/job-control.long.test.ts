@@ -1,4 +1,7 @@
-/** Processes of the previous release can neither cancel nor postpone. They must respect what others did, and lose no job. */
+/**
+ * Processes of the previous release can neither cancel nor postpone. They must respect what others did, and lose no
+ * job.
+ */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

@@ -15,7 +15,10 @@ import { spawnGrapevine } from '../command.ts';
 import { NodeApi } from '../node-api.ts';
 
 const nodeCount = 3;
-/** Deadline for the start of a process on a busy machine, in milliseconds. The first one of a checkout builds its bundles. */
+/**
+ * Deadline for the start of a process on a busy machine, in milliseconds. The first one of a checkout builds its
+ * bundles.
+ */
 const readyMs = 240_000;
 /** Lines of a process that a failure shows: enough for its whole stop, and few enough to read. */
 const shownLines = 60;

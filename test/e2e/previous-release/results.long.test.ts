@@ -1,4 +1,7 @@
-/** Processes of the previous release know no results. They must not be harmed by them, and no caller may wait for ever because of them. */
+/**
+ * Processes of the previous release know no results. They must not be harmed by them, and no caller may wait for ever
+ * because of them.
+ */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

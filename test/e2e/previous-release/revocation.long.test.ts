@@ -1,4 +1,7 @@
-/** Processes of the previous release know no revocations. They must neither stop a new gateway nor lose or show the records. */
+/**
+ * Processes of the previous release know no revocations. They must neither stop a new gateway nor lose or show the
+ * records.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect } from '@grapevine/client/connect.ts';

@@ -1,6 +1,7 @@
 /**
- * A rolling upgrade from an earlier release, and the way back in the same order, so that every layer runs before both versions of the layer
- * below. One application publishes and subscribes all the time. Each step continues with the cluster of the step before.
+ * A rolling upgrade from an earlier release, and the way back in the same order, so that every layer runs before both
+ * versions of the layer below. One application publishes and subscribes all the time. Each step continues with the
+ * cluster of the step before.
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -28,7 +29,10 @@ import {
 } from './features.ts';
 import { MixedCluster } from './mixed-cluster.ts';
 
-/** Deadline for one feature on a busy machine, in milliseconds: a subscription that misses a message would wait for ever. */
+/**
+ * Deadline for one feature on a busy machine, in milliseconds: a subscription that misses a message would wait for
+ * ever.
+ */
 const checkMs = 90_000;
 const nodes = ['node-1', 'node-2', 'node-3'];
 const bffs = ['bff-web', 'bff-mobile', 'bff-service'];

@@ -1,4 +1,6 @@
-/** Processes of release 0.3.0 know neither an order across authors nor shared keys. They must refuse, not ignore them. */
+/**
+ * Processes of release 0.3.0 know neither an order across authors nor shared keys. They must refuse, not ignore them.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect } from '@grapevine/client/connect.ts';

@@ -13,7 +13,10 @@ export interface Repetitions {
   newOwner: number;
 }
 
-/** What workers reported about jobs, by their places in the logs. Tokens give the order of deliveries, whenever the reports arrive. */
+/**
+ * What workers reported about jobs, by their places in the logs. Tokens give the order of deliveries, whenever the
+ * reports arrive.
+ */
 export class JobHistory {
   readonly #runs = new Map<string, Run[]>();
   readonly #settled = new Map<string, Token>();
@@ -41,7 +44,9 @@ export class JobHistory {
     return this.#settled.size;
   }
 
-  /** Goes by the body: if a retried publish has stored a job twice, the copy that it returned may never be delivered. */
+  /**
+   * Goes by the body: if a retried publish has stored a job twice, the copy that it returned may never be delivered.
+   */
   hasRun(body: string): boolean {
     return this.#bodies.has(body);
   }

@@ -1,6 +1,7 @@
 /**
- * `node test/e2e/queue-chaos/main.ts --jobs 100000 --seed 7`: work queues under faults. Ends with status 1 when a job was not done, or ran
- * again after it was settled. The seed determines the faults; their exact timing depends on the machine.
+ * `node test/e2e/queue-chaos/main.ts --jobs 100000 --seed 7`: work queues under faults. Ends with status 1 when a job
+ * was not done, or ran again after it was settled. The seed determines the faults; their exact timing depends on the
+ * machine.
  */
 import process from 'node:process';
 import { parseArgs } from 'node:util';

@@ -28,9 +28,14 @@ const group = 'jobs';
 const publishBatch = 100;
 /** Jobs that are published but not settled, at most, so that the faults happen during the work and not before it. */
 const maxOpen = 5_000;
-/** Time between further batches once all jobs are published, in milliseconds, so that the last faults also find work. */
+/**
+ * Time between further batches once all jobs are published, in milliseconds, so that the last faults also find work.
+ */
 const extraBatchMs = 500;
-/** On a busy machine, a process needs many seconds to start. Without a pause, the faults would only hit processes that start. */
+/**
+ * On a busy machine, a process needs many seconds to start. Without a pause, the faults would only hit processes that
+ * start.
+ */
 const progressMs = 60_000;
 /** Longest time without faults until all jobs are done, in milliseconds, on a busy machine. */
 const finishMs = 300_000;
@@ -45,8 +50,8 @@ export interface QueueChaosOptions {
 }
 
 /**
- * Processes jobs while workers and nodes are killed, while nodes hang, during a rolling restart and a partition. Every job must be done, none may
- * run again once it is settled, and each repetition must have a reason.
+ * Processes jobs while workers and nodes are killed, while nodes hang, during a rolling restart and a partition. Every
+ * job must be done, none may run again once it is settled, and each repetition must have a reason.
  */
 export async function runQueueChaos({ seed, jobs, seconds, print }: QueueChaosOptions): Promise<void> {
   const startedMs = performance.now();

@@ -15,8 +15,8 @@ const hopByHop = new Set(['connection', 'keep-alive', 'transfer-encoding', 'host
 const refusal = new GrapevineError('NOT_YET', 'Another node has to respond to this request.');
 
 /**
- * A proxy in front of each node, whose address replaces the node's in member lists. It records by request id which node responded,
- * and can keep a node from responding to a request.
+ * A proxy in front of each node, whose address replaces the node's in member lists. It records by request id which node
+ * responded, and can keep a node from responding to a request.
  */
 export class NodeTaps implements AsyncDisposable {
   readonly #taps = new Map<string, { readonly server: ListeningServer; readonly pool: Pool }>();

@@ -45,8 +45,8 @@ interface Api {
 }
 
 /**
- * Runs `pairs` of a publish and a read with its token, with both APIs in turn, on a new cluster in `folder`. The node that accepted
- * the write never serves the read. Throws when a read misses its write.
+ * Runs `pairs` of a publish and a read with its token, with both APIs in turn, on a new cluster in `folder`. The node
+ * that accepted the write never serves the read. Throws when a read misses its write.
  */
 export async function readYourWrites(folder: string, pairs: number): Promise<PairsReport> {
   await using stack = new AsyncDisposableStack();

@@ -4,7 +4,9 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { root } from '../../runner/test-files.ts';
 
-/** The environment of a new terminal, without the variables of the npm that runs the tests and without its Node on PATH. */
+/**
+ * The environment of a new terminal, without the variables of the npm that runs the tests and without its Node on PATH.
+ */
 export function freshEnvironment(): Record<string, string | undefined> {
   const entries = Object.entries(process.env).filter(([name]) => !/^(npm_|NODE_|GRAPEVINE_|INIT_CWD$)/.test(name));
   const path = (process.env['PATH'] ?? '').split(':').filter((folder) => !folder.includes('node_modules'));

@@ -8,8 +8,8 @@ export interface Snippet {
 const fence = /^```(\w*)\n(.*?)^```$/gms;
 
 /**
- * The `sh` blocks of a page in order. A `json` or `text` block directly after one is its expected output. Blocks without a
- * language are for readers to run by hand.
+ * The `sh` blocks of a page in order. A `json` or `text` block directly after one is its expected output. Blocks
+ * without a language are for readers to run by hand.
  */
 export function snippetsOf(page: string): Snippet[] {
   const snippets: Snippet[] = [];
@@ -23,7 +23,10 @@ export function snippetsOf(page: string): Snippet[] {
   return snippets;
 }
 
-/** Replaces values that differ between runs: hashes, times, tokens, cursors, the node that accepted a message, and its position there. */
+/**
+ * Replaces values that differ between runs: hashes, times, tokens, cursors, the node that accepted a message, and its
+ * position there.
+ */
 const masks: readonly (readonly [RegExp, string])[] = [
   [/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z/g, '<time>'],
   [/\b[0-9a-f]{16,64}\b/g, '<hash>'],

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 const network = '10.77.0';
 
 /**
- * Creates a network namespace for each name, connected by a bridge in the namespace of this process, which must be one of its own:
- * nothing outside can be reached. The names resolve to the machines' addresses.
+ * Creates a network namespace for each name, connected by a bridge in the namespace of this process, which must be one
+ * of its own: nothing outside can be reached. The names resolve to the machines' addresses.
  */
 export async function createMachines(folder: string, names: readonly string[]): Promise<void> {
   ip('link', 'set', 'lo', 'up');

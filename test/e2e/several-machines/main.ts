@@ -1,7 +1,8 @@
 /**
- * Runs the commands of docs/several-machines.md on machines that are network namespaces, while a client publishes and reads.
- * `--upgrade-from FOLDER` starts the services of another checkout, which has its packages installed, upgrades them to this
- * one and back. `--all` runs all sections of the page, `--keep FOLDER` keeps the files and logs of all machines.
+ * Runs the commands of docs/several-machines.md on machines that are network namespaces, while a client publishes and
+ * reads. `--upgrade-from FOLDER` starts the services of another checkout, which has its packages installed, upgrades
+ * them to this one and back. `--all` runs all sections of the page, `--keep FOLDER` keeps the files and logs of all
+ * machines.
  */
 import assert from 'node:assert/strict';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
@@ -40,7 +41,9 @@ const packageName = `grapevine-${manifest.version}.tgz`;
 /** Time until all nodes have the same messages, on a busy machine. */
 const agreeMs = 120_000;
 
-/** What happens before the reader comes to a section. A machine that was switched off counts as dead after some seconds. */
+/**
+ * What happens before the reader comes to a section. A machine that was switched off counts as dead after some seconds.
+ */
 const events: Readonly<Record<string, string>> = {
   'Add a host': 'power_off c.example',
   'Replace a node that died': "until (grapevine status || true) | grep -q '^c .*dead'; do sleep 1; done",

@@ -8,15 +8,15 @@ const consistencyHeader = 'grapevine-consistency';
 /** A gateway can stop while a client connects to it. Nothing of the request has been sent then. */
 const beforeRequest = 'disconnected before secure TLS connection was established';
 /**
- * The client slows down when the messages of this time are still on their way. Each further one would need a new TLS connection at every
- * layer, and a busy machine would never catch up.
+ * The client slows down when the messages of this time are still on their way. Each further one would need a new TLS
+ * connection at every layer, and a busy machine would never catch up.
  */
 const maxBacklogSeconds = 0.4;
 const publishedSchema = z.object({ id: z.string() });
 
 /**
- * A client behind a load balancer: it publishes a message at a steady rate and reads it through another gateway. Requests that
- * did not reach a gateway go to the next one, as a load balancer would do; nothing else is retried.
+ * A client behind a load balancer: it publishes a message at a steady rate and reads it through another gateway.
+ * Requests that did not reach a gateway go to the next one, as a load balancer would do; nothing else is retried.
  */
 export class SteadyClient {
   readonly topic: string;

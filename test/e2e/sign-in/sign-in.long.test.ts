@@ -23,7 +23,10 @@ const resources = new AsyncDisposableStack();
 let provider: OpenIdProvider;
 let cluster: Cluster;
 let browser: Browser;
-/** Pages are on localhost and the provider on 127.0.0.1, which are two sites. Ports do not separate sites, so all pages send the cookie. */
+/**
+ * Pages are on localhost and the provider on 127.0.0.1, which are two sites. Ports do not separate sites, so all pages
+ * send the cookie.
+ */
 let gateway: string;
 let allowedSite: string;
 let otherSite: string;

@@ -14,8 +14,9 @@ const beginning = 'AQAA';
 const betweenKills = 40;
 
 /**
- * Kills the node of the feed and bff-web in turns. Before each kill, further subscribers join from the beginning: of a topic, of a pattern,
- * slow ones, and one that loses a permission after the kill. Throws unless each gets exactly its messages.
+ * Kills the node of the feed and bff-web in turns. Before each kill, further subscribers join from the beginning: of a
+ * topic, of a pattern, slow ones, and one that loses a permission after the kill. Throws unless each gets exactly its
+ * messages.
  */
 export async function killUnderCrowd(cluster: Cluster, kills: number): Promise<{ messages: number }> {
   const { stdout } = await grapevine('token', '--scope', 'messages:read:crowd/a', '--data-dir', cluster.dataDir);

@@ -17,8 +17,8 @@ export interface KillReport {
 const betweenKills = 20;
 
 /**
- * Kills the node that serves a subscription `kills` times, while two clients publish and one subscriber of each kind reads.
- * Throws unless both subscribers get exactly the messages of the topic, in order per origin.
+ * Kills the node that serves a subscription `kills` times, while two clients publish and one subscriber of each kind
+ * reads. Throws unless both subscribers get exactly the messages of the topic, in order per origin.
  */
 export async function killServingNodes(cluster: Cluster, kills: number): Promise<KillReport> {
   const topic = 'kills';

@@ -10,8 +10,8 @@ type Request = readonly [path: string, init?: RequestInit];
 export type Observation = readonly [what: string, status: number, headers: readonly string[], body: string];
 
 /**
- * Sends every request that could reveal the subject; with `readOnly`, only those that change nothing. Its names are replaced by `TOPIC` and
- * `ID` in the result, so that the results for two subjects can be compared.
+ * Sends every request that could reveal the subject; with `readOnly`, only those that change nothing. Its names are
+ * replaced by `TOPIC` and `ID` in the result, so that the results for two subjects can be compared.
  */
 export async function observe({
   token,

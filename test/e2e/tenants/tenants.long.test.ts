@@ -19,8 +19,9 @@ let cluster: Cluster;
 let dataDir: string;
 
 /**
- * A cache computes the age of a response from its `Date`, which has whole seconds, so a response that arrives just after the turn of a second
- * is one second old. With a clock that is behind those dates, only the time since the request counts (RFC 9111 section 4.2.3).
+ * A cache computes the age of a response from its `Date`, which has whole seconds, so a response that arrives just
+ * after the turn of a second is one second old. With a clock that is behind those dates, only the time since the
+ * request counts (RFC 9111 section 4.2.3).
  */
 const setClockBack = 'const trueNow = Date.now; Date.now = () => trueNow() - 3_000;';
 const environment = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(setClockBack)}` };
@@ -34,8 +35,8 @@ interface Team {
 let teams: readonly [Team, Team];
 
 /**
- * Opens a page on the gateway's host. Apps there can load the client library, one module per file. Browsers let only pages that a local
- * server has sent connect to one, so the page is the console, which does nothing without a token.
+ * Opens a page on the gateway's host. Apps there can load the client library, one module per file. Browsers let only
+ * pages that a local server has sent connect to one, so the page is the console, which does nothing without a token.
  */
 async function openApp(name: string): Promise<Team> {
   const scopes = ['read', 'write', 'erase'].map((right) => `messages:${right}:${name}/*`).join(' ');
@@ -81,7 +82,9 @@ before(async () => {
   teams = [await openApp('team-a'), await openApp('team-b')];
 });
 
-/** Fails if the responses to `team` about the subject of `other` differ from those about something that does not exist. */
+/**
+ * Fails if the responses to `team` about the subject of `other` differ from those about something that does not exist.
+ */
 async function checkInvisible(team: Team, other: Team): Promise<void> {
   // The caches have the responses to the owner.
   for (let i = 0; i < 2; i++) {
@@ -134,7 +137,10 @@ interface Received {
   others: unknown[];
 }
 
-/** Follows the topic of the team and that of the others. Resolves once both subscriptions include what is published from then on. */
+/**
+ * Follows the topic of the team and that of the others. Resolves once both subscriptions include what is published from
+ * then on.
+ */
 async function follow({ token, topic, others }: Omit<Draft, 'body'> & { readonly others: string }): Promise<void> {
   const { connect }: typeof import('@grapevine/client/connect.ts') = await import('/client/src/connect.ts' as string);
   const grapevine = connect({ url: location.origin, token });

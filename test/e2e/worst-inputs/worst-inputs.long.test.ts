@@ -1,4 +1,7 @@
-/** Each API gets the worst inputs of one caller, while another caller keeps reading. All services share one thread, so a stall in any shows. */
+/**
+ * Each API gets the worst inputs of one caller, while another caller keeps reading. All services share one thread, so a
+ * stall in any shows.
+ */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, constants } from 'node:http2';
@@ -15,7 +18,10 @@ import { errorOf, type RequestOptions, request } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { documents, gatewayInputs, graphqlPath, type Input, nodeInputs, values } from './inputs.ts';
 
-/** Longest wait of the other caller, in milliseconds. Linear work takes a hundredth of it on an idle machine, quadratic work several times as long. */
+/**
+ * Longest wait of the other caller, in milliseconds. Linear work takes a hundredth of it on an idle machine, quadratic
+ * work several times as long.
+ */
 const promptMs = 10_000;
 /** Longest error response, in characters. */
 const maxErrorLength = 16_384;

@@ -15,7 +15,9 @@ export interface Drawing {
   between(leastMs: number, mostMs: number): number;
 }
 
-/** A kind of act: a fault, or something that clients do. An act ends what it began, at the latest when the faults end. */
+/**
+ * A kind of act: a fault, or something that clients do. An act ends what it began, at the latest when the faults end.
+ */
 export interface ActKind {
   readonly kind: string;
   /** Its weight when kinds are drawn for a schedule. */
@@ -27,8 +29,8 @@ export interface ActKind {
   /** Throws a `ZodError` when the parameters do not fit this kind. */
   check(act: Act): void;
   /**
-   * Schedules an act that has passed `check`. Does nothing if the act could keep a node that is restored from a backup from
-   * its peers: the node would write after a timeout, and its log would fork.
+   * Schedules an act that has passed `check`. Does nothing if the act could keep a node that is restored from a backup
+   * from its peers: the node would write after a timeout, and its log would fork.
    */
   perform(world: World, act: Act): void;
 }

@@ -46,8 +46,8 @@ export const faults: readonly ActKind[] = [
 ];
 
 /**
- * Only in plans of their own, without faults that keep nodes from hearing each other: among those, backups are hardly ever
- * restored (see `ActKind.perform`).
+ * Only in plans of their own, without faults that keep nodes from hearing each other: among those, backups are hardly
+ * ever restored (see `ActKind.perform`).
  */
 export const calmFaults: readonly ActKind[] = [restoreBackup, ...faults.filter(({ silences }) => !silences)];
 

@@ -2,7 +2,10 @@ import { z } from 'zod';
 import { nodeIndex } from '../plan/plan.ts';
 import { actKind } from './act-kind.ts';
 
-/** The registry gives a node other seeds. At least one of them is running; otherwise a node that restarts would find no peer. */
+/**
+ * The registry gives a node other seeds. At least one of them is running; otherwise a node that restarts would find no
+ * peer.
+ */
 export const changeSeeds = actKind({
   kind: 'change-seeds',
   weight: 0.5,

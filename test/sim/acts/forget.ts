@@ -1,7 +1,10 @@
 import { nodeIndex } from '../plan/plan.ts';
 import { actKind } from './act-kind.ts';
 
-/** An operator tells a node to forget all members that it considers gone. Some of them are only cut off, or come back later. */
+/**
+ * An operator tells a node to forget all members that it considers gone. Some of them are only cut off, or come back
+ * later.
+ */
 export const forget = actKind({
   kind: 'forget',
   weight: 1,

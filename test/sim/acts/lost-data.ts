@@ -20,7 +20,10 @@ export const loseData = actKind({
   },
 });
 
-/** A node's data folder is replaced by an older copy, whatever the other nodes do. For `aloneMs` after its start, they are down. */
+/**
+ * A node's data folder is replaced by an older copy, whatever the other nodes do. For `aloneMs` after its start, they
+ * are down.
+ */
 export const restoreCopy = actKind({
   kind: 'restore-copy',
   weight: 0.5,
@@ -71,7 +74,8 @@ export const restoreBackup = actKind({
         // If the data folder was lost since, its backup would bring back another origin.
         if (unlucky.signer.origin !== origin) return;
         if (mayBeReused(world, kept)) return;
-        // As the manual says: one node at a time, while it can reach the others. Otherwise it may reuse sequence numbers.
+        // As the manual says: one node at a time, while it can reach the others. Otherwise it may reuse sequence
+        // numbers.
         if (!world.isCalmExcept(unlucky)) return;
         unlucky.crash(false);
         restore();
@@ -87,7 +91,9 @@ export const restoreBackup = actKind({
   },
 });
 
-/** Sequence numbers that were on no disk any more may have been reused: restoring the old entries would fork the log. */
+/**
+ * Sequence numbers that were on no disk any more may have been reused: restoring the old entries would fork the log.
+ */
 function mayBeReused(world: World, kept: readonly SignedHead[]): boolean {
   return kept.some((head) => head.size > world.checker.sizeLeft(head.origin));
 }

@@ -2,8 +2,8 @@ import { milliseconds } from '../plan/plan.ts';
 import { actKind } from './act-kind.ts';
 
 /**
- * Rotates the cluster's key as the protocol's page describes: adds it to every node's key file, then makes it the first line
- * everywhere, then removes the old one. Restarts node by node after each step.
+ * Rotates the cluster's key as the protocol's page describes: adds it to every node's key file, then makes it the first
+ * line everywhere, then removes the old one. Restarts node by node after each step.
  */
 export const rotateKeys = actKind({
   kind: 'rotate-keys',

@@ -11,8 +11,8 @@ import { SafetyViolation } from './violation.ts';
 const counterMs = 10;
 
 /**
- * Each name has one process, and all use the same protocol versions. A late or replayed plain datagram of a process that lost
- * its data can look like a rival, though.
+ * Each name has one process, and all use the same protocol versions. A late or replayed plain datagram of a process
+ * that lost its data can look like a rival, though.
  */
 const impossible: readonly string[] = ['superseded', 'incompatible'];
 
@@ -57,7 +57,9 @@ export class Checker {
     return this.#lost;
   }
 
-  /** Entries of `origin` that were on some disk at any time. Entries after them were lost with the disks that held them. */
+  /**
+   * Entries of `origin` that were on some disk at any time. Entries after them were lost with the disks that held them.
+   */
   sizeLeft(origin: string): number {
     return this.#shortened.get(origin) ?? Number.POSITIVE_INFINITY;
   }
@@ -68,8 +70,8 @@ export class Checker {
   }
 
   /**
-   * Allows nodes to refuse segments from now on, because some node alters what it forwards. The node that gets the blame may be
-   * honest, since the fragments of a segment can come from several senders.
+   * Allows nodes to refuse segments from now on, because some node alters what it forwards. The node that gets the
+   * blame may be honest, since the fragments of a segment can come from several senders.
    */
   expectAltered(): void {
     this.#isAltering = true;
@@ -91,7 +93,9 @@ export class Checker {
     }
   }
 
-  /** The disk of `node` was wiped or restored. Entries that are on no disk any more are lost, and must have been on few. */
+  /**
+   * The disk of `node` was wiped or restored. Entries that are on no disk any more are lost, and must have been on few.
+   */
   diskFailed(node: SimNode): void {
     const before = this.truth.mostHeldOf(node);
     this.truth.failed(node);
@@ -156,7 +160,9 @@ export class Checker {
     });
   }
 
-  /** Throws when `ids`, by origin, lack an acknowledged message that was not lost with its disks. Pruned ones are null. */
+  /**
+   * Throws when `ids`, by origin, lack an acknowledged message that was not lost with its disks. Pruned ones are null.
+   */
   requireAcknowledged(node: SimNode, ids: ReadonlyMap<string, readonly (string | null)[]>): void {
     for (const { origin, seq, id } of this.#acknowledged) {
       const found = ids.get(origin)?.[seq];

@@ -125,7 +125,10 @@ export class Clients {
     this.#unlessDamaged(() => this.#erase(process, views, name, id));
   }
 
-  /** The ids that must disappear when message `id` is erased at a node with these views: its own, and those of the copies there. */
+  /**
+   * The ids that must disappear when message `id` is erased at a node with these views: its own, and those of the
+   * copies there.
+   */
   #copiesAt(views: Views, name: string, id: string): string[] {
     if (views.message(id) === undefined) return [id];
     return [...(this.#copies.get(name) ?? [])].filter((copy) => views.message(copy) !== undefined);
@@ -291,8 +294,8 @@ export class Clients {
   }
 
   /**
-   * Whether some node may have erased the message by now, or all disks that held it failed. A reader may then have passed its
-   * position at another node.
+   * Whether some node may have erased the message by now, or all disks that held it failed. A reader may then have
+   * passed its position at another node.
    */
   #mayMiss({ name, origin, seq, sinceMs }: OwnMessage): boolean {
     const ageMs = this.#world.nowMs() - sinceMs;

@@ -47,7 +47,9 @@ export class DiskTruth {
     return Math.max(0, ...this.#sizes.map((sizes) => sizes.get(origin) ?? 0));
   }
 
-  /** Counts nodes that hold the first `size` entries of `origin`, or did before their disks failed; each counts once. */
+  /**
+   * Counts nodes that hold the first `size` entries of `origin`, or did before their disks failed; each counts once.
+   */
   everHeldBy(origin: string, size: number): number {
     const present = this.#sizes.map((sizes, node) => ({ node, sizes }));
     const holders = [...present, ...this.#failed].filter(({ sizes }) => (sizes.get(origin) ?? 0) >= size);

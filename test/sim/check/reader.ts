@@ -20,8 +20,8 @@ export interface OwnMessage {
 }
 
 /**
- * A client that follows all messages by token, at any node. It must get each message once, however late some arrive, and see
- * its own publishes immediately.
+ * A client that follows all messages by token, at any node. It must get each message once, however late some arrive,
+ * and see its own publishes immediately.
  */
 export class Reader {
   readonly name: string;
@@ -48,8 +48,8 @@ export class Reader {
   }
 
   /**
-   * Reads at a node until nothing is left; false when the node cannot tell yet what this reader must see. `mayMiss` returns
-   * whether a message may have been lost at the position where the reader was before.
+   * Reads at a node until nothing is left; false when the node cannot tell yet what this reader must see. `mayMiss`
+   * returns whether a message may have been lost at the position where the reader was before.
    */
   follow(views: Views, where: string, mayMiss: (message: OwnMessage) => boolean): boolean {
     if (!covers(views.expand(views.vector()), this.#required)) return false;
@@ -74,8 +74,9 @@ export class Reader {
   }
 
   /**
-   * Stops waiting for messages that were lost with their disks. `left` returns how many entries of an origin remain. `isLost` returns whether a
-   * closing in a vector was lost. No node then knows what this reader has, so it starts from the beginning.
+   * Stops waiting for messages that were lost with their disks. `left` returns how many entries of an origin remain.
+   * `isLost` returns whether a closing in a vector was lost. No node then knows what this reader has, so it starts from
+   * the beginning.
    */
   giveUp(left: (origin: string) => number, isLost: (closing: string, size: number) => boolean): void {
     if ([...this.#place].some(([origin, size]) => isClosing(origin) && isLost(origin, size))) {

@@ -34,8 +34,9 @@ export interface SetFullCounts {
 }
 
 /**
- * Jepsen's set-full: clients add elements, others read the whole set now and then, at any node. An element may take time to
- * appear everywhere. Once acknowledged it must not be lost, and no read may return it twice or return an unknown element.
+ * Jepsen's set-full: clients add elements, others read the whole set now and then, at any node. An element may take
+ * time to appear everywhere. Once acknowledged it must not be lost, and no read may return it twice or return an
+ * unknown element.
  */
 export class SetFull {
   readonly #elements = new Map<string, Element>();
@@ -67,7 +68,9 @@ export class SetFull {
     }
   }
 
-  /** Evaluates the history after the last reads. `isGone` returns whether an element was erased or lost with its disks. */
+  /**
+   * Evaluates the history after the last reads. `isGone` returns whether an element was erased or lost with its disks.
+   */
   check(isGone: (name: string, place: Pick<ShownMessage, 'origin' | 'seq'>) => boolean): SetFullCounts {
     let [stable, stale, lost, neverRead, stalestMs] = [0, 0, 0, 0, 0];
     for (const [name, { place, knownMs, lastPresentMs, lastAbsentMs }] of this.#elements) {

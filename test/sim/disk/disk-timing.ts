@@ -43,8 +43,8 @@ export class DiskTiming implements DiskSchedule {
   }
 
   /**
-   * A disk carries out one write at a time, so that writes end in the order in which they began. The process learns of the end
-   * when its event loop gets to it.
+   * A disk carries out one write at a time, so that writes end in the order in which they began. The process learns of
+   * the end when its event loop gets to it.
    */
   afterWrite(run: () => void): void {
     const process = this.#process;

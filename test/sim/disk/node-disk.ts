@@ -28,8 +28,9 @@ export interface NodeDisk {
   /** As `LogStore.commit`. */
   commit(segments: readonly CheckedSegment[]): Promise<void>;
   /**
-   * The process has ended. With `keepsWrite`, the oldest pending write is kept whole: it was on the disk, but its completion
-   * was not reported yet. A write is never torn, since its checksum would not match. Returns whether a write was kept.
+   * The process has ended. With `keepsWrite`, the oldest pending write is kept whole: it was on the disk, but its
+   * completion was not reported yet. A write is never torn, since its checksum would not match. Returns whether a write
+   * was kept.
    */
   crash(keepsWrite: boolean): boolean;
   /** Makes a backup of all flushed data; calling the result restores it. Only while no process runs. */

@@ -47,7 +47,8 @@ export class StoredDisk implements NodeDisk {
   async open(): Promise<void> {
     const memory = this.#memory;
     memory.release();
-    // The layout's mark is written before the process does anything else: simulating faults there is not worth the time.
+    // The layout's mark is written before the process does anything else: simulating faults there is not worth the
+    // time.
     const store = await IndexedLogStore.open(new TimedKeyValue(memory, this.#schedule), nodeTreeHash);
     memory.hold();
     if (memory === this.#memory) this.#store = store;

@@ -15,8 +15,8 @@ export interface PlanOverrides {
 }
 
 /**
- * Draws the plan for a seed. Each seed disables a random part of the faults and draws the frequency of the others (swarm testing:
- * Groce et al., 2012): constant faults would hide bugs that need a quiet moment.
+ * Draws the plan for a seed. Each seed disables a random part of the faults and draws the frequency of the others
+ * (swarm testing: Groce et al., 2012): constant faults would hide bugs that need a quiet moment.
  */
 export function drawPlan(seed: number, overrides: PlanOverrides = {}): Plan {
   const random = new SeededRandom(seed);

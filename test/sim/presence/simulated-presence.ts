@@ -1,4 +1,7 @@
-/** Real relays and BFFs on simulated time, with a network that delays requests, loses them or their responses, and can be split. */
+/**
+ * Real relays and BFFs on simulated time, with a network that delays requests, loses them or their responses, and can
+ * be split.
+ */
 import { setImmediate as settle } from 'node:timers/promises';
 import { Relay } from '@grapevine/cluster-node/relay/relay.ts';
 import { Presence } from '@grapevine/shared/bff/presence/presence.ts';

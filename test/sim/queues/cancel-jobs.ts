@@ -6,8 +6,8 @@ import type { QueueWorld } from './queue-world.ts';
 const recentJobs = 6;
 
 /**
- * Cancels jobs until the world is calm, at each node that considers itself the owner. They may be waiting, running or settled. Now and then, the
- * owner is cut off at that moment.
+ * Cancels jobs until the world is calm, at each node that considers itself the owner. They may be waiting, running or
+ * settled. Now and then, the owner is cut off at that moment.
  */
 export function cancelOften(world: QueueWorld, group: SimGroup): void {
   const { random, checker } = world;

@@ -20,7 +20,10 @@ export class ChangeChecker {
   #lastServedEpoch = 0;
   /** The highest epoch in which a replay or a new start of the group was requested. */
   #replayEpoch = 0;
-  /** Messages that were called settled and not delivered since, with the last epoch whose owner began with them as settled. */
+  /**
+   * Messages that were called settled and not delivered since, with the last epoch whose owner began with them as
+   * settled.
+   */
   readonly #settled = new Map<string, { readonly place: Place; epoch: number }>();
   /** When the extended leases end. */
   readonly #extended = new Map<string, number>();
@@ -52,7 +55,8 @@ export class ChangeChecker {
     const definition = definitionOf(state.rules);
     const madeIn = this.#madeIn.get(definition) ?? 0;
     for (const [other, servedIn] of this.#servedIn) {
-      // An owner serves by its own change before that is confirmed, so its successor may return to the definition before.
+      // An owner serves by its own change before that is confirmed, so its successor may return to the definition
+      // before.
       const isReturn = this.#servedIn.has(definition) && this.#madeIn.get(other) === servedIn;
       if (other === definition || servedIn <= madeIn || isReturn) continue;
       throw new BrokenPromise(

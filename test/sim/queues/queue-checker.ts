@@ -39,7 +39,10 @@ interface Tracked {
   settledMs: number | undefined;
   /** It need not be delivered or settled any more. */
   isErased?: boolean;
-  /** Whether a node was asked to cancel it. It need not be delivered then, and its key may be free while a worker has it. */
+  /**
+   * Whether a node was asked to cancel it. It need not be delivered then, and its key may be free while a worker has
+   * it.
+   */
   mayBeCancelled?: boolean;
   cancelledMs?: number;
 }

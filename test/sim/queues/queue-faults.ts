@@ -34,8 +34,8 @@ const leave: Fault = (world, node, forMs) => {
 };
 
 /**
- * The disk is lost or replaced by a backup, unless another node still recovers from that: settlements are on a majority of the
- * disks, not on all.
+ * The disk is lost or replaced by a backup, unless another node still recovers from that: settlements are on a majority
+ * of the disks, not on all.
  */
 function loseDisk(world: QueueWorld, node: QueueNode, forMs: number, backup?: QueueDisk): void {
   if (world.isCalm || !world.nodes.every((each) => each.hasRecovered())) return;
@@ -54,8 +54,8 @@ const loseData: Fault = (world, node, forMs) => {
 };
 
 /**
- * One node misses some settlements. When it returns, a node that knew them has lost its disk, and the others cannot be reached: the two
- * must not act as a majority.
+ * One node misses some settlements. When it returns, a node that knew them has lost its disk, and the others cannot be
+ * reached: the two must not act as a majority.
  */
 const loseWitness: Fault = (world, node, forMs) => {
   const [witness, ...others] = world.nodes.filter((other) => other !== node);

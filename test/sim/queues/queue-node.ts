@@ -46,7 +46,10 @@ const eraseMs = 300;
 const pullSize = 200;
 const checkpointEvery = 12;
 
-/** A node with its disk, clocks and queues. Replication is simplified: nodes report their vectors and pull what they lack. */
+/**
+ * A node with its disk, clocks and queues. Replication is simplified: nodes report their vectors and pull what they
+ * lack.
+ */
 export class QueueNode {
   readonly index: number;
   readonly name: string;

@@ -19,8 +19,8 @@ export function readOften(world: QueueWorld, group: SimGroup): void {
 }
 
 /**
- * An owner is cut off as it writes a result, and so is its successor as it writes another one for the same job. The first returns before the second.
- * Readers ask for that job all the time.
+ * An owner is cut off as it writes a result, and so is its successor as it writes another one for the same job. The
+ * first returns before the second. Readers ask for that job all the time.
  */
 export function loseOwnersAtResult(world: QueueWorld, group: SimGroup): void {
   let first: { readonly node: QueueNode; readonly job: Tracked } | undefined;
@@ -60,7 +60,10 @@ function read(world: QueueWorld, group: SimGroup, wanted: readonly Tracked[]): v
   }
 }
 
-/** Erases a job now and then, which may be waiting, running or settled. Nodes that lack it get it from others in either form. */
+/**
+ * Erases a job now and then, which may be waiting, running or settled. Nodes that lack it get it from others in either
+ * form.
+ */
 export function eraseOften(world: QueueWorld, group: SimGroup): void {
   const { random, nodes, results } = world;
   world.schedule(random.float() * 1_000, () => {

@@ -33,9 +33,11 @@ const limitedGroups = plainGroups.map((group) => ({
 }));
 const usualTopics = ['mails', 'orders', 'refunds', 'news'];
 
-/** Runs queues under faults, ends the faults, and checks that everything is settled. With every fourth seed, an operator changes further groups.
- * With two of five seeds, the groups have a filter, with one a rate limit, and with one an order across authors.
- * With one of four, jobs are cancelled. `prepare` can plan more for the run. */
+/**
+ * Runs queues under faults, ends the faults, and checks that everything is settled. With every fourth seed, an operator
+ * changes further groups. With two of five seeds, the groups have a filter, with one a rate limit, and with one an
+ * order across authors. With one of four, jobs are cancelled. `prepare` can plan more for the run.
+ */
 export function runQueues(seed: number, prepare?: (world: QueueWorld) => void): QueueRun {
   const voters = seed % 3 === 0 ? 5 : 3;
   const world = new QueueWorld(seed, voters + (seed % 2), voters);

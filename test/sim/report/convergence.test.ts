@@ -8,7 +8,8 @@ describe('the report on convergence', () => {
     assert.deepEqual(await measureConvergence(8), await measureConvergence(8));
   });
 
-  // With more than 40 origins, a vector does not fit one datagram and rounds send it in slices, so nudges have to spread messages.
+  // With more than 40 origins, a vector does not fit one datagram and rounds send it in slices, so nudges have to
+  // spread messages.
   it('shows that messages reach all nodes within a round', async () => {
     const measured = [await measureConvergence(16), await measureConvergence(64)];
     for (const { nodes, oneMessage, oneFromEach } of measured) {

@@ -30,7 +30,10 @@ export function clusterSizes(most: number): number[] {
 }
 
 export const bodyBytes = 256;
-/** Interval between checks for convergence, in simulated milliseconds. The exact time of the last event is recorded separately. */
+/**
+ * Interval between checks for convergence, in simulated milliseconds. The exact time of the last event is recorded
+ * separately.
+ */
 const checkIntervalMs = 40;
 /** A cluster that has not converged after this many rounds never will. */
 const mostRounds = 3_000;

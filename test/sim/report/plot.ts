@@ -9,7 +9,9 @@ export interface Series {
 export interface Panel {
   readonly title: string;
   readonly series: readonly Series[];
-  /** Values of the grid lines; the first and the last are the ends of the vertical axis. Positive when `isLogarithmic`. */
+  /**
+   * Values of the grid lines; the first and the last are the ends of the vertical axis. Positive when `isLogarithmic`.
+   */
   readonly ticks: readonly number[];
   readonly isLogarithmic: boolean;
 }

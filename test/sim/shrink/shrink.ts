@@ -13,8 +13,8 @@ export interface ShrinkOptions {
 }
 
 /**
- * Makes a failing plan as small as possible while it still breaks `broken`: first fewer acts (delta debugging: Zeller and
- * Hildebrandt, 2002), then fewer nodes, then smaller numbers and an earlier end.
+ * Makes a failing plan as small as possible while it still breaks `broken`: first fewer acts (delta debugging: Zeller
+ * and Hildebrandt, 2002), then fewer nodes, then smaller numbers and an earlier end.
  */
 export async function shrink(plan: Plan, broken: Broken, options: ShrinkOptions): Promise<Plan> {
   let best = plan;

@@ -1,7 +1,10 @@
 import { type CellList, cellHeader, cellListSchema, cellsPath } from '@grapevine/shared/contracts/edge/cells.ts';
 import { token } from './session.ts';
 
-/** Returns the cells of the gateway, and that of the operator; undefined if it has none. Rejects if the gateway does not list them. */
+/**
+ * Returns the cells of the gateway, and that of the operator; undefined if it has none. Rejects if the gateway does not
+ * list them.
+ */
 export async function fetchCells(): Promise<CellList | undefined> {
   // Only a gateway with cells has the list, and it adds this header to every response that it forwards.
   const page = await fetch(location.pathname, { method: 'HEAD', cache: 'no-store' });

@@ -7,7 +7,10 @@ import { Streams } from '@grapevine/client/transport/streams.ts';
 import { z } from 'zod';
 import { token } from './session.ts';
 
-/** Pages show an error instead of retrying. The timeout is longer than a repair, or a comparison with a hung node, can take. */
+/**
+ * Pages show an error instead of retrying. The timeout is longer than a repair, or a comparison with a hung node, can
+ * take.
+ */
 const once = { retryForMs: 0, timeoutMs: 25_000 };
 
 /** A failure as pages show it. */

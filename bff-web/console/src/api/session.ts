@@ -37,7 +37,10 @@ export function onSession(listener: () => void): () => void {
   return () => listeners.delete(listener);
 }
 
-/** Reads the token from the link that `npm start` prints. It is in the URL's fragment, which browsers never send to servers. */
+/**
+ * Reads the token from the link that `npm start` prints. It is in the URL's fragment, which browsers never send to
+ * servers.
+ */
 export function takeTokenFromAddress(): void {
   const given = new URLSearchParams(location.hash.slice(1)).get('token');
   if (given === null) return;

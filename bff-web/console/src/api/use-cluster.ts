@@ -20,8 +20,8 @@ interface Heard {
 }
 
 /**
- * Milliseconds without lag after which the verdict changes from behind to equal. Under load, nodes are behind several times per second, and the
- * page would flicker. Faults are shown immediately.
+ * Milliseconds without lag after which the verdict changes from behind to equal. Under load, nodes are behind several
+ * times per second, and the page would flicker. Faults are shown immediately.
  */
 const calmMs = 1_000;
 

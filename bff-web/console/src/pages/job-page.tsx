@@ -28,7 +28,10 @@ interface JobPageProps {
 /** Other states are grey. */
 const tones: Readonly<Record<string, string>> = { running: 'behind', done: 'equal', dead: 'forked' };
 
-/** Shows one job with its body, state, progress and result. Operators can cancel it, or redrive or discard it if it is dead. */
+/**
+ * Shows one job with its body, state, progress and result. Operators can cancel it, or redrive or discard it if it is
+ * dead.
+ */
 export function JobPage({ group, id }: JobPageProps) {
   const may = useMay();
   const { data, problem, again } = usePolledQuery(jobSchema, documents.job, { group, id });

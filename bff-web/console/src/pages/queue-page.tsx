@@ -28,7 +28,10 @@ import { WorkerTable } from '../parts/queues/worker-table.tsx';
 import { Untrusted } from '../parts/untrusted.tsx';
 import { links } from '../route.ts';
 
-/** Shows what a group has to do, who works on it and why its jobs wait. Operators can pause and remove it, and redrive its dead letters. */
+/**
+ * Shows what a group has to do, who works on it and why its jobs wait. Operators can pause and remove it, and redrive
+ * its dead letters.
+ */
 export function QueuePage({ name }: { readonly name: string }) {
   const may = useMay();
   const pages = usePages('jobs');

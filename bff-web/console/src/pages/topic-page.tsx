@@ -26,9 +26,15 @@ interface Search {
 
 /** Messages on a page. Also limits the memory of the tab for a topic with thousands of messages per second. */
 const pageSize = 50;
-/** Milliseconds from a lost connection to a new page. Without a pause, a browser that cannot open WebSockets would load pages in a loop. */
+/**
+ * Milliseconds from a lost connection to a new page. Without a pause, a browser that cannot open WebSockets would load
+ * pages in a loop.
+ */
 const reloadMs = 2_000;
-/** Milliseconds between two updates of the live list. If it were drawn for each message, it would fall behind a busy topic. */
+/**
+ * Milliseconds between two updates of the live list. If it were drawn for each message, it would fall behind a busy
+ * topic.
+ */
 const drawMs = 200;
 
 /** Shows the newest messages of a topic as they arrive, and searches the older ones. */

@@ -49,7 +49,8 @@ export function ConfirmDialog(props: ConfirmDialogProps) {
     run(stop.current.signal)
       .then(() => {
         isDone.current = true;
-        // A poll may have seen the result already, and removed the dialog with its row. Closing returns the focus to where it was.
+        // A poll may have seen the result already, and removed the dialog with its row. Closing returns the focus to
+        // where it was.
         if (dialog.current === null) onClose(true);
         else dialog.current.close();
       })

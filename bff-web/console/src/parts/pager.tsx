@@ -15,7 +15,8 @@ export function Pager({ pages, next, back, forward }: PagerProps) {
   const turn = (button: HTMLElement, cursor?: string): void => {
     if (cursor === undefined) pages.back();
     else pages.forward(cursor);
-    // The reader continues at the top of the list. The button is disabled while the page loads, and would lose the focus.
+    // The reader continues at the top of the list. The button is disabled while the page loads, and would lose the
+    // focus.
     const list = button.closest('section');
     list?.setAttribute('tabindex', '-1');
     list?.focus({ preventScroll: true });

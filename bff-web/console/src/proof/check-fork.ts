@@ -6,8 +6,8 @@ import { requireSigned, signedHeadOf } from '@grapevine/shared/verifier/signed-h
 import type { Fork, ForkSide } from '../api/comparison.ts';
 
 /**
- * Verifies the evidence of a fork without trust in the server. Returns undefined if it proves that one origin signed two histories, else
- * the reason.
+ * Verifies the evidence of a fork without trust in the server. Returns undefined if it proves that one origin signed
+ * two histories, else the reason.
  */
 export function flawOf(fork: Fork): string | undefined {
   if (fork.own.root === fork.other.root) return 'Both sides have the same root.';

@@ -12,8 +12,8 @@ export interface ProofStep {
 }
 
 /**
- * Returns the path from the leaf to the root (RFC 9162 section 2.1.3.2) for drawing. The verifier checks whether it leads to the signed
- * root.
+ * Returns the path from the leaf to the root (RFC 9162 section 2.1.3.2) for drawing. The verifier checks whether it
+ * leads to the signed root.
  */
 export function proofSteps(leaf: string, index: number, size: number, path: readonly string[]): ProofStep[] {
   let hash = fromHex(leaf);

@@ -6,7 +6,10 @@ import { requireGroupAccess } from './queue-access.ts';
 /** How the sender of a request for jobs can give it up: by naming its call, or by disconnecting. */
 export type Sender = Pick<LeaseWait, 'call' | 'signal'>;
 
-/** Leases jobs for a worker. The group may get other topics while the request waits for its owner, so the jobs themselves are checked. */
+/**
+ * Leases jobs for a worker. The group may get other topics while the request waits for its owner, so the jobs
+ * themselves are checked.
+ */
 export async function leaseFor(
   queues: QueueService,
   identity: Identity,

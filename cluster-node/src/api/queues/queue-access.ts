@@ -46,8 +46,9 @@ export function jobAccess(identity: Identity, group: string): JobFilter {
 }
 
 /**
- * Those who may work on a group can cancel its jobs. An author can cancel its own in the group with the name of their topic, an end user only if
- * that group keeps results; otherwise this throws `FORBIDDEN`. Other groups, such as those of webhooks or moderators, must get every message.
+ * Those who may work on a group can cancel its jobs. An author can cancel its own in the group with the name of their
+ * topic, an end user only if that group keeps results; otherwise this throws `FORBIDDEN`. Other groups, such as those
+ * of webhooks or moderators, must get every message.
  */
 export function cancelAccess(identity: Identity, group: string): JobFilter {
   const isVisible = jobAccess(identity, group);
@@ -66,8 +67,9 @@ export function cancelAccess(identity: Identity, group: string): JobFilter {
 }
 
 /**
- * A job belongs to its author while that may publish to its topic. An erased job has no author any more. What a group with another name returns or
- * throws, such as that of a moderation or of webhooks, is meant for end users only if an operator keeps its results.
+ * A job belongs to its author while that may publish to its topic. An erased job has no author any more. What a group
+ * with another name returns or throws, such as that of a moderation or of webhooks, is meant for end users only if an
+ * operator keeps its results.
  */
 function isOwnJob(identity: Identity, group: string, ...[rules, job]: Parameters<JobFilter>): boolean {
   const mayAdd = (topic: string): boolean =>

@@ -41,7 +41,10 @@ export async function workForEach(
   return { responses: await respondToEach(options, route, works) };
 }
 
-/** Settles the jobs of several workers, and leases one for each, as far as these fit into one response. The others ask again. */
+/**
+ * Settles the jobs of several workers, and leases one for each, as far as these fit into one response. The others ask
+ * again.
+ */
 async function workForAll(
   queues: QueueService,
   identity: Identity,

@@ -7,8 +7,8 @@ import type { Views } from '../../storage/views/views.ts';
 /** Maximum number of followers. Each is a BFF, not a client of one. */
 const maxFollowers = 256;
 /**
- * Shortest time between two events, in milliseconds. Followers get at most 200 per second, regardless of the number of commits, and learn of
- * most changes immediately.
+ * Shortest time between two events, in milliseconds. Followers get at most 200 per second, regardless of the number of
+ * commits, and learn of most changes immediately.
  */
 const pauseMs = 5;
 /** Maximum number of topics in one event, about 150 bytes each. The event is sent as soon as there are so many. */

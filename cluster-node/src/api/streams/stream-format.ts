@@ -12,7 +12,10 @@ export interface StreamPart {
   readonly token: string;
 }
 
-/** Length from which on a part is complete. Short messages are written together, because each write takes as long as reading a message. */
+/**
+ * Length from which on a part is complete. Short messages are written together, because each write takes as long as
+ * reading a message.
+ */
 const partLength = 64 * 1024;
 
 /** Keeps an idle connection open. */
@@ -21,7 +24,9 @@ export const heartbeat = ': keep-alive\n\n';
 /** Ends a stream whose reader is too slow. */
 export const cut = 'event: cut\ndata: {"reason":"slow-reader"}\n\n';
 
-/** Begins a stream with an id but no event. A reader that disconnects before the first message can resume from `token`. */
+/**
+ * Begins a stream with an id but no event. A reader that disconnects before the first message can resume from `token`.
+ */
 export function opening(token: string): string {
   return `: open\nid: ${token}\n\n`;
 }
@@ -44,8 +49,8 @@ export function messageParts(messages: readonly CompleteEntry[], since: Vector):
 }
 
 /**
- * Encodes the erasures between the tokens `since` and `token`. Only the last event has the position after them, so a reader that loses some
- * gets all of them again.
+ * Encodes the erasures between the tokens `since` and `token`. Only the last event has the position after them, so a
+ * reader that loses some gets all of them again.
  */
 export function erasureParts(erased: readonly ErasedMessage[], since: string, token: string): StreamPart[] {
   const content = erased

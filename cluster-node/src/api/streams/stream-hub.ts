@@ -11,8 +11,8 @@ import { EventStream, type StreamContent, type StreamPage } from './event-stream
 import { erasureParts, expiredPart, messageParts } from './stream-format.ts';
 
 /**
- * Number of entries that are read in one round for all streams together, and for each of them. A round of short messages takes a few
- * milliseconds.
+ * Number of entries that are read in one round for all streams together, and for each of them. A round of short
+ * messages takes a few milliseconds.
  */
 const roundItems = 1_024;
 const maxPageItems = 512;
@@ -27,7 +27,10 @@ export class StreamHub {
   readonly #service: Pick<NodeFacade, 'bodies' | 'views' | 'onCommit' | 'suspect'>;
   readonly #maxStreams: number;
   readonly #streams = new Set<EventStream>();
-  /** The streams of the messages of one topic, by its name. All others are under `undefined`, and every commit wakes them. */
+  /**
+   * The streams of the messages of one topic, by its name. All others are under `undefined`, and every commit wakes
+   * them.
+   */
   readonly #byTopic = new Map<string | undefined, Set<EventStream>>();
   /** Streams that may have something to read. */
   readonly #awake = new Set<EventStream>();
@@ -58,9 +61,9 @@ export class StreamHub {
   }
 
   /**
-   * Sends the messages or erasures of `topic` (or of all topics if undefined) that `since` does not cover and `access` allows, and then new
-   * ones until the client disconnects. With `newestPerKey`, sends only messages that are the newest of their key at that time. Throws
-   * `OVERLOADED` if too many streams are open.
+   * Sends the messages or erasures of `topic` (or of all topics if undefined) that `since` does not cover and `access`
+   * allows, and then new ones until the client disconnects. With `newestPerKey`, sends only messages that are the
+   * newest of their key at that time. Throws `OVERLOADED` if too many streams are open.
    */
   open(response: ServerResponse, content: StreamContent, since: Vector): void {
     if (this.#streams.size >= this.#maxStreams) {
@@ -164,7 +167,9 @@ export class StreamHub {
     if (others?.delete(stream) === true && others.size === 0) this.#byTopic.delete(topic);
   }
 
-  /** Continues the stream once the body of its next message is here. If that fails, the reader resumes at another node. */
+  /**
+   * Continues the stream once the body of its next message is here. If that fails, the reader resumes at another node.
+   */
   #fetch(stream: EventStream, next: StoredEntry): void {
     this.#fetching.add(stream);
     const fetched = this.#service.bodies.complete([next]).finally(() => this.#fetching.delete(stream));

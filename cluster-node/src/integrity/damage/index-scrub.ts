@@ -9,9 +9,9 @@ import type { Repairer } from './repairer.ts';
 const sliceChunks = 64;
 
 /**
- * Restores the sort order of the indexes' runs. Records lost by the damage or by this repair are added again when the scrub
- * checks the segments of their entries, so this must run first. Yields the number of pages read since the last yield and
- * returns whether anything was damaged.
+ * Restores the sort order of the indexes' runs. Records lost by the damage or by this repair are added again when the
+ * scrub checks the segments of their entries, so this must run first. Yields the number of pages read since the last
+ * yield and returns whether anything was damaged.
  */
 export async function* scrubIndexes(
   store: Pick<LogStore, 'flushed' | 'maintain'>,

@@ -38,17 +38,17 @@ export interface ScrubStep {
 const maxLeavesRead = 4096;
 
 /**
- * Checks one origin's log segment by segment. It computes the tree over the entries again; a segment is sound if this tree
- * has the root that the origin signed. This also tells a damaged entry from a damaged tree: the one that leads to a signed
- * root is correct.
+ * Checks one origin's log segment by segment. It computes the tree over the entries again; a segment is sound if this
+ * tree has the root that the origin signed. This also tells a damaged entry from a damaged tree: the one that leads to
+ * a signed root is correct.
  */
 export class OriginScrub {
   readonly origin: string;
   readonly #data: KeyValueReader;
   readonly #checks: LogChecks;
   /**
-   * Trees over all entries before the next segment. After damage there are several candidates; the next signed root shows
-   * which one is correct.
+   * Trees over all entries before the next segment. After damage there are several candidates; the next signed root
+   * shows which one is correct.
    */
   #candidates: readonly Frontier[];
   /** Whether the only candidate is known to be correct. */
@@ -57,8 +57,8 @@ export class OriginScrub {
   readonly #end: number | undefined;
 
   /**
-   * Starts with the segment at `from`; entries before it are not verified. Ends at `end`, by default the size in the stored
-   * head, which is read at each step.
+   * Starts with the segment at `from`; entries before it are not verified. Ends at `end`, by default the size in the
+   * stored head, which is read at each step.
    */
   constructor(data: KeyValueReader, origin: string, checks: LogChecks, from = 0, end?: number) {
     this.#data = data;
@@ -136,8 +136,8 @@ export class OriginScrub {
   }
 
   /**
-   * Records whose keys fall inside the sound segment from `firstSeq` to `end`. Their keys are damaged; the log lacks nothing
-   * there.
+   * Records whose keys fall inside the sound segment from `firstSeq` to `end`. Their keys are damaged; the log lacks
+   * nothing there.
    */
   #strays(firstSeq: number, end: number): Finding[] {
     const { origin } = this;

@@ -14,9 +14,9 @@ import { verifyConsistency, verifyInclusion, verifySubtree } from '@grapevine/sh
 import { damaged } from '../../storage/store/damage.ts';
 
 /**
- * Proofs about one origin's log, from this node's stored tree. Every result is checked against the signed head first, which
- * takes some forty hashes. Otherwise a damaged tree on this disk would look like a fork to other nodes, and its proofs would
- * be worthless. Every method throws `DataDamage` if the stored tree does not lead to the head.
+ * Proofs about one origin's log, from this node's stored tree. Every result is checked against the signed head first,
+ * which takes some forty hashes. Otherwise a damaged tree on this disk would look like a fork to other nodes, and its
+ * proofs would be worthless. Every method throws `DataDamage` if the stored tree does not lead to the head.
  */
 export class ProvenTree {
   readonly head: SignedHead;

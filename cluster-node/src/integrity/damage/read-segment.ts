@@ -21,8 +21,8 @@ export interface FoundSegment {
 }
 
 /**
- * Decodes the segment of `origin` that starts with entry `firstSeq` and hashes its records. Throws `DataDamage` if it does
- * not decode, or if its entries have another origin or position. Does not check its root and signature.
+ * Decodes the segment of `origin` that starts with entry `firstSeq` and hashes its records. Throws `DataDamage` if it
+ * does not decode, or if its entries have another origin or position. Does not check its root and signature.
  */
 export function readSegment(origin: string, firstSeq: number, bytes: Uint8Array, hash: TreeHash): FoundSegment {
   const segment = decodeStoredSegment(origin, firstSeq, bytes);

@@ -15,9 +15,9 @@ import { type LogChecks, readSegment } from './read-segment.ts';
 const endOfLog = 2 ** 48 - 1;
 
 /**
- * Prepares every log for appending. The head must be signed by the origin, and the tree must lead to it, because the next
- * root is computed from the tree. Rebuilds what is wrong from the segments, which is slow but rare. Returns the origins that
- * needed it. Throws `DataDamage` if the segments are not sufficient.
+ * Prepares every log for appending. The head must be signed by the origin, and the tree must lead to it, because the
+ * next root is computed from the tree. Rebuilds what is wrong from the segments, which is slow but rare. Returns the
+ * origins that needed it. Throws `DataDamage` if the segments are not sufficient.
  */
 export async function recoverLogs(data: KeyValueStore, checks: LogChecks, nowMs: number): Promise<string[]> {
   const recovered: string[] = [];

@@ -16,7 +16,9 @@ export interface RepairParts {
   readonly forks: () => readonly Fork[];
 }
 
-/** Limit for passes over one log. Damage can hide further damage until it is repaired; the scrub finds the rest later. */
+/**
+ * Limit for passes over one log. Damage can hide further damage until it is repaired; the scrub finds the rest later.
+ */
 const maxPasses = 3;
 
 /** The progress of a repair in one log. */
@@ -34,9 +36,9 @@ interface Progress {
 }
 
 /**
- * One repair. It first retries what is already in quarantine, which is quick. Then it checks the logs, one segment per turn
- * of the event loop, and repairs the damage that it finds. It does not touch forked logs: a segment of the other branch is
- * neither damage nor a valid copy.
+ * One repair. It first retries what is already in quarantine, which is quick. Then it checks the logs, one segment per
+ * turn of the event loop, and repairs the damage that it finds. It does not touch forked logs: a segment of the other
+ * branch is neither damage nor a valid copy.
  */
 export class RepairRun implements RepairTask {
   complete = false;

@@ -27,13 +27,14 @@ import { checkSegmentViews, repairSegmentViews } from '../../storage/views/segme
 import { type FoundSegment, type LogChecks, readSegment } from './read-segment.ts';
 
 /**
- * Puts `bytes`, a peer's copy of the first segment of a quarantined stretch, back into the log. The copy must be signed by
- * the origin and must match this node's own signed head, so a peer can neither alter the log nor introduce another branch.
- * Throws `DataDamage` with the reason if it does not match. Returns false if nothing is quarantined there any more.
+ * Puts `bytes`, a peer's copy of the first segment of a quarantined stretch, back into the log. The copy must be signed
+ * by the origin and must match this node's own signed head, so a peer can neither alter the log nor introduce another
+ * branch. Throws `DataDamage` with the reason if it does not match. Returns false if nothing is quarantined there any
+ * more.
  *
- * The views still list the segment's entries. Only its idempotency keys are checked again, and entries that are erased in
- * the copy are removed from the views. Bodies that were erased here but are present in the copy come back until the next
- * pass of retention.
+ * The views still list the segment's entries. Only its idempotency keys are checked again, and entries that are erased
+ * in the copy are removed from the views. Bodies that were erased here but are present in the copy come back until the
+ * next pass of retention.
  */
 export function repairSegment(
   batch: Batch,

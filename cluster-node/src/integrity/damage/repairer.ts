@@ -16,8 +16,8 @@ import type { FoundSegment, LogChecks } from './read-segment.ts';
 import { repairSegment } from './repair-segment.ts';
 
 /**
- * Fetches copies of the segment of `origin` that contains entry `seq`, from one node after another, until the caller stops
- * iterating. With `from`, only the member of this name is asked.
+ * Fetches copies of the segment of `origin` that contains entry `seq`, from one node after another, until the caller
+ * stops iterating. With `from`, only the member of this name is asked.
  */
 export type CopySource = (origin: string, seq: number, from?: string) => AsyncIterable<Copy | NoCopy>;
 
@@ -63,8 +63,8 @@ export interface DamageCounts {
 const maxRefusals = 8;
 
 /**
- * Quarantines damaged segments and replaces them with copies from peers. All code that finds damage shares one instance and
- * may use it concurrently: each step is one transaction, which does nothing if the data has changed meanwhile.
+ * Quarantines damaged segments and replaces them with copies from peers. All code that finds damage shares one instance
+ * and may use it concurrently: each step is one transaction, which does nothing if the data has changed meanwhile.
  */
 export class Repairer {
   readonly counts: DamageCounts = {
@@ -107,9 +107,9 @@ export class Repairer {
   }
 
   /**
-   * Corrects the views of a sound segment, unless the segment has changed since it was checked. Looks its entries up in the
-   * indexes only if `looksUp` is set. Returns whether an index had lost any of them. An index that cannot be read is left as
-   * it is.
+   * Corrects the views of a sound segment, unless the segment has changed since it was checked. Looks its entries up in
+   * the indexes only if `looksUp` is set. Returns whether an index had lost any of them. An index that cannot be read
+   * is left as it is.
    */
   async repairViews(found: FoundSegment, looksUp: boolean): Promise<boolean> {
     const { origin, firstSeq, bytes } = found.segment;
@@ -140,8 +140,8 @@ export class Repairer {
   }
 
   /**
-   * Tries one copy after another. Copies with erased entries come last, because another peer may have the bodies. Returns
-   * undefined once the stretch is no longer damaged, otherwise the reasons why no copy could be used.
+   * Tries one copy after another. Copies with erased entries come last, because another peer may have the bodies.
+   * Returns undefined once the stretch is no longer damaged, otherwise the reasons why no copy could be used.
    */
   async repair({ origin, firstSeq }: Stretch, from?: string): Promise<string | undefined> {
     const { source, logger } = this.#parts;

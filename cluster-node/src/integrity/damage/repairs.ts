@@ -16,7 +16,9 @@ export interface RepairsParts extends RepairParts {
   readonly answerMs?: number;
 }
 
-/** Repairs that operators request. Only one runs at a time, because each reads everything as fast as the disk allows. */
+/**
+ * Repairs that operators request. Only one runs at a time, because each reads everything as fast as the disk allows.
+ */
 export class Repairs implements Stoppable {
   readonly name = 'repair';
   readonly #parts: RepairsParts;
@@ -28,8 +30,9 @@ export class Repairs implements Stoppable {
   }
 
   /**
-   * Checks and repairs immediately. Returns a partial report if it takes longer than `answerMs`; the repair then continues
-   * in the background, except for a dry run, which stops. Throws `REPAIR_UNDER_WAY` while another repair is running.
+   * Checks and repairs immediately. Returns a partial report if it takes longer than `answerMs`; the repair then
+   * continues in the background, except for a dry run, which stops. Throws `REPAIR_UNDER_WAY` while another repair is
+   * running.
    */
   async repair(request: RepairRequest): Promise<RepairReport> {
     const { node, logger, answerMs = repairResponseMs } = this.#parts;

@@ -1,6 +1,6 @@
 /**
- * How far the scrub's pass has come, in `meta` as `"scrub" → origin 16 · seq u48`. A pass over a large store takes days,
- * so a node that began again at every start might never check its last log.
+ * How far the scrub's pass has come, in `meta` as `"scrub" → origin 16 · seq u48`. A pass over a large store takes
+ * days, so a node that began again at every start might never check its last log.
  */
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';

@@ -38,8 +38,8 @@ const minCost = 16 * 1024;
 /** What one lookup of an entry in the views, and counting one message of a topic, count against the rate, in bytes. */
 const [lookUpCost, countCost] = [4_096, 64];
 /**
- * In each pass, the entries of one in this many segments are looked up in the indexes, a different one each time, because a
- * lookup takes many times as long as hashing. After damage to an index, all entries are looked up.
+ * In each pass, the entries of one in this many segments are looked up in the indexes, a different one each time,
+ * because a lookup takes many times as long as hashing. After damage to an index, all entries are looked up.
  */
 const lookUpShare = 16;
 /** Bytes in one page of an index. */
@@ -59,9 +59,9 @@ const minExamineIntervalMs = 60_000;
 const retryMs = { first: 1_000, max: 60_000 } as const;
 
 /**
- * Continuously checks all logs, quarantines damaged segments, fetches them from peers, and corrects views that do not match
- * the logs. Other work can run after each segment, and pauses keep the scrub to its rate. Damage that readers report is checked
- * first, without pauses.
+ * Continuously checks all logs, quarantines damaged segments, fetches them from peers, and corrects views that do not
+ * match the logs. Other work can run after each segment, and pauses keep the scrub to its rate. Damage that readers
+ * report is checked first, without pauses.
  */
 export class Scrubber implements Stoppable {
   readonly name = 'scrub';
@@ -153,7 +153,9 @@ export class Scrubber implements Stoppable {
     return this.#replaced.get(origin) ?? 0;
   }
 
-  /** Checks the logs up to their present ends, because they can grow faster than that. Continues an interrupted pass. */
+  /**
+   * Checks the logs up to their present ends, because they can grow faster than that. Continues an interrupted pass.
+   */
   async #scrubLogs(looksUpAll: boolean): Promise<void> {
     const { store, clock } = this.#parts;
     const resumed = readScrubPosition(store.flushed);
@@ -253,7 +255,8 @@ export class Scrubber implements Stoppable {
   }
 
   /**
-   * Checks the next segment and applies the findings. Returns the number of bytes read, or undefined at the end of the log.
+   * Checks the next segment and applies the findings. Returns the number of bytes read, or undefined at the end of the
+   * log.
    */
   async #checkNext(scrub: OriginScrub, looksUp: boolean): Promise<number | undefined> {
     const step = scrub.checkNext();

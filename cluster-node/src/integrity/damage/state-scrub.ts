@@ -14,8 +14,8 @@ import type { Repairer } from './repairer.ts';
 const sliceRecords = 32;
 
 /**
- * Removes records from the states of topics that do not match the logs. Missing records were added when their segments were checked.
- * Yields the number of records checked since the last yield.
+ * Removes records from the states of topics that do not match the logs. Missing records were added when their segments
+ * were checked. Yields the number of records checked since the last yield.
  */
 export async function* scrubStates(
   store: Pick<LogStore, 'flushed' | 'maintain'>,

@@ -26,8 +26,8 @@ type Store = Pick<LogStore, 'flushed' | 'maintain'>;
 
 /**
  * Recounts every topic from its postings and corrects its record. Also removes postings without messages in the logs;
- * missing or wrong postings were corrected when their segments were checked. Yields the number of messages counted since the
- * last yield.
+ * missing or wrong postings were corrected when their segments were checked. Yields the number of messages counted
+ * since the last yield.
  */
 export async function* scrubTopics(store: Store, repairer: Repairer): AsyncGenerator<number, void> {
   let from = everything.from;

@@ -28,7 +28,10 @@ import { forkToJson } from './signed-head.ts';
 export interface LogHolder {
   /** Stops accepting segments of this log. Segments accepted before are still committed. */
   hold(origin: string): void;
-  /** Accepts segments again, starting from the log as it is in the store now. It ends with `adopted`, unless replacing it has failed. */
+  /**
+   * Accepts segments again, starting from the log as it is in the store now. It ends with `adopted`, unless replacing
+   * it has failed.
+   */
   release(origin: string, adopted: readonly CheckedSegment[]): void;
 }
 
@@ -62,9 +65,9 @@ interface Progress {
  * Replaces this node's branch of forked logs with that of one peer, because an operator decided so.
  *
  * Nothing is destroyed: the entries that the peer does not have are first written to a folder, with the evidence of the
- * fork. Then they are removed from the log, newest first. The transaction that removes the last of them also appends the
- * first segments of the other branch. So after a crash the log is always a prefix of one branch, and the same request
- * continues the work. The rest of the other branch arrives by gossip.
+ * fork. Then they are removed from the log, newest first. The transaction that removes the last of them also appends
+ * the first segments of the other branch. So after a crash the log is always a prefix of one branch, and the same
+ * request continues the work. The rest of the other branch arrives by gossip.
  */
 export class AdoptRun implements RepairTask {
   complete = false;

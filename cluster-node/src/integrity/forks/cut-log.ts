@@ -28,9 +28,9 @@ export function requireSegment(reader: KeyValueReader, origin: string, seq: numb
 }
 
 /**
- * Removes segments from the end of a log, its tree and the views, until the log has `size` entries or the step is full. A
- * segment must end at `size`. Each step leaves a complete log with matching views. Returns whether another step is needed.
- * Throws `DataDamage` if something cannot be read; `batch` must then be discarded.
+ * Removes segments from the end of a log, its tree and the views, until the log has `size` entries or the step is full.
+ * A segment must end at `size`. Each step leaves a complete log with matching views. Returns whether another step is
+ * needed. Throws `DataDamage` if something cannot be read; `batch` must then be discarded.
  */
 export function cutLog(batch: Batch, indexes: Indexes, hash: TreeHash, origin: string, size: number): boolean {
   let bytes = 0;

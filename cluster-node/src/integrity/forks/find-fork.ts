@@ -35,10 +35,10 @@ export interface FoundFork {
 }
 
 /**
- * Compares this node's log with a peer's log of the same origin, at the smaller of their sizes. Returns undefined if one is
- * a prefix of the other, which is lag and not a fork. The result is proven. Throws `WrongTree` if the peer's head is not
- * signed by the origin or its tree contradicts the head, and `DataDamage` if this node's own tree does, so that damage never
- * looks like a fork.
+ * Compares this node's log with a peer's log of the same origin, at the smaller of their sizes. Returns undefined if
+ * one is a prefix of the other, which is lag and not a fork. The result is proven. Throws `WrongTree` if the peer's
+ * head is not signed by the origin or its tree contradicts the head, and `DataDamage` if this node's own tree does, so
+ * that damage never looks like a fork.
  */
 export async function findFork(
   own: ProvenTree,

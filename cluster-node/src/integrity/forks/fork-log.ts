@@ -1,6 +1,6 @@
 /**
- * The table `forks`: evidence of every fork that this node has seen. Open forks are never removed or overwritten. Of the
- * resolved ones, the latest are kept.
+ * The table `forks`: evidence of every fork that this node has seen. Open forks are never removed or overwritten. Of
+ * the resolved ones, the latest are kept.
  *
  * ```
  * key    origin 16 · seq u48 · first 8 bytes of this node's id there · first 8 bytes of the other id

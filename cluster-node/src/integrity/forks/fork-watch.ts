@@ -56,9 +56,9 @@ const maxSuspects = 256;
 const maxRemembered = 4_096;
 
 /**
- * Compares this node's logs with those of its peers: with each new peer, with suspected ones, and from time to time with a random
- * one and one that has a fork. If the roots are equal, that one request is enough. Forks are recorded on disk as evidence. Damaged data is
- * not mistaken for a fork, because both sides must prove their trees.
+ * Compares this node's logs with those of its peers: with each new peer, with suspected ones, and from time to time
+ * with a random one and one that has a fork. If the roots are equal, that one request is enough. Forks are recorded on
+ * disk as evidence. Damaged data is not mistaken for a fork, because both sides must prove their trees.
  */
 export class ForkWatch implements Stoppable {
   readonly name = 'fork watch';
@@ -99,8 +99,8 @@ export class ForkWatch implements Stoppable {
   }
 
   /**
-   * Compares with `peer` now and records the result. Throws `UNAVAILABLE` or `UPSTREAM_FAILED` if the peer cannot be reached
-   * or contradicts itself, and `DataDamage` if this node's own tree does.
+   * Compares with `peer` now and records the result. Throws `UNAVAILABLE` or `UPSTREAM_FAILED` if the peer cannot be
+   * reached or contradicts itself, and `DataDamage` if this node's own tree does.
    */
   async compareWith(peer: Member): Promise<readonly FoundFork[]> {
     this.#remember(peer);

@@ -27,9 +27,9 @@ export interface BranchPoint {
 }
 
 /**
- * Fetches the start of the other branch. Checks that every segment continues this node's own entries and leads to a head
- * that the origin signed. Throws `UPSTREAM_FAILED` if the peer returns no such segments, and `DataDamage` if this node's own
- * log cannot be read.
+ * Fetches the start of the other branch. Checks that every segment continues this node's own entries and leads to a
+ * head that the origin signed. Throws `UPSTREAM_FAILED` if the peer returns no such segments, and `DataDamage` if this
+ * node's own log cannot be read.
  */
 export async function fetchBranch(
   data: KeyValueReader,

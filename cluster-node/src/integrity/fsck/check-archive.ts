@@ -9,13 +9,15 @@ import { readHeads } from '../../storage/store/head-record.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import type { Problems } from './problems.ts';
 
-/** Attempts to read one object. A check reads thousands, and one timeout of a busy server says nothing about the data. */
+/**
+ * Attempts to read one object. A check reads thousands, and one timeout of a busy server says nothing about the data.
+ */
 const maxAttempts = 3;
 
 /**
- * Checks that the archive has every body that was removed from this node, with the correct hash, and none that was erased. Reads all objects of
- * the archive. An object that is missing is no problem as long as this node has its bodies, nor is an expired body
- * that the node is going to erase.
+ * Checks that the archive has every body that was removed from this node, with the correct hash, and none that was
+ * erased. Reads all objects of the archive. An object that is missing is no problem as long as this node has its
+ * bodies, nor is an expired body that the node is going to erase.
  */
 export async function checkArchive(
   data: KeyValueReader,

@@ -27,8 +27,8 @@ export interface OriginReport {
 }
 
 /**
- * Checks one origin's log: first every segment against the tree over the raw entries and its signed head, then the stored
- * tree and head. Calls `onSegment` for each sound segment.
+ * Checks one origin's log: first every segment against the tree over the raw entries and its signed head, then the
+ * stored tree and head. Calls `onSegment` for each sound segment.
  */
 export function checkLog(
   data: KeyValueReader,
@@ -132,8 +132,8 @@ function comparable({ size, root, hlc, publicKey, signature }: SignedHead): unkn
 }
 
 /**
- * Checks that tiles have the right length, since extra bytes would break the next append. Their nodes have been compared
- * before.
+ * Checks that tiles have the right length, since extra bytes would break the next append. Their nodes have been
+ * compared before.
  */
 function checkTileLengths(data: KeyValueReader, origin: string, size: number, problems: Problems): void {
   for (const [key, bytes] of data.range('tiles', tilesOf(origin))) {

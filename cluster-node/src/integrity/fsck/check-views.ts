@@ -13,8 +13,8 @@ import type { FoundSegment } from '../damage/read-segment.ts';
 import type { Problems } from './problems.ts';
 
 /**
- * Compares the views with the logs. Memory only grows with the number of topics. Most of the time goes into looking up every
- * entry in the indexes.
+ * Compares the views with the logs. Memory only grows with the number of topics. Most of the time goes into looking up
+ * every entry in the indexes.
  */
 export class ViewsCheck {
   readonly #data: KeyValueReader;
@@ -42,8 +42,8 @@ export class ViewsCheck {
   }
 
   /**
-   * Checks totals after all segments were added. Skips this if `unread` entries are missing, because the totals are then
-   * unknown.
+   * Checks totals after all segments were added. Skips this if `unread` entries are missing, because the totals are
+   * then unknown.
    */
   finish(unread: number): void {
     if (unread > 0) {

@@ -14,8 +14,8 @@ export class Problems {
   }
 
   /**
-   * Runs one part of a check and reports anything it throws as a problem, so that one damaged part does not stop the others. Returns what the
-   * part returns.
+   * Runs one part of a check and reports anything it throws as a problem, so that one damaged part does not stop the
+   * others. Returns what the part returns.
    */
   attempt<Result>(what: string, check: () => Result): Result | undefined {
     try {

@@ -17,9 +17,9 @@ import { checkSchema } from '../../storage/store/schema.ts';
 import { type RebuildOptions, rebuild } from './rebuild.ts';
 
 /**
- * Rebuilds the database of a stopped node, including its journal (see `rebuild`). Writes a new database beside the old one
- * and replaces the old one once the new one is complete and flushed. If this is interrupted, the old database is unchanged
- * and the next attempt removes the unfinished one. Needs as much free disk space as the database has.
+ * Rebuilds the database of a stopped node, including its journal (see `rebuild`). Writes a new database beside the old
+ * one and replaces the old one once the new one is complete and flushed. If this is interrupted, the old database is
+ * unchanged and the next attempt removes the unfinished one. Needs as much free disk space as the database has.
  */
 export async function rebuildFolder(dataDir: string, onProgress: RebuildOptions['onProgress']): Promise<void> {
   requireDatabase(databaseFolder(dataDir));

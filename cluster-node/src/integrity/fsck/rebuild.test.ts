@@ -30,8 +30,8 @@ import { rebuildFolder } from './rebuild-folder.ts';
 const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
 
 /**
- * Has erased entries, idempotency keys that repeat in either order of arrival, and more messages than the indexes flush at
- * once.
+ * Has erased entries, idempotency keys that repeat in either order of arrival, and more messages than the indexes flush
+ * at once.
  */
 function sampleSegments(): CheckedSegment[] {
   const late = new OriginLog('late', startHlc + 100_000n);

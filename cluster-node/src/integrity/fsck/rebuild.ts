@@ -60,10 +60,10 @@ export interface RebuildOptions {
 }
 
 /**
- * Fills the empty `target` with the data rebuilt from the segments in `source`. Copies quarantine, fork evidence, retention,
- * an unsigned segment and the journal's position. Quarantines segments that do not lead to their signed head and keeps the old views of their
- * entries, since these cannot be rebuilt. Throws `DATA_DAMAGED` if it cannot determine where a log ends; `target` is then
- * unusable.
+ * Fills the empty `target` with the data rebuilt from the segments in `source`. Copies quarantine, fork evidence,
+ * retention, an unsigned segment and the journal's position. Quarantines segments that do not lead to their signed head
+ * and keeps the old views of their entries, since these cannot be rebuilt. Throws `DATA_DAMAGED` if it cannot determine
+ * where a log ends; `target` is then unusable.
  */
 export async function rebuild(source: KeyValueReader, target: KeyValueStore, options: RebuildOptions): Promise<void> {
   await requireSchema(target);
@@ -210,8 +210,8 @@ class ViewsRebuild {
   }
 
   /**
-   * Keeps unreadable entries in the views: indexes their ids and keeps the marks of hidden ones. Their postings follow at
-   * the end.
+   * Keeps unreadable entries in the views: indexes their ids and keeps the marks of hidden ones. Their postings follow
+   * at the end.
    */
   async #keepUnread(stretch: Stretch, ordinal: number): Promise<void> {
     const { origin, firstSeq, endSeq } = stretch;

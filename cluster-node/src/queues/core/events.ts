@@ -31,7 +31,10 @@ export type Outcome =
   | { readonly kind: 'reject'; readonly reason: string }
   /** The worker has not started. Another one gets the message immediately, and this attempt does not count. */
   | { readonly kind: 'release' }
-  /** The owner could not read the message, which is damaged or in an archive that does not respond. This attempt does not count either. */
+  /**
+   * The owner could not read the message, which is damaged or in an archive that does not respond. This attempt does
+   * not count either.
+   */
   | { readonly kind: 'unreadable' }
   /** The message does not exist any more, or is not repeated any more. */
   | { readonly kind: 'gone' };
@@ -135,7 +138,10 @@ export type QueueEvent =
     }
   /** Ends a group. A later `define` starts it as a new one. */
   | { readonly type: 'remove'; readonly ticket: number; readonly group: string }
-  /** Delivers every message once more that was published at or after a wall-clock time, besides those that are not settled. */
+  /**
+   * Delivers every message once more that was published at or after a wall-clock time, besides those that are not
+   * settled.
+   */
   | { readonly type: 'replay'; readonly ticket: number; readonly group: string; readonly fromMs: number }
   /** Retention is about to erase these messages, although the group has not settled them. */
   | { readonly type: 'expire'; readonly ticket: number; readonly group: string; readonly places: readonly Place[] };
@@ -154,7 +160,8 @@ export type GroupRequest = Exclude<Extract<QueueEvent, { ticket: number }>, { ty
  * - `no-group`: the group was removed, or there is nothing to remove.
  * - `in-use`: a worker has the job.
  * - `too-many`: too many workers are waiting.
- * - `store-failed`: the disk refused the records, or a dead letter could not be read. The worker still has its messages.
+ * - `store-failed`: the disk refused the records, or a dead letter could not be read. The worker still has its
+ *   messages.
  */
 export type Refusal =
   | 'not-owner'
@@ -171,8 +178,8 @@ export type Refusal =
 /** What a node has to do for its queues. */
 export type QueueEffect =
   /**
-   * Write the records to this node's log, in the order of the effects. Copies of the dead letters come before them, so that no
-   * node has the records without the copies.
+   * Write the records to this node's log, in the order of the effects. Copies of the dead letters come before them, so
+   * that no node has the records without the copies.
    */
   | {
       readonly type: 'write';
@@ -186,11 +193,16 @@ export type QueueEffect =
   | { readonly type: 'leased'; readonly ticket: number; readonly deliveries: readonly Delivery[] }
   /** The result of a `settle` event, in the order of its settlements. */
   | { readonly type: 'settled'; readonly ticket: number; readonly results: readonly SettlementResult[] }
-  /** The result of an `extend` event: for each receipt the remaining time, or 0 if the worker no longer has the message. */
+  /**
+   * The result of an `extend` event: for each receipt the remaining time, or 0 if the worker no longer has the message.
+   */
   | { readonly type: 'extended'; readonly ticket: number; readonly leaseMs: readonly number[] }
   | { readonly type: 'noted'; readonly ticket: number }
   | { readonly type: 'jobs'; readonly ticket: number; readonly states: readonly JobState[] }
-  /** The job of a `cancel-job` event is settled, by this event or before. With `token`, a worker may still have it, under an earlier one. */
+  /**
+   * The job of a `cancel-job` event is settled, by this event or before. With `token`, a worker may still have it,
+   * under an earlier one.
+   */
   | { readonly type: 'job-cancelled'; readonly ticket: number; readonly token: Token | undefined }
   | { readonly type: 'defined'; readonly ticket: number }
   | { readonly type: 'removed'; readonly ticket: number }

@@ -23,11 +23,11 @@ interface Want {
 const maxWants = 1_000;
 
 /**
- * Delivers the messages of a group to the workers that wait for them. A message is read into the `backlog`, is `waiting` until its turn, and is
- * then `inFlight` until its worker `reports` or its lease ends.
+ * Delivers the messages of a group to the workers that wait for them. A message is read into the `backlog`, is
+ * `waiting` until its turn, and is then `inFlight` until its worker `reports` or its lease ends.
  *
- * Only ordered groups write their deliveries down. If the owner of another one dies, the next repeats them, except those that were settled,
- * have failed or were extended.
+ * Only ordered groups write their deliveries down. If the owner of another one dies, the next repeats them, except
+ * those that were settled, have failed or were extended.
  */
 export class GroupQueue {
   readonly ports: GroupPorts;
@@ -80,7 +80,9 @@ export class GroupQueue {
     this.#promised.delete(ticket);
   }
 
-  /** Ends calls whose responses reach no worker, and releases the messages that they got, here or from an earlier owner. */
+  /**
+   * Ends calls whose responses reach no worker, and releases the messages that they got, here or from an earlier owner.
+   */
   abandon(ticket: number, calls: readonly string[], now: Now): void {
     const { state, epoch, effects } = this.ports;
     const isAbandoned = (call: string | undefined): boolean => call !== undefined && calls.includes(call);
@@ -160,8 +162,8 @@ export class GroupQueue {
   }
 
   /**
-   * Workers still wait while the removal of their group is being confirmed, but could not settle a job. A replay would make the leases void that an
-   * ordered group writes down meanwhile.
+   * Workers still wait while the removal of their group is being confirmed, but could not settle a job. A replay would
+   * make the leases void that an ordered group writes down meanwhile.
    */
   get #isHalted(): boolean {
     const { rules, isRemoved } = this.state;
@@ -191,7 +193,9 @@ export class GroupQueue {
     }
   }
 
-  /** Writes the leases down first. The next owner then knows which keys workers have, and need not wait with the others. */
+  /**
+   * Writes the leases down first. The next owner then knows which keys workers have, and need not wait with the others.
+   */
   #promise(ticket: number, messages: readonly Message[], now: Now): void {
     const { state, effects, write } = this.ports;
     for (const { lease } of messages) if (lease !== undefined) lease.isRecorded = true;

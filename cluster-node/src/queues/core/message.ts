@@ -23,8 +23,9 @@ export interface Position extends Place {
   /** The message is delivered again at these times, each time until it is settled. `deliverAtMs` is the first one. */
   readonly repetition?: Repetition | undefined;
   /**
-   * The first entry after the previous message of the group in the same log. Settling the message also covers the entries in
-   * between, which do not concern the group, so that settled messages form few ranges. They must not include settled messages, which a replay may want once more.
+   * The first entry after the previous message of the group in the same log. Settling the message also covers the
+   * entries in between, which do not concern the group, so that settled messages form few ranges. They must not include
+   * settled messages, which a replay may want once more.
    */
   readonly from: number;
   /** The message cannot be read until it is repaired, so only its place is known. */
@@ -32,17 +33,18 @@ export interface Position extends Place {
 }
 
 /**
- * Messages that have their own room in memory, so that a long backlog of one kind does not hide those of another. Lane `scheduled` contains the
- * messages with `deliverAtMs`, lanes 0 to 2 the others by priority. Ordered groups have only `all`.
+ * Messages that have their own room in memory, so that a long backlog of one kind does not hide those of another. Lane
+ * `scheduled` contains the messages with `deliverAtMs`, lanes 0 to 2 the others by priority. Ordered groups have only
+ * `all`.
  */
 export type Lane = Priority | 'scheduled' | 'all';
 
 /** Reads the messages on this node's disk. */
 export interface MessageReader {
   /**
-   * Returns messages of these topics that `after` does not cover, at most `limit`, in topic order. `reached` covers all that were read.
-   * Leaves out settled messages: `settledUntil` returns the first entry of a log, from a place on, that may not be settled. Those that `filter` skips
-   * are returned too, with `isSkipped`.
+   * Returns messages of these topics that `after` does not cover, at most `limit`, in topic order. `reached` covers all
+   * that were read. Leaves out settled messages: `settledUntil` returns the first entry of a log, from a place on, that
+   * may not be settled. Those that `filter` skips are returned too, with `isSkipped`.
    */
   read(
     topics: readonly string[],

@@ -42,7 +42,10 @@ export interface SlotPorts extends Pick<GroupPorts, 'options' | 'reader' | 'resu
   readonly nextCounter: () => number;
 }
 
-/** Serves the groups of a slot for as long as this node owns it under one claim, and keeps the queues of those that are in use. */
+/**
+ * Serves the groups of a slot for as long as this node owns it under one claim, and keeps the queues of those that are
+ * in use.
+ */
 export class OwnedSlot {
   readonly claim: Claim;
   readonly #ports: SlotPorts;
@@ -74,7 +77,9 @@ export class OwnedSlot {
     return this.#queues;
   }
 
-  /** Refuses requests about a group that was removed. Those during a change of its topics or order have to be repeated. */
+  /**
+   * Refuses requests about a group that was removed. Those during a change of its topics or order have to be repeated.
+   */
   serve(request: GroupRequest, now: Now): void {
     const { type, ticket, group } = request;
     const { effects, pending, agenda } = this.#ports;
@@ -102,7 +107,10 @@ export class OwnedSlot {
     if (this.#queues.has(group)) this.#use(group).backlog.grew();
   }
 
-  /** Records that an earlier owner could not confirm can arrive at any time. Changes among them count only if it ran release 0.2.0. */
+  /**
+   * Records that an earlier owner could not confirm can arrive at any time. Changes among them count only if it ran
+   * release 0.2.0.
+   */
   arrivedLate(record: Extract<QueueRecord, { kind: 'change' | 'define' | 'replay' }>, now: Now): void {
     if (record.kind === 'change') {
       const isOpen = record.token.epoch < this.claim.epoch && !this.#ports.known.marks.isObsolete(record);
@@ -188,7 +196,8 @@ export class OwnedSlot {
 
   #readJobs(queue: GroupQueue, ticket: number, jobs: readonly JobQuery[], now: Now): void {
     const { state, exists } = queue;
-    // Loading settles the messages for other groups. That record would start this one, and retention would then wait for it.
+    // Loading settles the messages for other groups. That record would start this one, and retention would then wait
+    // for it.
     if (exists) queue.waiting.load(now);
     const ports: JobStatePorts = {
       ...queue.ports,

@@ -35,11 +35,11 @@ export interface QueuesPorts {
 }
 
 /**
- * The work queues of a node as a state machine, like `Replica`: events go in, effects come out. Times are those of `Now`; its
- * monotonic clock also has to advance while the machine is suspended.
+ * The work queues of a node as a state machine, like `Replica`: events go in, effects come out. Times are those of
+ * `Now`; its monotonic clock also has to advance while the machine is suspended.
  *
- * Every node knows the records and may vote. `Ownership` decides which slots this one owns; an `OwnedSlot` serves the requests about its
- * groups, each with a `GroupQueue`.
+ * Every node knows the records and may vote. `Ownership` decides which slots this one owns; an `OwnedSlot` serves the
+ * requests about its groups, each with a `GroupQueue`.
  *
  * A message of a group is delivered until it is settled, and never after a response has called it settled.
  */
@@ -134,7 +134,10 @@ export class Queues {
     return this.known.groups.names().filter((group) => this.state(group)?.isEmpty === false || hasWorkers(group));
   }
 
-  /** Returns the origin of the node that owns the group, or is about to own it; undefined if the group has never had an owner. */
+  /**
+   * Returns the origin of the node that owns the group, or is about to own it; undefined if the group has never had an
+   * owner.
+   */
   ownerOf(group: string): string | undefined {
     return this.known.board.highest(slotOf(group))?.origin;
   }
@@ -264,7 +267,9 @@ export class Queues {
     else owned.serve(request, now);
   }
 
-  /** An owner that is cut off learns of its successor only from the receipts of that one, and must not call them late. */
+  /**
+   * An owner that is cut off learns of its successor only from the receipts of that one, and must not call them late.
+   */
   #hasSuccessor(claim: Claim, request: GroupRequest, { monotonicMs }: Now): boolean {
     if (!this.known.board.isHighest(claim)) return true;
     if (request.type !== 'settle' && request.type !== 'extend') return false;

@@ -1,4 +1,7 @@
-/** Mixes all requests at random while writes are slow or fail. The simulator covers several nodes, but no changes of a group. */
+/**
+ * Mixes all requests at random while writes are slow or fail. The simulator covers several nodes, but no changes of a
+ * group.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';

@@ -8,7 +8,9 @@ import { costPerMessage, unsettledMessages } from './unsettled-messages.ts';
 
 /** Backlogs up to this length are counted for each report: about 10 ms. */
 const alwaysCounted = 10_000;
-/** The count of a longer one is reused for this long per message, so that counting takes about a hundredth of a core. */
+/**
+ * The count of a longer one is reused for this long per message, so that counting takes about a hundredth of a core.
+ */
 const reuseMsPerMessage = 0.1;
 const maxReuseMs = 60_000;
 

@@ -34,15 +34,21 @@ export interface Backlogs {
   readonly unsettled: number;
   readonly inFlight: number;
   readonly deadLetters: number;
-  /** How long a message has been waiting for a worker, at most. Those of paused groups, and those that wait for a rate limit, do not count. */
+  /**
+   * How long a message has been waiting for a worker, at most. Those of paused groups, and those that wait for a rate
+   * limit, do not count.
+   */
   readonly oldestReadyMs: number;
 }
 
-/** Time between two counts, in milliseconds. Prometheus usually reads metrics four times a minute, and several readers share a count. */
+/**
+ * Time between two counts, in milliseconds. Prometheus usually reads metrics four times a minute, and several readers
+ * share a count.
+ */
 const maxAgeMs = 10_000;
 /**
- * Messages to count at once, so that a long backlog takes at most a few hundredths of a core. Beyond that, each group shows at least
- * `minCounted`.
+ * Messages to count at once, so that a long backlog takes at most a few hundredths of a core. Beyond that, each group
+ * shows at least `minCounted`.
  */
 const maxCounted = 200_000;
 const minCounted = 100;
@@ -57,7 +63,10 @@ const needsWorker: ReadonlySet<WaitingReason['kind']> = new Set(['no-worker', 'i
 /** What the last count found at a group. */
 interface Counted {
   readonly replay: Token;
-  /** When the group was first counted since its last replay. Earlier messages are no sign of trouble while workers process them. */
+  /**
+   * When the group was first counted since its last replay. Earlier messages are no sign of trouble while workers
+   * process them.
+   */
   readonly sinceMs: number;
   readonly first: Waiting | undefined;
 }
@@ -73,7 +82,10 @@ const nothing: Backlogs = { groups: 0, unsettled: 0, inFlight: 0, deadLetters: 0
 export class BacklogFigures {
   readonly #parts: BacklogFiguresParts;
   #counted = new Map<string, Counted>();
-  /** Groups that had settled everything, with `#contentOf` at that time. Most groups are idle, and counting each would read several segments. */
+  /**
+   * Groups that had settled everything, with `#contentOf` at that time. Most groups are idle, and counting each would
+   * read several segments.
+   */
   readonly #finished = new Map<string, string>();
   #last = nothing;
   #countedAtMs = Number.NEGATIVE_INFINITY;
@@ -83,7 +95,10 @@ export class BacklogFigures {
     this.#parts = parts;
   }
 
-  /** Returns the last figures, and counts again in the background if they are old. Readers never wait for a long backlog. */
+  /**
+   * Returns the last figures, and counts again in the background if they are old. Readers never wait for a long
+   * backlog.
+   */
   read(): Backlogs {
     const { driver, clock, logger } = this.#parts;
     if (driver.hasStarted && clock.monotonicMs() - this.#countedAtMs >= maxAgeMs && this.#counting === undefined) {

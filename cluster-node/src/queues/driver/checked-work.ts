@@ -5,9 +5,13 @@ import type { UnfinishedMessage, UnfinishedWork } from '../../storage/retention/
 import type { Place } from '../core/records/records.ts';
 import type { Survey } from './voters.ts';
 
-/** How long the responses of the voters count, in milliseconds. A node that is cut off for longer may miss a new group. */
+/**
+ * How long the responses of the voters count, in milliseconds. A node that is cut off for longer may miss a new group.
+ */
 const validMs = 10_000;
-/** Least time between two questions, in milliseconds: under load, a small size limit always has newer messages to erase. */
+/**
+ * Least time between two questions, in milliseconds: under load, a small size limit always has newer messages to erase.
+ */
 const pauseMs = 500;
 
 export interface CheckedWorkParts {
@@ -29,8 +33,9 @@ interface Check extends Survey {
 }
 
 /**
- * Keeps retention from erasing the jobs of groups that this node does not know yet, because it is behind. A majority of the voters has the
- * definition of each group, so a node that has what they had after a message was published knows all groups that were waiting for it.
+ * Keeps retention from erasing the jobs of groups that this node does not know yet, because it is behind. A majority of
+ * the voters has the definition of each group, so a node that has what they had after a message was published knows all
+ * groups that were waiting for it.
  */
 export class CheckedWork implements UnfinishedWork {
   readonly #parts: CheckedWorkParts;

@@ -12,8 +12,8 @@ import type { CompleteEntry } from '../../storage/views/stored-entry.ts';
 import type { DeadLetter } from '../core/events.ts';
 
 /**
- * Returns the copy of a message for the dead-letter topic of its group. If the message has so many headers that those about the failure
- * would exceed the limit, its last ones are left out; the copy names the original.
+ * Returns the copy of a message for the dead-letter topic of its group. If the message has so many headers that those
+ * about the failure would exceed the limit, its last ones are left out; the copy names the original.
  */
 export function deadLetterDraft(
   { group, reason, attempts, runMs }: DeadLetter,

@@ -13,15 +13,21 @@ export interface DepthEstimateParts {
   readonly onError: (error: unknown) => void;
 }
 
-/** Time between two counts in milliseconds, and more for each message, so that counting takes at most about a twentieth of a core. */
+/**
+ * Time between two counts in milliseconds, and more for each message, so that counting takes at most about a twentieth
+ * of a core.
+ */
 const restMs = 10;
 const restMsPerMessage = 0.02;
-/** Longest time for which publishes wait for one count, in milliseconds. Those of other callers can be in the same request. */
+/**
+ * Longest time for which publishes wait for one count, in milliseconds. Those of other callers can be in the same
+ * request.
+ */
 const maxWaitMs = 50;
 
 /**
- * How many messages a group has not settled, as far as this node knows: its last count, and what has come since. Settlements only lower the
- * true number, so nothing has to be counted while there is much room.
+ * How many messages a group has not settled, as far as this node knows: its last count, and what has come since.
+ * Settlements only lower the true number, so nothing has to be counted while there is much room.
  */
 export class DepthEstimate {
   /** Messages that this node has accepted, and is still writing. */
@@ -51,7 +57,10 @@ export class DepthEstimate {
     this.#arrived++;
   }
 
-  /** Counts once more if `coming` messages would use half of the room that the last count found. Returns a promise if they should wait for it. */
+  /**
+   * Counts once more if `coming` messages would use half of the room that the last count found. Returns a promise if
+   * they should wait for it.
+   */
   refresh(coming: number): Promise<void> | undefined {
     const { rules, replay } = this.#state;
     const isOutdated = this.#basis?.rules !== rules || this.#basis.replay !== replay;

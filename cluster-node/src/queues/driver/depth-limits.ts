@@ -16,7 +16,10 @@ type Message = Pick<EntryDraft, 'topic' | 'key' | 'author' | 'headers'>;
 /** A refusal costs little, and a queue whose workers are fast should not run empty meanwhile. */
 const retryAfterSeconds = 1;
 
-/** Refuses new messages for groups that have `maxDepth` unsettled ones. Each node decides by what it has on its disk, without asking others. */
+/**
+ * Refuses new messages for groups that have `maxDepth` unsettled ones. Each node decides by what it has on its disk,
+ * without asking others.
+ */
 export class DepthLimits implements Admission {
   /** Messages that were refused since this node started. */
   refused = 0;
@@ -47,7 +50,8 @@ export class DepthLimits implements Admission {
     for (const [i, draft] of drafts.entries()) {
       if (isExempt(draft)) continue;
       const estimates = this.#estimatesFor(draft);
-      // A later message of the topic is refused even if it is no job. The sender would otherwise publish it before the refused one.
+      // A later message of the topic is refused even if it is no job. The sender would otherwise publish it before the
+      // refused one.
       if (topics.has(draft.topic) || estimates.some(({ room }) => room <= 0)) {
         refused.push(i);
         topics.add(draft.topic);

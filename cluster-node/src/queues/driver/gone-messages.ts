@@ -30,9 +30,9 @@ export function isGone(stored: Stored, group: string, { origin, seq }: Place, ru
 }
 
 /**
- * Whether a newer message with its key has replaced a repeated one for this group. This is how clients change or end a repetition. An unchanged
- * message replaces only the runs after its publication, where its own begin. While the answer is in damaged data, the repetition continues,
- * because its end is final.
+ * Whether a newer message with its key has replaced a repeated one for this group. This is how clients change or end a
+ * repetition. An unchanged message replaces only the runs after its publication, where its own begin. While the answer
+ * is in damaged data, the repetition continues, because its end is final.
  */
 function isReplaced({ store, views }: Stored, group: string, repeated: LocalEntry, runMs: number): boolean {
   const { topic, key } = repeated;

@@ -50,8 +50,9 @@ export class GroupReports {
   }
 
   /**
-   * Returns the groups in the log whose names follow `after`, without removed ones. Those of dead letters are part of the groups that they belong
-   * to. Only its owner knows a group that has nothing but workers, and the list must be the same at every node.
+   * Returns the groups in the log whose names follow `after`, without removed ones. Those of dead letters are part of
+   * the groups that they belong to. Only its owner knows a group that has nothing but workers, and the list must be the
+   * same at every node.
    */
   async list({ limit, after = '' }: ListPart, isVisible: GroupFilter): Promise<GroupList> {
     const all = this.#parts.driver.queues.groups();

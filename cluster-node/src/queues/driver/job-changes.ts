@@ -6,7 +6,10 @@ import type { LogRanges, Place, QueueRecord } from '../core/records/records.ts';
 
 /** Groups whose jobs have readers. A group is forgotten after a minute without a request, which takes at most 25 s. */
 const followed = { max: 10_000, ttl: 60_000, updateAgeOnGet: true } as const;
-/** Jobs of a group that are watched at once, about 200 bytes each. Beyond that, readers start over, which drops those that have left. */
+/**
+ * Jobs of a group that are watched at once, about 200 bytes each. Beyond that, readers start over, which drops those
+ * that have left.
+ */
 const maxWatched = 200_000;
 /** Changes that wait for a BFF. One that is further behind reads all its jobs again. */
 const maxChanged = 10_000;
@@ -86,7 +89,10 @@ class GroupChanges {
   }
 }
 
-/** Tells BFFs which of the jobs that their clients wait for have to be read again. Groups without such jobs cost nothing. */
+/**
+ * Tells BFFs which of the jobs that their clients wait for have to be read again. Groups without such jobs cost
+ * nothing.
+ */
 export class JobChanges {
   readonly #groups = new LRUCache<string, GroupChanges>(followed);
 

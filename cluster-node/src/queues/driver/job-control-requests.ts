@@ -28,7 +28,10 @@ export interface JobControlParts {
   readonly readJob: (group: string, delivery: Delivery) => Promise<Job | undefined>;
 }
 
-/** Time after which a request that waits for cancellations checks whether this node still owns the group, in milliseconds. */
+/**
+ * Time after which a request that waits for cancellations checks whether this node still owns the group, in
+ * milliseconds.
+ */
 const ownerCheckMs = 2_000;
 
 /** Serves the requests about single jobs at this node. */

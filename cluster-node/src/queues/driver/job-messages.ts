@@ -20,7 +20,10 @@ export type Found<Entry extends StoredEntry> = Entry | 'damaged' | undefined;
 /** Reads the messages that are being delivered: from memory, the disk or the archive. */
 export class JobMessages {
   readonly #parts: JobMessagesParts;
-  /** From a failed fetch until the next successful one. Workers do not wait for the archive then, so that they get the other messages. */
+  /**
+   * From a failed fetch until the next successful one. Workers do not wait for the archive then, so that they get the
+   * other messages.
+   */
   #isArchiveDown = false;
 
   constructor(parts: JobMessagesParts) {

@@ -19,7 +19,10 @@ const noJobReasons = {
 } as const;
 type NoJob = keyof typeof noJobReasons | 'unknown' | 'erased';
 
-/** Finds a job of a group by its id, or returns why there is none. A message that the caller may not see is `unknown`. Throws `DataDamage`. */
+/**
+ * Finds a job of a group by its id, or returns why there is none. A message that the caller may not see is `unknown`.
+ * Throws `DataDamage`.
+ */
 export function findJob(
   { views, store }: { readonly views: JobViews; readonly store: KeyValueReader },
   group: string,

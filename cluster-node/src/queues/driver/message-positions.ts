@@ -27,14 +27,14 @@ import { entriesBefore, startAfter, topicAmong, walkUnsettled } from './topic-wa
 export type EntryReader = (origin: string, firstSeq: number, seq: number) => LocalEntry | undefined;
 
 /**
- * Messages to look at, backwards, for the one before in the same log. Further back it would cost more than the range that it saves: see
- * `Position.from`.
+ * Messages to look at, backwards, for the one before in the same log. Further back it would cost more than the range
+ * that it saves: see `Position.from`.
  */
 const maxLookBack = 4_096;
 
 /**
- * Reads messages for the work queues from the topics' postings, so that other topics in the same logs cost nothing. New messages of groups that
- * have read everything else come from memory.
+ * Reads messages for the work queues from the topics' postings, so that other topics in the same logs cost nothing. New
+ * messages of groups that have read everything else come from memory.
  */
 export class MessagePositions implements MessageReader {
   readonly #reader: KeyValueReader;

@@ -40,7 +40,10 @@ export interface OpenQueues {
   readonly checkedWork: UnfinishedWork;
 }
 
-/** Connects the work queues to a node. Returns undefined if no voters are configured. Throws `DATA_DIR_UNUSABLE` or `DISK_FULL`. */
+/**
+ * Connects the work queues to a node. Returns undefined if no voters are configured. Throws `DATA_DIR_UNUSABLE` or
+ * `DISK_FULL`.
+ */
 export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts): OpenQueues | undefined {
   const { name, dataDir } = settings;
   const { voters, leaseMs } = settings.queues;

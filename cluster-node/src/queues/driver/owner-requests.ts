@@ -13,15 +13,18 @@ interface OwnerRequestsParts {
 /** How long a request waits for an owner at least. The first owner of a group needs some milliseconds. */
 const ownerWaitMs = 2_000;
 /**
- * Time between two attempts of a request that found no owner, at first and at most: the first owner of a group needs some milliseconds, a
- * new one seconds.
+ * Time between two attempts of a request that found no owner, at first and at most: the first owner of a group needs
+ * some milliseconds, a new one seconds.
  */
 const firstRetryMs = 5;
 const retryMs = 100;
 /** How long a response waits until enough voters have its records. BFFs wait for 10 s. */
 const confirmationMs = 8_000;
 
-/** Sends requests that only the owner of a group can serve to the core. Waits while there is no owner, and throws refusals as errors for callers. */
+/**
+ * Sends requests that only the owner of a group can serve to the core. Waits while there is no owner, and throws
+ * refusals as errors for callers.
+ */
 export class OwnerRequests {
   readonly #parts: OwnerRequestsParts;
 
@@ -54,7 +57,10 @@ export class OwnerRequests {
     return promise;
   }
 
-  /** Waits while the group has no owner, for `waitMs` or a little longer. The only refusal that it returns is `abandoned`. */
+  /**
+   * Waits while the group has no owner, for `waitMs` or a little longer. The only refusal that it returns is
+   * `abandoned`.
+   */
   async request(request: () => QueueRequest, waitMs: number, signals: readonly AbortSignal[]): Promise<QueueResponse> {
     const startedMs = performance.now();
     for (let retry = 0; ; retry++) {
@@ -91,8 +97,8 @@ export class OwnerRequests {
   }
 
   /**
-   * The node that should own a group has to be the first to claim it: if another one did, the group would change its owner immediately, and
-   * its workers would wait for two seconds.
+   * The node that should own a group has to be the first to claim it: if another one did, the group would change its
+   * owner immediately, and its workers would wait for two seconds.
    */
   #requireFirstOwner(group: string): void {
     const { available, nodeName, queues } = this.#parts.driver;

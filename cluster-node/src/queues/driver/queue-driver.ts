@@ -53,7 +53,10 @@ export interface QueueNode {
   members(): readonly MemberDigest[];
   /** How many entries of this node's log the member with this origin has on disk. */
   heldBy(origin: string): number;
-  /** Appends entries to this node's log, all or none, in the order of the calls. Resolves with the size that includes them. */
+  /**
+   * Appends entries to this node's log, all or none, in the order of the calls. Resolves with the size that includes
+   * them.
+   */
   append(drafts: readonly EntryDraft[]): Promise<number>;
   suspect(damage: DataDamage): void;
   readonly bodies: Bodies;
@@ -78,15 +81,22 @@ export interface QueueDriverParts {
   readonly logger: Logger;
 }
 
-/** How long the agreement of a voter lasts. Shorter: other nodes take over sooner, but short pauses of a node cost its groups. */
+/**
+ * How long the agreement of a voter lasts. Shorter: other nodes take over sooner, but short pauses of a node cost its
+ * groups.
+ */
 const voteMs = 2_000;
 /** The longest time for which a worker can have a message. */
 const maxLeaseMs = 12 * 3_600_000;
 /** The delay after the first failed attempt. */
 const retryMs = 1_000;
-/** Records of a group between two checkpoints. Fewer: a checkpoint is as long as the records of all unsettled messages. */
+/**
+ * Records of a group between two checkpoints. Fewer: a checkpoint is as long as the records of all unsettled messages.
+ */
 const checkpointEvery = 1_000;
-/** Time between two reviews of the members. A node that died is noticed after two seconds, so more often would not help. */
+/**
+ * Time between two reviews of the members. A node that died is noticed after two seconds, so more often would not help.
+ */
 const reviewMs = 200;
 /** Time after which records that could not be read are tried again. Repairs take seconds. */
 const reloadMs = 5_000;
@@ -160,7 +170,10 @@ export class QueueDriver implements Stoppable {
     return this.#queues !== undefined;
   }
 
-  /** Whether this voter still reads the records, or asks the other voters for the first time. Until that ends, no other voter should be restarted. */
+  /**
+   * Whether this voter still reads the records, or asks the other voters for the first time. Until that ends, no other
+   * voter should be restarted.
+   */
   get isAboutToVote(): boolean {
     const { name, voters } = this.#parts.options;
     // A repair may need other nodes, whose start must not wait for it.
@@ -255,7 +268,10 @@ export class QueueDriver implements Stoppable {
     if (topics.has(erasuresTopic)) this.#noteErasures(segments);
   }
 
-  /** Call this when the end of a forked log was removed. `adopted` are the segments in its place, which are part of no commit. */
+  /**
+   * Call this when the end of a forked log was removed. `adopted` are the segments in its place, which are part of no
+   * commit.
+   */
   logReplaced(origin: string, adopted: readonly CheckedSegment[]): void {
     this.committed(adopted);
     const size = this.#parts.node.flushed().get(origin) ?? 0;
@@ -275,7 +291,10 @@ export class QueueDriver implements Stoppable {
     });
   }
 
-  /** Resolves with the response of the core. If one of the signals is aborted before, a worker that waits for messages gets none. */
+  /**
+   * Resolves with the response of the core. If one of the signals is aborted before, a worker that waits for messages
+   * gets none.
+   */
   request(request: QueueRequest, ...signals: readonly AbortSignal[]): Promise<QueueResponse> {
     const ticket = ++this.#ticket;
     const { promise, resolve } = Promise.withResolvers<QueueResponse>();
@@ -295,7 +314,10 @@ export class QueueDriver implements Stoppable {
     });
   }
 
-  /** Lets other voters take over the groups of this node, which is about to stop. Their workers keep their jobs and hardly notice. */
+  /**
+   * Lets other voters take over the groups of this node, which is about to stop. Their workers keep their jobs and
+   * hardly notice.
+   */
   async handOver(): Promise<void> {
     if (this.#queues?.isOwner !== true || this.#available.length < 2) return;
     this.#isLeaving = true;

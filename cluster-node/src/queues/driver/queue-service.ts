@@ -50,16 +50,19 @@ export interface JobControl {
 }
 
 /**
- * The work queues of a node for the HTTP layer. Only the owner of a group can serve it: the methods throw `NOT_OWNER` with its name,
- * `NO_QUORUM` if this node reaches too few voters, and `UNAVAILABLE` while the group has no owner.
+ * The work queues of a node for the HTTP layer. Only the owner of a group can serve it: the methods throw `NOT_OWNER`
+ * with its name, `NO_QUORUM` if this node reaches too few voters, and `UNAVAILABLE` while the group has no owner.
  */
 export interface QueueService {
-  /** Whether this node is a voter that still reads the records of the queues, or asks the other voters for the first time. */
+  /**
+   * Whether this node is a voter that still reads the records of the queues, or asks the other voters for the first
+   * time.
+   */
   readonly isAboutToVote: boolean;
   readonly control: JobControl;
   /**
-   * Returns the topics that a group reads, as far as this node knows; none if it was removed. `ifNew`: those with which it is about to be
-   * defined, unless it exists. Waits a little for a node that is starting.
+   * Returns the topics that a group reads, as far as this node knows; none if it was removed. `ifNew`: those with which
+   * it is about to be defined, unless it exists. Waits a little for a node that is starting.
    */
   topicsOf(group: string, ifNew?: readonly string[]): Promise<readonly string[]>;
   /** `principal` names the worker in the reports of the group, also in the next two methods. */
@@ -69,7 +72,10 @@ export interface QueueService {
   reportProgress(group: string, request: ProgressRequest): Promise<void>;
   /** Returns a status for each id. Only results that every later owner shows too are returned. */
   readJobs(group: string, ids: readonly string[], isVisible: JobFilter): Promise<JobStatus[]>;
-  /** Returns the jobs that have changed since `readJobs` returned them, as soon as there are any. `after`: the cursor of the last response. */
+  /**
+   * Returns the jobs that have changed since `readJobs` returned them, as soon as there are any. `after`: the cursor of
+   * the last response.
+   */
   jobChanges(
     group: string,
     after: string | undefined,

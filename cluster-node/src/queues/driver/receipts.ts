@@ -5,8 +5,8 @@ import type { Token } from '../core/records/records.ts';
 const attemptLimit = limits.attempts + 1;
 
 /**
- * The receipt of a delivery as text, which clients send back. The last number contains the attempt and, for repeated jobs, the time of the
- * run in seconds.
+ * The receipt of a delivery as text, which clients send back. The last number contains the attempt and, for repeated
+ * jobs, the time of the run in seconds.
  */
 export function receiptText({ origin, seq, token, attempt, runMs = 0 }: Receipt): string {
   const last = Math.floor(runMs / 1_000) * attemptLimit + attempt;
@@ -22,7 +22,10 @@ export function parseReceipt(text: string): Receipt {
   return runMs === 0 ? receipt : { ...receipt, runMs };
 }
 
-/** Deliveries that one owner can number. At a million per second, that is enough for 12 days, after which a restart is harmless. */
+/**
+ * Deliveries that one owner can number. At a million per second, that is enough for 12 days, after which a restart is
+ * harmless.
+ */
 const counterBits = 40n;
 
 /** The token as one number, in decimal digits, so that any resource can compare it. */

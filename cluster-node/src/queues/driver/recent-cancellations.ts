@@ -19,7 +19,10 @@ export class RecentCancellations {
     this.#added.emit(eventOf(group));
   }
 
-  /** Returns those with a higher token than `after`. If there are none, waits for one for `waitMs`, or until a signal is aborted. */
+  /**
+   * Returns those with a higher token than `after`. If there are none, waits for one for `waitMs`, or until a signal is
+   * aborted.
+   */
   async after(group: string, after: bigint, waitMs: number, signals: readonly AbortSignal[]): Promise<Cancellation[]> {
     const find = () => (this.#byGroup.get(group) ?? []).filter(({ fencingToken }) => BigInt(fencingToken) > after);
     if (find().length > 0) return find();

@@ -9,7 +9,10 @@ import type { Place } from '../core/records/records.ts';
 
 /** Messages of one group. Workers that are this far behind gain little from memory. */
 const maxMessages = 1_024;
-/** Memory of the messages and of the buffers that contain their bodies, for all groups together: some hundred buffers of the usual size. */
+/**
+ * Memory of the messages and of the buffers that contain their bodies, for all groups together: some hundred buffers of
+ * the usual size.
+ */
 const maxBytes = 16 * 1024 * 1024;
 /** Groups, about 1 KB each. */
 const maxGroups = 1_000;
@@ -27,8 +30,8 @@ interface GroupMessages {
 }
 
 /**
- * Keeps new messages of groups with workers until they are delivered. Most jobs are delivered immediately, and reading them from the disk
- * would take longer than everything else that the group's owner does for them.
+ * Keeps new messages of groups with workers until they are delivered. Most jobs are delivered immediately, and reading
+ * them from the disk would take longer than everything else that the group's owner does for them.
  *
  * A group is identified by its list of topics: the object, not its contents.
  */
@@ -38,7 +41,10 @@ export class RecentMessages {
   /** The sizes of the logs that have grown since the start. */
   readonly #grown = new Map<string, number>();
   readonly #isErased: (id: string) => boolean;
-  /** How many kept messages have their body in each buffer. It stays in memory as a whole until the last one is released. */
+  /**
+   * How many kept messages have their body in each buffer. It stays in memory as a whole until the last one is
+   * released.
+   */
   readonly #buffers = new Map<ArrayBufferLike, number>();
   #bytes = 0;
 
@@ -69,8 +75,8 @@ export class RecentMessages {
   }
 
   /**
-   * Returns all messages of these topics since `after`, in no particular order, with what is covered now. Returns undefined if they have to be read
-   * from the disk.
+   * Returns all messages of these topics since `after`, in no particular order, with what is covered now. Returns
+   * undefined if they have to be read from the disk.
    */
   since(
     topics: readonly string[],

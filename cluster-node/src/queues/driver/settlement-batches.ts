@@ -10,8 +10,9 @@ interface Batch {
 }
 
 /**
- * Settles jobs of several workers together if their requests arrived as one, also those of different callers, which `respondToEach` serves separately.
- * They then share a record in the log, which costs more than a settlement. This delays no request.
+ * Settles jobs of several workers together if their requests arrived as one, also those of different callers, which
+ * `respondToEach` serves separately. They then share a record in the log, which costs more than a settlement. This
+ * delays no request.
  */
 export class SettlementBatches {
   readonly #settle: Settle;

@@ -11,8 +11,9 @@ import type { PlacedRecord } from '../core/records/records.ts';
 const pageEntries = 500;
 
 /**
- * Yields the records of the work queues on disk in pages, between which the node does other work. It may miss records that are committed
- * meanwhile. Throws `DataDamage` if one cannot be read: without it, a settled message would return. Ends early when `stop` is aborted.
+ * Yields the records of the work queues on disk in pages, between which the node does other work. It may miss records
+ * that are committed meanwhile. Throws `DataDamage` if one cannot be read: without it, a settled message would return.
+ * Ends early when `stop` is aborted.
  */
 export async function* readQueueRecords(reader: KeyValueReader, stop: AbortSignal): AsyncGenerator<PlacedRecord[]> {
   for (let after: TopicPlace | undefined; !stop.aborted; await eventLoopRound()) {

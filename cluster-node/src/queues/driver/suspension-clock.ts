@@ -2,17 +2,17 @@ import { uptime } from 'node:os';
 import { type Clock, systemClock } from '@grapevine/shared/ports/clock.ts';
 
 /**
- * Milliseconds for which the difference between the two clocks is reused if the wall clock shows no pause. Half of the time for which the
- * next owner of a group waits in addition.
+ * Milliseconds for which the difference between the two clocks is reused if the wall clock shows no pause. Half of the
+ * time for which the next owner of a group waits in addition.
  */
 const reuseMs = 50;
 /** A larger jump of the wall clock, in milliseconds, may come from a suspension. */
 const maxJumpMs = 2;
 
 /**
- * A clock that also counts while the machine is suspended. `clock.monotonicMs()` does not: after a pause, a node would believe that it
- * still owned queues that another node took over meanwhile. `uptimeMs` does, but reads a file. The wall clock advances with it, so this
- * notices a pause immediately.
+ * A clock that also counts while the machine is suspended. `clock.monotonicMs()` does not: after a pause, a node would
+ * believe that it still owned queues that another node took over meanwhile. `uptimeMs` does, but reads a file. The wall
+ * clock advances with it, so this notices a pause immediately.
  */
 export function countSuspensions(clock: Clock, uptimeMs: () => number): Clock {
   let aheadMs = Number.NEGATIVE_INFINITY;

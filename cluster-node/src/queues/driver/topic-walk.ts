@@ -21,8 +21,9 @@ const maxSettled = 512;
 export type SettledUntil = (place: Place) => number;
 
 /**
- * Like `walkTopics`, without the messages that are settled. Skips long stretches of them, such as those after a job that waits for a year.
- * `next` gets the entry after the previous message of each log, settled or not; it lacks the logs for which that is not known.
+ * Like `walkTopics`, without the messages that are settled. Skips long stretches of them, such as those after a job
+ * that waits for a year. `next` gets the entry after the previous message of each log, settled or not; it lacks the
+ * logs for which that is not known.
  */
 export function* walkUnsettled(
   reader: KeyValueReader,
@@ -85,7 +86,10 @@ export function* walkTopics(
   }
 }
 
-/** Returns which of these topics has a message. Unlike the message itself, this can be read while its segment is damaged. */
+/**
+ * Returns which of these topics has a message. Unlike the message itself, this can be read while its segment is
+ * damaged.
+ */
 export function topicAmong(
   reader: KeyValueReader,
   topics: readonly string[],
@@ -98,7 +102,10 @@ export function topicAmong(
   });
 }
 
-/** A place before all entries that a vector does not cover; undefined if it covers everything. Clock values ascend within a log. */
+/**
+ * A place before all entries that a vector does not cover; undefined if it covers everything. Clock values ascend
+ * within a log.
+ */
 export function startAfter(reader: KeyValueReader, covered: Vector): TopicPlace | undefined {
   let start: bigint | undefined;
   for (const { head } of readHeads(reader)) {
@@ -114,8 +121,8 @@ export function startAfter(reader: KeyValueReader, covered: Vector): TopicPlace 
 }
 
 /**
- * Returns how many entries of a log come before a clock value, considering only the first `size`. Undefined if the log cannot be read
- * now.
+ * Returns how many entries of a log come before a clock value, considering only the first `size`. Undefined if the log
+ * cannot be read now.
  */
 export function entriesBefore(reader: KeyValueReader, origin: string, size: number, hlc: bigint): number | undefined {
   let [low, high] = [0, size];

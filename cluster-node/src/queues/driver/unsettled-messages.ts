@@ -13,7 +13,10 @@ import { startAfter, walkUnsettled } from './topic-walk.ts';
 const sliceSize = 4_096;
 /** A filter needs the message itself instead of its posting, which takes about this many times as long. */
 const filterCost = 16;
-/** Messages that one walk compares with a filter, in about a second. Later ones count as waiting, so that a report comes in time. */
+/**
+ * Messages that one walk compares with a filter, in about a second. Later ones count as waiting, so that a report comes
+ * in time.
+ */
 const maxFiltered = 50_000;
 
 export interface UnsettledMessage extends PostedMessage {
@@ -26,7 +29,10 @@ export function costPerMessage({ rules }: GroupState): number {
   return rules.filter === undefined ? 1 : filterCost;
 }
 
-/** The messages that a group has not settled, in topic order, from the disk. Any node can tell, not only the owner of the group. */
+/**
+ * The messages that a group has not settled, in topic order, from the disk. Any node can tell, not only the owner of
+ * the group.
+ */
 export async function* unsettledMessages(
   reader: KeyValueReader,
   state: GroupState,

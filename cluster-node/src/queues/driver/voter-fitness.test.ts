@@ -4,7 +4,10 @@ import { VoterFitness } from './voter-fitness.ts';
 
 const names = ['a', 'b', 'c'];
 
-/** Lets three voters ask each other for `ms`. `cuts` has requests that fail, such as `ab` from a to b. Returns whom each considers fit. */
+/**
+ * Lets three voters ask each other for `ms`. `cuts` has requests that fail, such as `ab` from a to b. Returns whom each
+ * considers fit.
+ */
 function votersAfter(ms, { cuts = [], full = [] }, voters = names.map((name) => new VoterFitness(name, names))) {
   const doubtsOf = (i, nowMs) => voters[i].ownDoubts(!full.includes(names[i]), nowMs);
   for (let nowMs = 0; nowMs <= ms; nowMs += 500) {

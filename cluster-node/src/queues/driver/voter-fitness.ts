@@ -3,12 +3,16 @@ import { majorityOf } from '../core/ownership/voter.ts';
 /** How long requests to a voter fail before it counts as unreachable: as long as the agreement of a voter lasts. */
 const patienceMs = 2_000;
 
-/** The voters that one voter considers unfit to own groups. It names itself if it cannot write, or reaches too few of the others. */
+/**
+ * The voters that one voter considers unfit to own groups. It names itself if it cannot write, or reaches too few of
+ * the others.
+ */
 export type Doubts = readonly string[];
 
 /**
- * Decides which voters are fit to own groups, although all of them gossip: one may have a full disk, or a firewall in front of its HTTP port. Voters exchange
- * their doubts, so that they come to the same result. If they did not, they would take groups from each other without end.
+ * Decides which voters are fit to own groups, although all of them gossip: one may have a full disk, or a firewall in
+ * front of its HTTP port. Voters exchange their doubts, so that they come to the same result. If they did not, they
+ * would take groups from each other without end.
  */
 export class VoterFitness {
   readonly #name: string;
@@ -52,7 +56,10 @@ export class VoterFitness {
     return isAble && !isCutOff ? unreachable : [this.#name, ...unreachable];
   }
 
-  /** Returns those of the running voters that neither doubt themselves nor are doubted by all others. `own`: the doubts of this node. */
+  /**
+   * Returns those of the running voters that neither doubt themselves nor are doubted by all others. `own`: the doubts
+   * of this node.
+   */
   fitAmong(running: readonly string[], own: Doubts): string[] {
     const heard = running.filter((voter) => voter !== this.#name && !own.includes(voter));
     const all = new Map([[this.#name, own], ...heard.map((voter) => [voter, this.#doubts.get(voter) ?? []] as const)]);

@@ -17,7 +17,10 @@ export interface Vote extends VoteResponse {
   readonly knowsOrderAcrossAuthors?: boolean | undefined;
 }
 
-/** Returns the vote of a member; undefined if it belongs to a release without work queues. Rejects if it does not respond in time. */
+/**
+ * Returns the vote of a member; undefined if it belongs to a release without work queues. Rejects if it does not
+ * respond in time.
+ */
 export type AskVoter = (voter: MemberDigest, request: VoteQuestion, timeoutMs: number) => Promise<Vote | undefined>;
 
 /** What the other voters have on disk. */
@@ -46,14 +49,19 @@ export interface VotersParts {
 
 /** How long a response to a request can be useful. */
 const timeoutMs = 2_000;
-/** Time between two questions to a voter that has not voted since its start, for example because its release has no work queues. */
+/**
+ * Time between two questions to a voter that has not voted since its start, for example because its release has no work
+ * queues.
+ */
 const probeMs = 10_000;
 /** The same for a voter that abstains or is in doubt, which usually ends within a second. */
 const doubtProbeMs = 200;
 /** The same between voters in a healthy cluster, if they have no claims to ask about. */
 const watchMs = 1_000;
 
-/** Calls the other voters, and knows which of them can own groups. Owners are always voters, so their number is limited. */
+/**
+ * Calls the other voters, and knows which of them can own groups. Owners are always voters, so their number is limited.
+ */
 export class Voters {
   readonly #parts: VotersParts;
   /** For each voter that has voted, the start of its process: the next one may run another release. */
@@ -118,7 +126,10 @@ export class Voters {
     );
   }
 
-  /** Whether each running voter has responded or failed to. Until then, `available` lacks voters only because this node has just started. */
+  /**
+   * Whether each running voter has responded or failed to. Until then, `available` lacks voters only because this node
+   * has just started.
+   */
   get hasTriedAll(): boolean {
     return this.others().every(({ name, state }) => state !== 'alive' || this.#tried.has(name));
   }

@@ -17,9 +17,14 @@ interface Worker {
   readonly seconds: (Attempts & { readonly second: number })[];
 }
 
-/** Any number of principals can name any number of groups. Beyond this limit, the worker with the oldest request is forgotten. */
+/**
+ * Any number of principals can name any number of groups. Beyond this limit, the worker with the oldest request is
+ * forgotten.
+ */
 const maxWorkers = 10_000;
-/** Workers that the report of a group names, so that a list of 100 groups stays small. Its totals include the others. */
+/**
+ * Workers that the report of a group names, so that a list of 100 groups stays small. Its totals include the others.
+ */
 const maxReported = 20;
 const keptSeconds = 60;
 

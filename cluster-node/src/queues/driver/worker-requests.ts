@@ -89,7 +89,8 @@ export class WorkerRequests implements QueueService {
     if (!driver.hasStarted) await this.#owner.waitForStart();
     const state = driver.queues.state(group);
     const exists = state?.isNew === false;
-    // The owner may have confirmed a definition that has not arrived here. Without it, the caller would be refused for the wrong topics.
+    // The owner may have confirmed a definition that has not arrived here. Without it, the caller would be refused for
+    // the wrong topics.
     if (!exists) this.#owner.requireNoOtherOwner(group);
     return (exists ? undefined : ifNew) ?? state?.rules.topics ?? [group];
   }

@@ -22,11 +22,12 @@ export type NewestClosing = Readonly<OriginSize>;
 export type SizeOf = (origin: string) => number;
 
 /**
- * The logs of nodes that are gone. Vectors name them together, by the last record of a chain in which each record closes some more. So the length
- * of vectors depends on the number of nodes, not on how many have been replaced.
+ * The logs of nodes that are gone. Vectors name them together, by the last record of a chain in which each record
+ * closes some more. So the length of vectors depends on the number of nodes, not on how many have been replaced.
  *
- * Closing a log does not end it: a closing only says how many entries it had. If its node returns and writes more, vectors name the log again.
- * Therefore nothing depends on whether the node is really gone, and two nodes that write closings at the same time do no harm.
+ * Closing a log does not end it: a closing only says how many entries it had. If its node returns and writes more,
+ * vectors name the log again. Therefore nothing depends on whether the node is really gone, and two nodes that write
+ * closings at the same time do no harm.
  */
 export class ClosedLogs {
   readonly #flushedSize: SizeOf;
@@ -88,7 +89,10 @@ export class ClosedLogs {
     return summary;
   }
 
-  /** Returns a vector that covers the same, with an entry for each log. Closings that this node does not know stay in it. */
+  /**
+   * Returns a vector that covers the same, with an entry for each log. Closings that this node does not know stay in
+   * it.
+   */
   expand(vector: Vector): Vector {
     const closings = Array.from(vector, ([origin, size]) => this.#known.get(keyOf(origin, size)));
     if (closings.every((closing) => closing === undefined)) return vector;
@@ -100,8 +104,9 @@ export class ClosedLogs {
   }
 
   /**
-   * Returns the vector without logs that its closing covers, if that is the newest one and no other. A log that is then missing has been
-   * read as far as `closed` says. Returns undefined for vectors with other closings that this node knows.
+   * Returns the vector without logs that its closing covers, if that is the newest one and no other. A log that is then
+   * missing has been read as far as `closed` says. Returns undefined for vectors with other closings that this node
+   * knows.
    */
   withNewest(vector: Vector): Map<string, number> | undefined {
     const rest = new Map<string, number>();
@@ -118,7 +123,10 @@ export class ClosedLogs {
     return this.#known.has(keyOf(origin, size));
   }
 
-  /** Whether `vector`, which names each log, includes everything that `required` covers. This node must have flushed `vector`. */
+  /**
+   * Whether `vector`, which names each log, includes everything that `required` covers. This node must have flushed
+   * `vector`.
+   */
   covers(vector: Vector, required: Vector): boolean {
     for (const [origin, size] of required) {
       if ((vector.get(origin) ?? 0) < size && !this.knows({ origin, size })) return false;
@@ -127,8 +135,8 @@ export class ClosedLogs {
   }
 
   /**
-   * Returns logs in the order in which readers should get them: closed ones first, in the order of the closings. A vector in the middle of them
-   * then names few logs.
+   * Returns logs in the order in which readers should get them: closed ones first, in the order of the closings. A
+   * vector in the middle of them then names few logs.
    */
   inOrder<Log extends { readonly origin: string }>(logs: readonly Log[]): readonly Log[] {
     if (this.#sizes.size === 0) return logs;
@@ -138,9 +146,9 @@ export class ClosedLogs {
   }
 
   /**
-   * Returns the closing that the next one of `writer` continues, and what is closed up to there. The later of two closings of one writer must cover
-   * the earlier one, because tokens are combined by taking the higher number. Returns undefined while an earlier one cannot be used, because this
-   * node has lost some of what it closes.
+   * Returns the closing that the next one of `writer` continues, and what is closed up to there. The later of two
+   * closings of one writer must cover the earlier one, because tokens are combined by taking the higher number. Returns
+   * undefined while an earlier one cannot be used, because this node has lost some of what it closes.
    */
   continuedBy(writer: string): { readonly previous: LogPosition | undefined; readonly closed: Vector } | undefined {
     if (this.#waiting.values().some((entries) => entries.some(({ origin }) => origin === writer))) return undefined;
@@ -151,8 +159,8 @@ export class ClosedLogs {
   }
 
   /**
-   * Notes that other nodes have the first `size` entries of this node's own log, that of `writer`. Vectors name its closings only up to there: if its
-   * disk were lost, no node would understand the tokens of its clients.
+   * Notes that other nodes have the first `size` entries of this node's own log, that of `writer`. Vectors name its
+   * closings only up to there: if its disk were lost, no node would understand the tokens of its clients.
    */
   copied(writer: string, size: number): void {
     this.#copied = { writer, size };

@@ -12,7 +12,8 @@ const headerBytes = 2 + 1 + originLength + 6;
 const logBytes = originLength + 6;
 
 /**
- * Logs in one closing: a reader that is in the middle of them has a token with an entry for each, so that it takes at most 1,000 characters.
+ * Logs in one closing: a reader that is in the middle of them has a token with an entry for each, so that it takes at
+ * most 1,000 characters.
  */
 export const maxLogsPerClosing = 32;
 
@@ -24,8 +25,8 @@ export interface ClosingRecord {
 }
 
 /**
- * Returns a record with the body `0xff · version u8 = 1 · hasPrevious u8 (0 or 1) · previous (origin 16 · seq u48)`, and for each log `origin 16 ·
- * size u48`. Without a previous closing, its place is 0.
+ * Returns a record with the body `0xff · version u8 = 1 · hasPrevious u8 (0 or 1) · previous (origin 16 · seq
+ * u48)`, and for each log `origin 16 · size u48`. Without a previous closing, its place is 0.
  */
 export function closingRecord(author: string, { previous, logs }: ClosingRecord): EntryDraft {
   const writer = new ByteWriter(headerBytes + logs.length * logBytes);

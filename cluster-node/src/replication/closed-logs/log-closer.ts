@@ -9,8 +9,8 @@ import { type ClosingRecord, closingRecord, maxLogsPerClosing } from './closing-
 /** Time between two searches for logs to close, in milliseconds. */
 const everyMs = 5_000;
 /**
- * Logs of nodes that are gone before they are closed. Until then, each takes 30 characters in tokens and 22 bytes in datagrams. With fewer, most
- * clusters would never need a closing, and the records would cost more than they save.
+ * Logs of nodes that are gone before they are closed. Until then, each takes 30 characters in tokens and 22 bytes in
+ * datagrams. With fewer, most clusters would never need a closing, and the records would cost more than they save.
  */
 const fewestLogs = 16;
 
@@ -24,8 +24,9 @@ export interface LogCloserParts {
 }
 
 /**
- * Closes the logs of nodes that are gone: dead or left for so long that the cluster has forgotten them, or replaced by a node with the same name.
- * One of the members does it for all. If two do because they do not know of each other, only a few bytes are wasted.
+ * Closes the logs of nodes that are gone: dead or left for so long that the cluster has forgotten them, or replaced by
+ * a node with the same name. One of the members does it for all. If two do because they do not know of each other, only
+ * a few bytes are wasted.
  */
 export class LogCloser implements Stoppable {
   readonly name = 'log closer';

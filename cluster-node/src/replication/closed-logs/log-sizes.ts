@@ -2,8 +2,8 @@ import { covers, type Vector } from '@grapevine/shared/contracts/positions/consi
 import type { ClosedLogs, NewestClosing } from './closed-logs.ts';
 
 /**
- * The sizes of a node's logs, as a vector with an entry for each log and as one that names closed logs together. Both are kept up to date, so reading
- * the second one takes the same time however many logs are closed.
+ * The sizes of a node's logs, as a vector with an entry for each log and as one that names closed logs together. Both
+ * are kept up to date, so reading the second one takes the same time however many logs are closed.
  */
 export class LogSizes {
   readonly #closedLogs: ClosedLogs;
@@ -39,7 +39,9 @@ export class LogSizes {
     return this.summary() === this.#summary ? this.#closing : undefined;
   }
 
-  /** The vector with one entry for all closed logs. It changes with the logs, so copy it before you wait for anything. */
+  /**
+   * The vector with one entry for all closed logs. It changes with the logs, so copy it before you wait for anything.
+   */
   summary(): Vector {
     const { newest, closed } = this.#closedLogs;
     if (newest !== this.#closing) {

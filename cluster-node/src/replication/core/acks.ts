@@ -47,8 +47,9 @@ interface Waiting {
  */
 const maxWaiting = 4_096;
 /**
- * Longest wait for the owners of idempotency keys after enough nodes have the messages, in milliseconds. Live nodes report within a few
- * milliseconds. A node that has just died never does; it counts as suspect after about this time, which also ends the wait.
+ * Longest wait for the owners of idempotency keys after enough nodes have the messages, in milliseconds. Live nodes
+ * report within a few milliseconds. A node that has just died never does; it counts as suspect after about this time,
+ * which also ends the wait.
  */
 const maxKeyWaitMs = 2_000;
 

@@ -7,7 +7,8 @@ import type { PlacedPublish, Writer } from './writer.ts';
  */
 const maxInFlight = 2;
 /**
- * While a commit is in progress, the next one waits for at least this many bytes. A write costs the processor as much as some 10 KB of messages.
+ * While a commit is in progress, the next one waits for at least this many bytes. A write costs the processor as much
+ * as some 10 KB of messages.
  */
 const worthwhileBytes = 16 * 1024;
 /** Maximum size of a commit. It limits how long a small publish waits behind a large one. */

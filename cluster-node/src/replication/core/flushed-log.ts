@@ -8,7 +8,10 @@ import { LogSizes } from '../closed-logs/log-sizes.ts';
 import type { OriginSize } from '../wire/messages.ts';
 import { RootTree } from './root-tree.ts';
 
-/** The logs of this node and of a peer, as far as they have to be compared. Both lists contain or omit the same closed logs. */
+/**
+ * The logs of this node and of a peer, as far as they have to be compared. Both lists contain or omit the same closed
+ * logs.
+ */
 export interface Comparison {
   readonly theirs: readonly OriginSize[];
   readonly ours: ReadonlyMap<string, number>;
@@ -74,8 +77,8 @@ export class FlushedLog {
   }
 
   /**
-   * Prepares the comparison with a peer's vector, whose closings this node must know. If both name the same closing, the closed logs are
-   * left out that neither names, except those in `needed`.
+   * Prepares the comparison with a peer's vector, whose closings this node must know. If both name the same closing,
+   * the closed logs are left out that neither names, except those in `needed`.
    */
   compareWith(vector: readonly OriginSize[], needed: Iterable<string>): Comparison {
     const closings = vector.filter(({ origin }) => isClosing(origin));

@@ -47,13 +47,13 @@ const roundsPerLostMember = 5;
  */
 const doubtfulPerRound = 8;
 /**
- * Pushed segments can keep the disk busy all the time. After this many milliseconds, this node pulls what it lacks although others are being
- * written, which it may then receive twice.
+ * Pushed segments can keep the disk busy all the time. After this many milliseconds, this node pulls what it lacks
+ * although others are being written, which it may then receive twice.
  */
 const longestWritingMs = 500;
 /**
- * Longest wait of an acknowledgement that no publish waits for, in milliseconds, to share a datagram with later ones. The origin pushes to peers
- * that acknowledge within 250 ms.
+ * Longest wait of an acknowledgement that no publish waits for, in milliseconds, to share a datagram with later ones.
+ * The origin pushes to peers that acknowledge within 250 ms.
  */
 const acknowledgeWithinMs = 50;
 /** Minimum number of messages in which a stopping node says that it leaves, in case datagrams are lost. */
@@ -88,7 +88,10 @@ export interface SettledOrder {
 /** Above every clock value, which has 64 bits. */
 const endOfTime = 2n ** 64n;
 
-/** Pull gossip: chooses peers, and sends requests, responses and nudges. A nudge can include the segments that it is about. */
+/**
+ * Pull gossip: chooses peers, and sends requests, responses and nudges. A nudge can include the segments that it is
+ * about.
+ */
 export class Gossip {
   readonly membership: Membership;
   readonly knowledge: PeerKnowledge;
@@ -196,8 +199,9 @@ export class Gossip {
   }
 
   /**
-   * Nudges peers after `segments` have been flushed: peers that may lack them, and the members that own the logs, because they count the
-   * nodes that have them. `isAwaited` tells whether a publish waits until other nodes have this node's own ones.
+   * Nudges peers after `segments` have been flushed: peers that may lack them, and the members that own the logs,
+   * because they count the nodes that have them. `isAwaited` tells whether a publish waits until other nodes have this
+   * node's own ones.
    */
   grew(segments: readonly CheckedSegment[], isAwaited: boolean, nowMs: number): void {
     this.#rounds.noteChange(nowMs);
@@ -208,7 +212,8 @@ export class Gossip {
       if (segment.origin === self) this.#pusher.flushed(segment, isAwaited, nowMs);
     }
     const reachable = this.membership.reachable();
-    // An origin pushes to all peers. If a push is lost and no publish waits for it, the next push or round makes up for it.
+    // An origin pushes to all peers. If a push is lost and no publish waits for it, the next push or round makes up for
+    // it.
     const isUrgent = [...origins].some((origin) => !this.#canWait(origin));
     const count = isUrgent ? this.#nudgeFanout.peerCount(reachable.length, origins.has(self), nowMs) : 0;
     const audience = count < reachable.length ? this.#sample(reachable, count) : reachable;
@@ -242,9 +247,11 @@ export class Gossip {
       if (hlc < order.byAll) order.byAll = hlc;
       if (state === 'alive' && !catchingUp && hlc < order.byPrompt) order.byPrompt = hlc;
     }
-    // The seeds name other nodes that this node has not reached yet. One that stays away is forgotten like a dead member.
+    // The seeds name other nodes that this node has not reached yet. One that stays away is forgotten like a dead
+    // member.
     const seedsCount = others.length === 0 || this.#rounds.dueMs < this.#seedsCountUntilMs;
-    // Called for many publishes, so it checks no more often than necessary. Members that disappear are noticed by the next round.
+    // Called for many publishes, so it checks no more often than necessary. Members that disappear are noticed by the
+    // next round.
     if (seedsCount && this.#missingSeeds.length > 0 && this.#reviewSeeds().length > 0) order.byAll = 0n;
     // When a node is gone for good or has lost its disk, the rest of its log can only come from other members.
     const isAbandoned = (origin: string): boolean => this.membership.byOrigin(origin) === undefined;
@@ -345,7 +352,10 @@ export class Gossip {
       this.#seedContacts.asked(seed, this.#requestNews({ udp: seed }));
   }
 
-  /** Whether all members are well, and so few that asking each of them takes no more requests than the rounds that a rest leaves out. */
+  /**
+   * Whether all members are well, and so few that asking each of them takes no more requests than the rounds that a
+   * rest leaves out.
+   */
   #mayRest(): boolean {
     const peers = this.membership.reachable().length;
     const areFew = nudgesAll(peers) && peers <= this.#options.fanout * this.#rounds.perRest;

@@ -17,8 +17,8 @@ export interface MembershipOptions {
    */
   readonly deadAfterMs: number;
   /**
-   * Members are forgotten after they have been dead or have left for this time, in milliseconds. If an operator tells the
-   * cluster to forget one earlier, its record is only hidden until then.
+   * Members are forgotten after they have been dead or have left for this time, in milliseconds. If an operator tells
+   * the cluster to forget one earlier, its record is only hidden until then.
    */
   readonly forgetAfterMs: number;
 }
@@ -140,7 +140,9 @@ export class Membership {
     return this.known().filter(isForgotten);
   }
 
-  /** Returns one record for each origin, this node's first. Includes forgotten members, so that others learn of them. */
+  /**
+   * Returns one record for each origin, this node's first. Includes forgotten members, so that others learn of them.
+   */
   recordsByOrigin(): readonly MemberDigest[] {
     return [this.#self, ...[...this.#byOrigin.values()].map((member) => member.digest)];
   }

@@ -73,8 +73,8 @@ export class MessageSender {
   }
 
   /**
-   * Sends a pull request with as much of the vector as fits. If `wanted` is an origin, the part around it is chosen. Closed logs are named together
-   * if the wanted log is named and everything fits.
+   * Sends a pull request with as much of the vector as fits. If `wanted` is an origin, the part around it is chosen.
+   * Closed logs are named together if the wanted log is named and everything fits.
    */
   request(to: Recipient, parameters: PullParameters, wanted: string | undefined): void {
     const { flushed } = this.#ports;
@@ -104,7 +104,10 @@ export class MessageSender {
     });
   }
 
-  /** Sends the segments that `peer` lacks, up to the budget of its request. `ours`: the logs to compare with those of the request. */
+  /**
+   * Sends the segments that `peer` lacks, up to the budget of its request. `ours`: the logs to compare with those of
+   * the request.
+   */
   respond(peer: MemberDigest, request: PullRequest, ours: ReadonlyMap<string, number>): void {
     const { flushed, log, tips } = this.#ports;
     const { from, to } = request.range;
@@ -124,8 +127,9 @@ export class MessageSender {
   }
 
   /**
-   * Responds to a request that names closed logs by a closing that this node cannot use yet. Logs that the request does not name count as known to
-   * the requester. If it lacks one of them, it learns that from this node's requests and nudges, and then asks for that log.
+   * Responds to a request that names closed logs by a closing that this node cannot use yet. Logs that the request does
+   * not name count as known to the requester. If it lacks one of them, it learns that from this node's requests and
+   * nudges, and then asks for that log.
    */
   respondToNamed(peer: MemberDigest, request: PullRequest): void {
     const { vector: ours } = this.#ports.flushed;

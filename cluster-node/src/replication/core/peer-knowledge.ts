@@ -94,8 +94,8 @@ export class PeerKnowledge {
   }
 
   /**
-   * Returns the sizes of the logs of which `peer` had more when it last reported them, and still has: `flushed` contains
-   * this node's sizes. Unlike `aheadSizes`, this includes reports of a peer that no longer responds.
+   * Returns the sizes of the logs of which `peer` had more when it last reported them, and still has: `flushed`
+   * contains this node's sizes. Unlike `aheadSizes`, this includes reports of a peer that no longer responds.
    */
   undelivered(peer: string, flushed: ReadonlyMap<string, number>): ReadonlyMap<string, number> {
     const known = this.#peers.get(peer);

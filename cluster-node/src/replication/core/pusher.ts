@@ -2,8 +2,8 @@ import { pushedSegmentBytes } from '../wire/limits.ts';
 import type { Segment } from '../wire/segment.ts';
 
 /**
- * A peer that lacks something for longer than this many milliseconds gets no pushes. It may have missed one, be slow or be far behind, and
- * pulls at its own pace. Busy peers acknowledge within tens of milliseconds.
+ * A peer that lacks something for longer than this many milliseconds gets no pushes. It may have missed one, be slow or
+ * be far behind, and pulls at its own pace. Busy peers acknowledge within tens of milliseconds.
  */
 const maxLagMs = 250;
 /** Segments in memory, in bytes. A peer that lacks more pulls them. */
@@ -18,8 +18,8 @@ interface RecentSegment {
 }
 
 /**
- * Chooses new segments of this node's own log to send to peers that have everything before them. Only the origin pushes, and each segment
- * once, so that hardly any arrives twice.
+ * Chooses new segments of this node's own log to send to peers that have everything before them. Only the origin
+ * pushes, and each segment once, so that hardly any arrives twice.
  */
 export class Pusher {
   #recent: RecentSegment[] = [];
@@ -29,7 +29,10 @@ export class Pusher {
   /** The size of this node's log that each peer was last told. It receives or pulls everything before that. */
   readonly #told = new Map<string, number>();
 
-  /** Adds a segment of this node's own log that is on disk now. `isAwaited` tells whether a publish waits until other nodes have it, too. */
+  /**
+   * Adds a segment of this node's own log that is on disk now. `isAwaited` tells whether a publish waits until other
+   * nodes have it, too.
+   */
   flushed({ firstSeq, head, bytes }: Segment, isAwaited: boolean, nowMs: number): void {
     if (isAwaited) this.#awaited = head.size;
     this.#recent.push({ firstSeq, size: head.size, bytes, atMs: nowMs });
@@ -42,8 +45,8 @@ export class Pusher {
   }
 
   /**
-   * Returns the segments to include in a nudge that tells `peer` the size of this node's log. `held` is how much of it the peer has reported.
-   * The segments take at most `room` bytes of a datagram. Returns none if the peer has to pull.
+   * Returns the segments to include in a nudge that tells `peer` the size of this node's log. `held` is how much of it
+   * the peer has reported. The segments take at most `room` bytes of a datagram. Returns none if the peer has to pull.
    */
   take(peer: string, held: number, room: number, nowMs: number): readonly Uint8Array[] {
     const told = Math.max(held, this.#told.get(peer) ?? 0);

@@ -91,7 +91,10 @@ export class Replica {
   #isPaused = false;
   /** Whether the clock has observed the entries that were on disk at the start. */
   #hasSeenStoredHeads = false;
-  /** Why this node has stopped writing to its log for good, for example because the log has forked or ends too far in the future. */
+  /**
+   * Why this node has stopped writing to its log for good, for example because the log has forked or ends too far in
+   * the future.
+   */
   #retired: string | undefined;
   readonly #keepsOrigin: boolean;
   #effects: ReplicaEffect[] = [];

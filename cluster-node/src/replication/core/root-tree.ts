@@ -1,12 +1,15 @@
 import { emptyRoot, hashLength, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 
 /**
- * The tree of a node's root, with one leaf for each log. Changing a leaf hashes only the nodes above it, so it takes about the same time
- * with 10,000 logs as with ten.
+ * The tree of a node's root, with one leaf for each log. Changing a leaf hashes only the nodes above it, so it takes
+ * about the same time with 10,000 logs as with ten.
  */
 export class RootTree {
   readonly #hash: TreeHash;
-  /** The hashes of each level, concatenated, the leaves first. A last node without a sibling is repeated in the level above. */
+  /**
+   * The hashes of each level, concatenated, the leaves first. A last node without a sibling is repeated in the level
+   * above.
+   */
   readonly #levels: Uint8Array[] = [];
 
   constructor(hash: TreeHash, leaves: readonly Uint8Array[]) {

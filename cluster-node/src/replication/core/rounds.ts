@@ -1,8 +1,14 @@
 import type { MembershipOptions } from './membership.ts';
 
-/** Rounds without a change before a node rests. Each repeats what the change has to tell the peers, in case datagrams are lost. */
+/**
+ * Rounds without a change before a node rests. Each repeats what the change has to tell the peers, in case datagrams
+ * are lost.
+ */
 const roundsBeforeRest = 10;
-/** A rest counts towards the timeout of peers, so it takes at most this share of it. The remainder is for their responses. */
+/**
+ * A rest counts towards the timeout of peers, so it takes at most this share of it. The remainder is for their
+ * responses.
+ */
 const restShare = 0.3;
 /** Longer rests would save little more, and delay the reports that a repeated publish waits for. */
 const maxPerRest = 3;
@@ -15,7 +21,10 @@ export interface Round {
   readonly restedMs: number;
 }
 
-/** The times of gossip rounds. While nothing changes, a node rests between them: it leaves out some rounds. All times are in milliseconds. */
+/**
+ * The times of gossip rounds. While nothing changes, a node rests between them: it leaves out some rounds. All times
+ * are in milliseconds.
+ */
 export class Rounds {
   /** Number of rounds that one rest leaves out. */
   readonly perRest: number;

@@ -4,7 +4,10 @@ import type { CheckedSegment } from '../../storage/store/log-store.ts';
 import { beginSegment } from '../wire/segment.ts';
 import type { LogTips } from './log-tips.ts';
 
-/** Appends entries, which must continue the signer's log, to its tip, and returns their segment. The same entries always give the same bytes. */
+/**
+ * Appends entries, which must continue the signer's log, to its tip, and returns their segment. The same entries always
+ * give the same bytes.
+ */
 export function signSegment(entries: readonly Entry[], signer: HeadSigner, tips: LogTips): CheckedSegment {
   const { origin, publicKey } = signer;
   const { records, close } = beginSegment(entries);

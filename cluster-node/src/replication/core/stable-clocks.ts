@@ -23,16 +23,20 @@ interface Peer {
 
 /** Own commits that peers can still report: far more than happen between a commit and its acknowledgement. */
 const maxOwnHeads = 256;
-/** Reports of a peer that wait for its entries. There are more only while this node is far behind; then the latest one is replaced. */
+/**
+ * Reports of a peer that wait for its entries. There are more only while this node is far behind; then the latest one
+ * is replaced.
+ */
 const maxPending = 64;
 
 /**
- * For each peer, the clock value up to which this node has everything that the peer has written or ever will write. A message with a
- * clock value up to that keeps its place in topic order: no message of that peer can arrive later and sort before it.
+ * For each peer, the clock value up to which this node has everything that the peer has written or ever will write. A
+ * message with a clock value up to that keeps its place in topic order: no message of that peer can arrive later and
+ * sort before it.
  *
- * A peer that has flushed an entry has moved its clock past it, so everything it writes afterwards sorts later (Lamport, 1978). Peers
- * report the size of their own log together with the sizes of other logs. Such a report proves the newest clock value in those other
- * logs, once this node has flushed as much of the peer's own log.
+ * A peer that has flushed an entry has moved its clock past it, so everything it writes afterwards sorts later
+ * (Lamport, 1978). Peers report the size of their own log together with the sizes of other logs. Such a report proves
+ * the newest clock value in those other logs, once this node has flushed as much of the peer's own log.
  */
 export class StableClocks {
   readonly #ownOrigin: string;

@@ -94,7 +94,8 @@ export class Writer {
       const entries = this.#entriesOf(group, wallMs);
       const checked = signSegment(entries, this.#signer, this.#tips);
       entries.forEach(({ seq, hlc }, i) => {
-        // Parts of one long text would be cheaper here, but `JSON.stringify` would take twice as long for the whole response.
+        // Parts of one long text would be cheaper here, but `JSON.stringify` would take twice as long for the whole
+        // response.
         placements.push({ id: toHex(hashAt(checked.leafHashes, i)), seq, hlc: hlcToHex(hlc) });
       });
       return checked;

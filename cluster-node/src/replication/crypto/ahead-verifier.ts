@@ -5,18 +5,22 @@ import { nodeHeadVerifier, verifyOnOtherThread } from './ed25519.ts';
 const lanes = 2;
 
 /**
- * Verifies signatures on other threads before they are needed. A log of single messages has one signature each, which takes
- * 140 µs. On the node's own thread, that would delay everything else.
+ * Verifies signatures on other threads before they are needed. A log of single messages has one signature each, which
+ * takes 140 µs. On the node's own thread, that would delay everything else.
  */
 export class AheadVerifier implements HeadVerifier {
-  /** Heads that were verified. Compares objects instead of their content, so a result cannot be applied to another head. */
+  /**
+   * Heads that were verified. Compares objects instead of their content, so a result cannot be applied to another head.
+   */
   readonly #sound = new WeakSet<SignedHead>();
 
   verify(head: SignedHead): boolean {
     return this.#sound.has(head) || nodeHeadVerifier.verify(head);
   }
 
-  /** Verifies `heads` in advance, so that `verify` returns immediately for valid ones. Invalid ones are still rejected. */
+  /**
+   * Verifies `heads` in advance, so that `verify` returns immediately for valid ones. Invalid ones are still rejected.
+   */
   async verifyAhead(heads: readonly SignedHead[]): Promise<void> {
     const waiting = heads.values();
     const verifyNext = async (): Promise<void> => {

@@ -5,8 +5,8 @@ import type { MemberDigest } from '../wire/messages.ts';
 import { decodeReceived, type Segment } from '../wire/segment.ts';
 
 /**
- * Bytes in one chunk: some 700 small messages, which take the node about 10 ms. Up to two chunks are in memory: one that
- * waits for the replica and one that is arriving.
+ * Bytes in one chunk: some 700 small messages, which take the node about 10 ms. Up to two chunks are in memory: one
+ * that waits for the replica and one that is arriving.
  */
 const chunkBytes = 256 * 1024;
 
@@ -27,8 +27,9 @@ export interface CatchUpStreamPorts {
 }
 
 /**
- * Runs one catch-up: reads a peer's segments and passes them to the replica in chunks, one after each call of `next`. While
- * the replica commits a chunk, the next one arrives and its signatures are verified. After that, the peer has to wait.
+ * Runs one catch-up: reads a peer's segments and passes them to the replica in chunks, one after each call of `next`.
+ * While the replica commits a chunk, the next one arrives and its signatures are verified. After that, the peer has to
+ * wait.
  */
 export class CatchUpStream {
   readonly #effect: CatchUpEffect;

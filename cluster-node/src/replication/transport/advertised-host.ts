@@ -8,9 +8,9 @@ export interface AdvertisedHost {
 }
 
 /**
- * The host at which other nodes reach this one: `advertiseHost`, otherwise `host`. If the node listens on all addresses, it
- * is the machine's first address that is neither loopback nor link-local, with IPv4 before IPv6. A machine without any such
- * address uses loopback.
+ * The host at which other nodes reach this one: `advertiseHost`, otherwise `host`. If the node listens on all
+ * addresses, it is the machine's first address that is neither loopback nor link-local, with IPv4 before IPv6. A
+ * machine without any such address uses loopback.
  */
 export function advertisedHost(
   { host, advertiseHost }: { readonly host: string; readonly advertiseHost?: string | undefined },

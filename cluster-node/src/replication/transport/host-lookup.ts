@@ -15,23 +15,24 @@ export const systemResolve: Resolve = (host, family) =>
   systemLookup(host, { family, hints: family === 6 ? V4MAPPED : 0 });
 
 /**
- * Maps an IPv4 address for an IPv6 socket (RFC 4291, section 2.5.5.2), since a socket that listens on `::` supports both.
+ * Maps an IPv4 address for an IPv6 socket (RFC 4291, section 2.5.5.2), since a socket that listens on `::` supports
+ * both.
  */
 function mapped({ address }: LookupAddress): LookupAddress {
   return { address: `::ffff:${address}`, family: 6 };
 }
 
 /**
- * How long results are cached, in milliseconds. A node that moved is found after this time, and 1,000 datagrams per second
- * to one node need only one query.
+ * How long results are cached, in milliseconds. A node that moved is found after this time, and 1,000 datagrams per
+ * second to one node need only one query.
  */
 const cacheMs = 5_000;
 /** Limit for cached hosts: more than a cluster has nodes. */
 const maxHosts = 1_024;
 
 /**
- * Resolves host names for a UDP socket and caches the results, including failures. Without the cache, every datagram to a
- * name would occupy one of the process's four threads for DNS, and disk writes would wait behind them.
+ * Resolves host names for a UDP socket and caches the results, including failures. Without the cache, every datagram to
+ * a name would occupy one of the process's four threads for DNS, and disk writes would wait behind them.
  */
 export class HostLookup {
   readonly #resolve: Resolve;
@@ -47,8 +48,8 @@ export class HostLookup {
 
   /**
    * Implements `lookup` of `dgram.createSocket`. Calls back immediately for IP addresses. `family` is 4 or 6. Rejects
-   * addresses that are not those of a single machine with `EADDRNOTAVAIL`, so that neither a member record nor a name server
-   * can make a node send to many machines.
+   * addresses that are not those of a single machine with `EADDRNOTAVAIL`, so that neither a member record nor a name
+   * server can make a node send to many machines.
    */
   lookup(host: string, family: number, callback: LookupCallback): void {
     const known = this.#addresses.get(host);

@@ -8,9 +8,9 @@ const maxInFlight = 4_096;
 const firstFreePort = 49_152;
 
 /**
- * A network within one process. Datagrams arrive in order at the next turn of the event loop. They are only lost if nobody
- * listens, if they are too large for UDP, or if more than `maxInFlight` are pending. The simulator adds loss, delay and
- * partitions.
+ * A network within one process. Datagrams arrive in order at the next turn of the event loop. They are only lost if
+ * nobody listens, if they are too large for UDP, or if more than `maxInFlight` are pending. The simulator adds loss,
+ * delay and partitions.
  */
 export class MemoryNetwork {
   readonly #ports = new Map<string, DatagramListener>();

@@ -20,7 +20,9 @@ export interface SealedOptions {
   readonly maxDatagramBytes: number;
 }
 
-/** Why a received datagram was dropped: it could not be opened, or its content is not a message of a supported version. */
+/**
+ * Why a received datagram was dropped: it could not be opened, or its content is not a message of a supported version.
+ */
 export type DropReason = Refusal | 'incompatible' | 'undecodable';
 
 /** Totals since the start, for metrics. Reasons and types that never occurred are missing. */
@@ -53,9 +55,9 @@ export class SealedTransport {
   }
 
   /**
-   * Sends a message. If it does not fit into a datagram, it is counted and dropped. That is a defect of the caller, but it
-   * depends on the length of member names, so throwing an error could crash one node after another. Throws `RangeError` or
-   * `DecodeError` if the message exceeds any other limit of the protocol.
+   * Sends a message. If it does not fit into a datagram, it is counted and dropped. That is a defect of the caller, but
+   * it depends on the length of member names, so throwing an error could crash one node after another. Throws
+   * `RangeError` or `DecodeError` if the message exceeds any other limit of the protocol.
    */
   send(to: Address, message: NodeMessage, version?: number): void {
     const plaintext = encodeMessage(message, version);

@@ -16,8 +16,8 @@ export interface SealingOptions {
 type DerivedKeys = ReadonlyMap<string, ClusterKey>;
 
 /**
- * Creates a sealer and an opener with the active keys of a key file. After a change of the file they switch to the new keys,
- * with a short delay because deriving keys takes time. Keys that stay are not derived again.
+ * Creates a sealer and an opener with the active keys of a key file. After a change of the file they switch to the new
+ * keys, with a short delay because deriving keys takes time. Keys that stay are not derived again.
  */
 export async function sealWithKeys(options: SealingOptions): Promise<{ sealer: Sealer; opener: Opener }> {
   const { keys: file, origin, bootEpoch, logger } = options;

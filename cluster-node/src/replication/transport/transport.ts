@@ -4,15 +4,15 @@ import type { Address } from '../wire/messages.ts';
 export type DatagramListener = (bytes: Uint8Array, from: Address) => void;
 
 /**
- * Sends and receives datagrams at one address. Like UDP, it may silently lose, duplicate or reorder them. It does not alter
- * or truncate them, and `from` is their real source.
+ * Sends and receives datagrams at one address. Like UDP, it may silently lose, duplicate or reorder them. It does not
+ * alter or truncate them, and `from` is their real source.
  */
 export interface Transport {
   /** The address at which others reach this transport. */
   readonly address: Address;
   /**
-   * Sends a datagram. Never throws and never waits: if sending fails, the datagram is dropped and counted. `bytes` must not
-   * change after the call.
+   * Sends a datagram. Never throws and never waits: if sending fails, the datagram is dropped and counted. `bytes` must
+   * not change after the call.
    */
   send(to: Address, bytes: Uint8Array): void;
   /** Sets the listener, replacing the previous one. Datagrams that arrive without a listener are lost. */

@@ -30,28 +30,28 @@ export interface UdpCounts {
 }
 
 /**
- * Limit for bytes that wait for the system to send them. A full socket buffer drains within milliseconds or not at all, and
- * gossip is outdated after a second, so a longer queue would not help.
+ * Limit for bytes that wait for the system to send them. A full socket buffer drains within milliseconds or not at all,
+ * and gossip is outdated after a second, so a longer queue would not help.
  */
 const maxQueuedBytes = 4 * 1024 * 1024;
 
 /**
- * Requested size of the socket's buffers, in bytes. UDP silently loses datagrams that arrive while the receive buffer is
- * full, so the responses of all peers to one round of pulls should fit. Linux grants at most `net.core.rmem_max`.
+ * Requested size of the socket's buffers, in bytes. UDP silently loses datagrams that arrive while the receive buffer
+ * is full, so the responses of all peers to one round of pulls should fit. Linux grants at most `net.core.rmem_max`.
  */
 const wantedBufferBytes = 8 * 1024 * 1024;
 
 /**
- * Binds a UDP socket. Throws `PORT_TAKEN` with the port and the flag, or `CONFIG_INVALID` if this machine cannot listen on
- * the host.
+ * Binds a UDP socket. Throws `PORT_TAKEN` with the port and the flag, or `CONFIG_INVALID` if this machine cannot listen
+ * on the host.
  */
 export async function openUdpTransport(options: UdpOptions): Promise<UdpTransport> {
   const hosts = new HostLookup(systemResolve, systemClock);
   let isBound = false;
   const socket = createSocket({
     type: options.host.includes(':') ? 'udp6' : 'udp4',
-    // The declared type has options, but the socket only passes the family. Binding may use an unspecified address such as
-    // 0.0.0.0; sending may not.
+    // The declared type has options, but the socket only passes the family. Binding may use an unspecified address such
+    // as 0.0.0.0; sending may not.
     lookup: (host, family, callback) => {
       if (isBound) hosts.lookup(host, Number(family), callback);
       else systemLookup(host, Number(family), callback);
@@ -149,8 +149,8 @@ async function bind(socket: Socket, options: UdpOptions): Promise<void> {
 }
 
 /**
- * Enlarges the buffers as far as the system allows. Some systems reject a size that is too large, so smaller ones are tried
- * next.
+ * Enlarges the buffers as far as the system allows. Some systems reject a size that is too large, so smaller ones are
+ * tried next.
  */
 function enlargeBuffers(socket: Socket): void {
   for (let bytes = wantedBufferBytes; bytes > socket.getRecvBufferSize(); bytes /= 2) {

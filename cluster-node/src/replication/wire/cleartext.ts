@@ -1,4 +1,7 @@
-/** An unencrypted datagram, for `insecure: true` only: version u8 = 0 · sender 16 · message. Nothing in it is authenticated. */
+/**
+ * An unencrypted datagram, for `insecure: true` only: version u8 = 0 · sender 16 · message. Nothing in it is
+ * authenticated.
+ */
 import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import {
   cleartextVersion,

@@ -40,8 +40,8 @@ const rootBytes = 32;
 const writer = new ByteWriter(maxPayload(maxDatagramBytes), 2_048);
 
 /**
- * Encodes a message: version u8, type u8 (1 pull request, 2 pull response, 3 nudge, 4 members request, 5 members response, 6 push),
- * then the body of that type.
+ * Encodes a message: version u8, type u8 (1 pull request, 2 pull response, 3 nudge, 4 members request, 5 members
+ * response, 6 push), then the body of that type.
  *
  * Throws `DecodeError` or `RangeError` if the message is invalid or does not fit into a datagram. That is a
  * defect of the caller.
@@ -73,8 +73,8 @@ export function encodeMessage(message: NodeMessage, version: number = spokenVers
 }
 
 /**
- * Decodes a message. Throws only `DecodeError`, for any bytes that `encodeMessage` does not produce. Segments, fragments,
- * bitmaps and the root are views of `bytes`: copy them before reusing the buffer.
+ * Decodes a message. Throws only `DecodeError`, for any bytes that `encodeMessage` does not produce. Segments,
+ * fragments, bitmaps and the root are views of `bytes`: copy them before reusing the buffer.
  */
 export function decodeMessage(bytes: Uint8Array): NodeMessage {
   const reader = new ByteReader(bytes);

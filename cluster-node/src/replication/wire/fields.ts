@@ -1,6 +1,7 @@
 /**
- * The fields of messages. All numbers are big-endian. Every rule is checked when writing and when reading, and the keys of
- * sorted collections are unique. So each message has exactly one encoding, and everything that can be written can be read.
+ * The fields of messages. All numbers are big-endian. Every rule is checked when writing and when reading, and the keys
+ * of sorted collections are unique. So each message has exactly one encoding, and everything that can be written can be
+ * read.
  */
 import { type ByteReader, type ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
@@ -169,10 +170,10 @@ function readFragment(reader: ByteReader): FragmentPiece {
 }
 
 /**
- * Members: count u8 (large clusters send a different part each time), then count × { name length u8, name [a-z0-9-], origin
- * 16, boot epoch u48, incarnation u32, heartbeat u48, state u8 (0 alive, 1 suspect, 2 dead, 3 left), versions { lowest u8
- * (at least 1), highest u8 (at least `lowest`) }, UDP address, HTTP address, flags u8 (1 TLS, 2 catching up) }, sorted by
- * name.
+ * Members: count u8 (large clusters send a different part each time), then count × { name length u8, name [a-z0-9-],
+ * origin 16, boot epoch u48, incarnation u32, heartbeat u48, state u8 (0 alive, 1 suspect, 2 dead, 3 left), versions {
+ * lowest u8 (at least 1), highest u8 (at least `lowest`) }, UDP address, HTTP address, flags u8 (1 TLS, 2 catching up)
+ * }, sorted by name.
  */
 export function writeMembers(writer: ByteWriter, members: readonly MemberDigest[]): void {
   requireAscending(members, nameOf);

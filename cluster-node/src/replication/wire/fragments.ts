@@ -3,8 +3,8 @@ import { maxPartials, maxSegmentBytes } from './limits.ts';
 import type { FragmentPiece, PartialSegment } from './messages.ts';
 
 /**
- * Length of fragment `index` of a segment that is split into pieces of `fragmentBytes`. Zero or negative if there is no such
- * fragment.
+ * Length of fragment `index` of a segment that is split into pieces of `fragmentBytes`. Zero or negative if there is no
+ * such fragment.
  */
 export function fragmentLength(segmentBytes: number, fragmentBytes: number, index: number): number {
   return Math.min(fragmentBytes, segmentBytes - index * fragmentBytes);
@@ -35,8 +35,8 @@ export function splitSegment(
 /**
  * The fragments that a requester lacks. Returns all fragments if the requester has none of this size.
  *
- * Also returns all of them if the requester has every one. A requester with the whole segment would not ask, so its fragments
- * belong to a longer form of the segment, from before retention erased a part.
+ * Also returns all of them if the requester has every one. A requester with the whole segment would not ask, so its
+ * fragments belong to a longer form of the segment, from before retention erased a part.
  */
 export function missingFragments(
   fragments: readonly FragmentPiece[],
@@ -68,12 +68,15 @@ interface Assembly {
   missing: number;
 }
 
-/** Enough for three segments of the maximum size or a hundred of the usual 64 KiB: as many as a few peers send at a time. */
+/**
+ * Enough for three segments of the maximum size or a hundred of the usual 64 KiB: as many as a few peers send at a
+ * time.
+ */
 const defaultMaxBytes = 4 * 1024 * 1024;
 
 /**
- * Reassembles segments from fragments, whichever peers they come from: a segment has the same bytes everywhere. Keeps at
- * most `maxBytes` of unfinished segments. Beyond that, it drops those that waited longest for a fragment.
+ * Reassembles segments from fragments, whichever peers they come from: a segment has the same bytes everywhere. Keeps
+ * at most `maxBytes` of unfinished segments. Beyond that, it drops those that waited longest for a fragment.
  */
 export class Reassembly {
   readonly #maxBytes: number;
@@ -108,8 +111,9 @@ export class Reassembly {
   }
 
   /**
-   * The fragments to list in a request: those of segments that start at the end of the requester's logs (`sizeOf`). If there
-   * are too many for a request, returns those with the most recent fragments. Sorted by origin; the bitmaps are copies.
+   * The fragments to list in a request: those of segments that start at the end of the requester's logs (`sizeOf`). If
+   * there are too many for a request, returns those with the most recent fragments. Sorted by origin; the bitmaps are
+   * copies.
    */
   partials(sizeOf: (origin: string) => number): PartialSegment[] {
     return [...this.#assemblies.values()]
@@ -124,7 +128,10 @@ export class Reassembly {
       .sort((a, b) => (a.origin < b.origin ? -1 : 1));
   }
 
-  /** Drops fragments of an origin's segments that start before `belowSeq`, because these segments arrived in another way. */
+  /**
+   * Drops fragments of an origin's segments that start before `belowSeq`, because these segments arrived in another
+   * way.
+   */
   forget(origin: string, belowSeq = Number.POSITIVE_INFINITY): void {
     for (const [key, assembly] of this.#assemblies) {
       if (assembly.origin === origin && assembly.firstSeq < belowSeq) this.#remove(key);

@@ -18,13 +18,13 @@ export interface KeyRing {
 
 const keyBytes = 32;
 /**
- * Public and fixed, because every node must derive the same key from the passphrase alone. It makes precomputed tables for
- * other uses useless.
+ * Public and fixed, because every node must derive the same key from the passphrase alone. It makes precomputed tables
+ * for other uses useless.
  */
 const salt = 'grapevine-cluster-key-v1';
 /**
- * Takes 32 MiB and about 0.1 s per key (RFC 7914). That is negligible at startup, but expensive for an attacker who guesses
- * passphrases from a recorded datagram.
+ * Takes 32 MiB and about 0.1 s per key (RFC 7914). That is negligible at startup, but expensive for an attacker who
+ * guesses passphrases from a recorded datagram.
  */
 const scryptCost = { N: 2 ** 15, r: 8, p: 1, maxmem: 64 * 1024 * 1024 };
 

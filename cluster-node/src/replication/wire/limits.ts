@@ -1,5 +1,6 @@
 /**
- * Limits for everything in a datagram, each with its reason, and the sizes that a sender needs to fill a datagram exactly.
+ * Limits for everything in a datagram, each with its reason, and the sizes that a sender needs to fill a datagram
+ * exactly.
  */
 import { maxEntryBytes } from '@grapevine/shared/log/entry.ts';
 import type { MemberDigest, PartialSegment } from './messages.ts';
@@ -14,8 +15,8 @@ export const sealedOverheadBytes = 49;
 export const maxSegmentBytes = maxEntryBytes + 1_024;
 
 /**
- * A little less than the 480 bytes that fit into the smallest datagrams that the configuration allows, of 576 bytes. Smaller
- * fragments would only make bitmaps larger and reassembly slower.
+ * A little less than the 480 bytes that fit into the smallest datagrams that the configuration allows, of 576 bytes.
+ * Smaller fragments would only make bitmaps larger and reassembly slower.
  */
 export const minFragmentBytes = 448;
 
@@ -25,7 +26,10 @@ export const maxBitmapBytes = Math.ceil(Math.ceil(maxSegmentBytes / minFragmentB
 /** Unfinished segments listed in a request. They take at most 524 bytes with datagrams of 1,400. */
 export const maxPartials = 4;
 
-/** Segments and fragments in one datagram, or segments in a push. At most 436 fit, because a signed head alone takes over 150 bytes. */
+/**
+ * Segments and fragments in one datagram, or segments in a push. At most 436 fit, because a signed head alone takes
+ * over 150 bytes.
+ */
 export const maxPieces = 512;
 
 /** An origin (16 bytes) and its size (6 bytes). The largest datagram has room for 2,976 of them. */
@@ -50,8 +54,8 @@ export const membersResponseBytes = 23;
 export const maxMemberRecords = 255;
 
 /**
- * Sums in a members request. They take 256 bytes, which fits into the smallest datagrams. With 4,096 members, each part has
- * 64.
+ * Sums in a members request. They take 256 bytes, which fits into the smallest datagrams. With 4,096 members, each part
+ * has 64.
  */
 export const maxMemberSums = 64;
 
@@ -65,7 +69,8 @@ export const pushedSegmentBytes = 2;
 export const fragmentPieceBytes = 31;
 
 /**
- * Bytes of plaintext that fit into a datagram of `datagramBytes`. Insecure mode has room for more, but uses the same limit.
+ * Bytes of plaintext that fit into a datagram of `datagramBytes`. Insecure mode has room for more, but uses the same
+ * limit.
  */
 export function maxPayload(datagramBytes: number): number {
   return datagramBytes - sealedOverheadBytes;

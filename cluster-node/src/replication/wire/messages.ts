@@ -8,18 +8,21 @@ export interface PullRequest {
   readonly type: 'pull-request';
   /** Chosen by the requester and repeated in the response. u32. */
   readonly requestId: number;
-  /** Bytes of segments that the requester can accept now. With 0, the response contains no segments, only log sizes and members. u32. */
+  /**
+   * Bytes of segments that the requester can accept now. With 0, the response contains no segments, only log sizes and
+   * members. u32.
+   */
   readonly budget: number;
   /**
-   * The origins that this request covers. An origin in this range that is missing from `vector` has size 0; the request says
-   * nothing about origins outside. If the vector fits into one datagram, the range is `everyOrigin`.
+   * The origins that this request covers. An origin in this range that is missing from `vector` has size 0; the request
+   * says nothing about origins outside. If the vector fits into one datagram, the range is `everyOrigin`.
    */
   readonly range: OriginRange;
   /** Number of flushed entries per origin, sorted by origin. All origins are within `range`. */
   readonly vector: readonly OriginSize[];
   /**
-   * Root over all heads of the requester, 32 bytes. If the roots are equal, the exchange ends even if the vector did not
-   * fit.
+   * Root over all heads of the requester, 32 bytes. If the roots are equal, the exchange ends even if the vector did
+   * not fit.
    */
   readonly root: Uint8Array;
   /** For each log's next segment: the fragments that the requester already has. The peer sends only the others. */
@@ -50,8 +53,8 @@ export interface PartialSegment {
   /** Payload bytes of every fragment but the last. u16. */
   readonly fragmentBytes: number;
   /**
-   * Bit i, starting from the highest bit of byte 0, is set if fragment i was received. 1 to 256 bytes; the last one is not
-   * zero.
+   * Bit i, starting from the highest bit of byte 0, is set if fragment i was received. 1 to 256 bytes; the last one is
+   * not zero.
    */
   readonly have: Uint8Array;
 }
@@ -101,8 +104,8 @@ export interface Nudge {
 }
 
 /**
- * A nudge that includes the newest segments of the sender's own log, for a peer that has everything before them. It saves that peer a pull.
- * Since version 2.
+ * A nudge that includes the newest segments of the sender's own log, for a peer that has everything before them. It
+ * saves that peer a pull. Since version 2.
  */
 export interface Push {
   readonly type: 'push';
@@ -122,8 +125,8 @@ export interface MembersRequest {
   /** The request only covers origins from this one on. */
   readonly from: string;
   /**
-   * One sum (see `core/member-sums.ts`, u32) for each part of the member list. The list has 1, 2, 4 … 64 parts, divided by
-   * the first bits of the origin. Equal sums mean that the parts contain the same members.
+   * One sum (see `core/member-sums.ts`, u32) for each part of the member list. The list has 1, 2, 4 … 64 parts, divided
+   * by the first bits of the origin. Equal sums mean that the parts contain the same members.
    */
   readonly sums: readonly number[];
 }

@@ -1,20 +1,23 @@
 /**
- * How far a datagram's counter may be behind the newest one. Datagrams of one sender overtake each other by a few dozen at
- * most. If one is over a thousand behind, somebody held it back.
+ * How far a datagram's counter may be behind the newest one. Datagrams of one sender overtake each other by a few dozen
+ * at most. If one is over a thousand behind, somebody held it back.
  */
 export const replayWindowSize = 1_024;
 const wordBits = 32;
 
 /**
- * Remembers which counters of one sender's epoch were received: the newest and the `replayWindowSize - 1` before it (as in
- * RFC 6479).
+ * Remembers which counters of one sender's epoch were received: the newest and the `replayWindowSize - 1` before it (as
+ * in RFC 6479).
  */
 export class ReplayWindow {
   /** Bit `counter % replayWindowSize`, 32 to a word. */
   readonly #seen = new Uint32Array(replayWindowSize / wordBits);
   #newest = -1;
 
-  /** Whether `counter` is new. Returns false if it is too old to tell. Call `add` only after authenticating the datagram. */
+  /**
+   * Whether `counter` is new. Returns false if it is too old to tell. Call `add` only after authenticating the
+   * datagram.
+   */
   isNew(counter: number): boolean {
     if (counter > this.#newest) return true;
     return this.#newest - counter < replayWindowSize && !this.#has(counter);

@@ -6,9 +6,9 @@
  * ```
  *
  * The AEAD is ChaCha20-Poly1305 (RFC 8439). Its nonce is the last 12 bytes of the header: boot epoch and counter. Its
- * associated data is everything before the nonce. The key is derived for each sender and epoch with HKDF-SHA256 (RFC 5869)
- * from the cluster key, with info = "grapevine-datagram-v1" ‖ sender ‖ boot epoch. So two senders never use the same nonce
- * with the same key, and every bit of the header is authenticated.
+ * associated data is everything before the nonce. The key is derived for each sender and epoch with HKDF-SHA256 (RFC
+ * 5869) from the cluster key, with info = "grapevine-datagram-v1" ‖ sender ‖ boot epoch. So two senders never use the
+ * same nonce with the same key, and every bit of the header is authenticated.
  */
 import { hkdfSync } from 'node:crypto';
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
@@ -50,7 +50,9 @@ export interface SealerOptions {
   readonly firstCounter?: number;
 }
 
-/** Seals this node's datagrams. Create only one per sender and boot epoch, because a second one would reuse its nonces. */
+/**
+ * Seals this node's datagrams. Create only one per sender and boot epoch, because a second one would reuse its nonces.
+ */
 export class Sealer implements DatagramSealer {
   readonly #sender: string;
   #key: ClusterKey;
@@ -91,8 +93,8 @@ export class Sealer implements DatagramSealer {
   }
 
   /**
-   * Adds one millisecond to the epoch. Sending 2^48 datagrams takes longer than that, so a later start still has a greater
-   * epoch.
+   * Adds one millisecond to the epoch. Sending 2^48 datagrams takes longer than that, so a later start still has a
+   * greater epoch.
    */
   #startNextEpoch(): void {
     this.#epoch += 1;
@@ -127,9 +129,9 @@ interface Header {
  * Opens datagrams from any node of the cluster, each only once. It remembers nothing about a datagram before its tag is
  * verified, so attackers without the key can neither fill nor displace the list of senders.
  *
- * After a restart, the current epochs of senders are unknown. A recorded datagram of an earlier epoch is then accepted until
- * the sender's first new one arrives. That is harmless: messages are only pulls and news, and segments are verified
- * separately.
+ * After a restart, the current epochs of senders are unknown. A recorded datagram of an earlier epoch is then accepted
+ * until the sender's first new one arrives. That is harmless: messages are only pulls and news, and segments are
+ * verified separately.
  */
 export class Opener implements DatagramOpener {
   readonly #own: string;

@@ -38,8 +38,8 @@ function checkedLength(length: number): number {
 }
 
 /**
- * Decodes a stream of frames that arrives in arbitrary pieces. Buffers at most one unfinished segment, and allocates its
- * memory only after checking its length.
+ * Decodes a stream of frames that arrives in arbitrary pieces. Buffers at most one unfinished segment, and allocates
+ * its memory only after checking its length.
  */
 export class FrameDecoder {
   readonly #length = new Uint8Array(lengthBytes);

@@ -12,9 +12,9 @@
  *
  * Records of kind 2 exist only between nodes, for entries whose bodies the archive has lost.
  *
- * Two or more records take at most 64 KiB together. A single record may have the maximum size of an entry. The entries of a
- * segment have consecutive clock values that end at `head.hlc`, so a segment spans at most 256 ticks. Reads of the topic
- * index rely on that.
+ * Two or more records take at most 64 KiB together. A single record may have the maximum size of an entry. The entries
+ * of a segment have consecutive clock values that end at `head.hlc`, so a segment spans at most 256 ticks. Reads of the
+ * topic index rely on that.
  */
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
@@ -61,7 +61,9 @@ export type SegmentRecord =
   | { readonly kind: 'erased'; readonly leafHash: Uint8Array }
   | ArchivedRecord;
 
-/** With this limit, one byte identifies a record within its segment. Signing larger segments would hardly save any time. */
+/**
+ * With this limit, one byte identifies a record within its segment. Signing larger segments would hardly save any time.
+ */
 export const maxSegmentRecords = 256;
 /** Limit for the records of a segment with more than one record, in bytes. That is about 50 datagrams. */
 export const maxSharedRecordBytes = 64 * 1024;
@@ -119,8 +121,8 @@ const headerWriter = new ByteWriter(headerBytes);
 const blankHeader = new Uint8Array(headerBytes);
 
 /**
- * Encodes new entries directly into the bytes of their segment, whose head depends on their hashes. `close` adds it. Both steps throw like
- * `encodeEntry` and `encodeSegment`.
+ * Encodes new entries directly into the bytes of their segment, whose head depends on their hashes. `close` adds it.
+ * Both steps throw like `encodeEntry` and `encodeSegment`.
  */
 export function beginSegment(
   entries: readonly Entry[],
@@ -169,8 +171,9 @@ export function unsignedEntries(bytes: Uint8Array): Entry[] {
 }
 
 /**
- * Decodes a segment. Its entries stay encoded, and all parts are views of `bytes`, which must not change afterwards. Throws
- * `DecodeError` for any bytes that neither `encodeSegment` nor `encodeGap` produces. Does not verify the segment.
+ * Decodes a segment. Its entries stay encoded, and all parts are views of `bytes`, which must not change afterwards.
+ * Throws `DecodeError` for any bytes that neither `encodeSegment` nor `encodeGap` produces. Does not verify the
+ * segment.
  */
 export function decodeSegment(bytes: Uint8Array): Segment {
   const segment = decodeReceived(bytes);

@@ -7,8 +7,8 @@ export interface VersionRange {
 }
 
 /**
- * The versions that a node offers to its peers. Raise `highest` for a change that older nodes could misread. Raise `lowest`
- * once no node of that version is running any more.
+ * The versions that a node offers to its peers. Raise `highest` for a change that older nodes could misread. Raise
+ * `lowest` once no node of that version is running any more.
  */
 export const spokenVersions: VersionRange = { lowest: 3, highest: 3 };
 
@@ -16,8 +16,8 @@ export const spokenVersions: VersionRange = { lowest: 3, highest: 3 };
 export const acceptedVersions: VersionRange = { ...spokenVersions, lowest: previousRelease.greetingVersion };
 
 /**
- * Turns for which a node with an unknown range gets the same version. It usually responds to the lowest one within a turn, and logs a warning
- * about a version that it does not support.
+ * Turns for which a node with an unknown range gets the same version. It usually responds to the lowest one within a
+ * turn, and logs a warning about a version that it does not support.
  */
 export const turnsPerVersion = 10;
 
@@ -31,9 +31,9 @@ export function areCompatible(a: VersionRange, b: VersionRange): boolean {
 }
 
 /**
- * The version to use for messages to another node: the highest common one. Returns undefined if there is none; send nothing
- * then. If the other node's range is not known yet, returns each of this node's versions for some turns, from the lowest, so that
- * the other node understands one of them.
+ * The version to use for messages to another node: the highest common one. Returns undefined if there is none; send
+ * nothing then. If the other node's range is not known yet, returns each of this node's versions for some turns, from
+ * the lowest, so that the other node understands one of them.
  */
 export function versionFor(own: VersionRange, theirs: VersionRange | undefined, turn: number): number | undefined {
   if (theirs === undefined) {

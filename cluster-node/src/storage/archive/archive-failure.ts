@@ -1,6 +1,9 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 
-/** The error of every call that needs the archive while it is unavailable or returns wrong data. `reason` is a part of a sentence. */
+/**
+ * The error of every call that needs the archive while it is unavailable or returns wrong data. `reason` is a part of a
+ * sentence.
+ */
 export function archiveFailure(reason: string, cause?: unknown): GrapevineError {
   return new GrapevineError('ARCHIVE_UNAVAILABLE', `The archive cannot be used now: ${reason}.`, {
     retryAfterSeconds: 1,

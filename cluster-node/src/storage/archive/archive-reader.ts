@@ -26,8 +26,8 @@ const smallBytes = 1024 * 1024;
 /** Fetches that wait. Beyond that, reads fail at once instead of waiting longer than their callers do. */
 const maxWaiting = 4_096;
 /**
- * While the archive has returned nothing for `stalledMs`, only this many reads wait for it, and others fail at once. Each occupies one of the 64
- * connections that a BFF has for all its reads.
+ * While the archive has returned nothing for `stalledMs`, only this many reads wait for it, and others fail at once.
+ * Each occupies one of the 64 connections that a BFF has for all its reads.
  */
 const maxStalledReads = 16;
 const stalledMs = 1_000;

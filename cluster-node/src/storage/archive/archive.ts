@@ -1,7 +1,7 @@
 /**
- * Stores objects outside the cluster. Nodes verify everything that they read from it, so it needs no trust. Every method rejects with
- * `ARCHIVE_UNAVAILABLE` if the archive does not respond in time or refuses the request; the same call can succeed later. A write that rejects may have
- * succeeded, or may still succeed.
+ * Stores objects outside the cluster. Nodes verify everything that they read from it, so it needs no trust. Every
+ * method rejects with `ARCHIVE_UNAVAILABLE` if the archive does not respond in time or refuses the request; the same
+ * call can succeed later. A write that rejects may have succeeded, or may still succeed.
  */
 export interface Archive {
   /**
@@ -10,15 +10,18 @@ export interface Archive {
    */
   check(): Promise<void>;
   /**
-   * Stores an object durably. `replaces` is the object that the caller has read under this name, or undefined if there was none. Rejects if
-   * another caller has changed it since.
+   * Stores an object durably. `replaces` is the object that the caller has read under this name, or undefined if there
+   * was none. Rejects if another caller has changed it since.
    */
   put(name: string, bytes: Uint8Array, replaces: StoredObject | undefined): Promise<void>;
   /** Returns an object; undefined if there is none. One whose content is lost has no bytes, and can be replaced. */
   get(name: string): Promise<StoredObject | undefined>;
   /** Deletes the object that the caller has read. Rejects if another caller has changed it since. */
   delete(name: string, read: StoredObject): Promise<void>;
-  /** Removes the orphans of one object. Its writes that were not confirmed can no longer succeed. May change the object's version. */
+  /**
+   * Removes the orphans of one object. Its writes that were not confirmed can no longer succeed. May change the
+   * object's version.
+   */
   purge(name: string): Promise<void>;
   /** Searches the whole archive for orphans, which takes long. Rejects when `stop` is aborted. */
   orphans(stop: AbortSignal): AsyncIterable<Orphan>;
@@ -31,12 +34,18 @@ export interface StoredObject {
   readonly version: string;
 }
 
-/** Content that belongs to no object: that of a replaced version, or of a write that has failed or is in progress. It may be incomplete. */
+/**
+ * Content that belongs to no object: that of a replaced version, or of a write that has failed or is in progress. It
+ * may be incomplete.
+ */
 export interface Orphan {
   readonly bytes: Uint8Array;
   /** When it was written, by the archive's clock. */
   readonly writtenMs: number;
-  /** With the name of its object, this is as safe as `purge`. Without it, the caller must be sure that the write has ended. */
+  /**
+   * With the name of its object, this is as safe as `purge`. Without it, the caller must be sure that the write has
+   * ended.
+   */
   remove(name: string | undefined): Promise<void>;
 }
 

@@ -53,14 +53,19 @@ const repairMs = 15_000;
 const maxOffsetMs = 5 * 60_000;
 /** Time after which all logs are searched again for bodies that had to stay, in milliseconds. */
 const searchAgainMs = 10 * 60_000;
-/** Time between two searches for orphans, and after one that failed, in milliseconds. Each reads the descriptions of all objects. */
+/**
+ * Time between two searches for orphans, and after one that failed, in milliseconds. Each reads the descriptions of all
+ * objects.
+ */
 const orphansMs = 24 * 3_600_000;
 const orphansRetryMs = 60_000;
-/** Time until the database shows removals, in milliseconds. It receives changes a quarter of a second after the journal. */
+/**
+ * Time until the database shows removals, in milliseconds. It receives changes a quarter of a second after the journal.
+ */
 const shownMs = 500;
 /**
- * Bytes of segments that are stored at the same time, and as many that are removed. While one object is on its way, the node prepares the next. A
- * single block can have more: up to 16 MiB.
+ * Bytes of segments that are stored at the same time, and as many that are removed. While one object is on its way, the
+ * node prepares the next. A single block can have more: up to 16 MiB.
  */
 const batchBytes = 8 * 1024 * 1024;
 /** Blocks in a batch, if their messages are short. */
@@ -80,9 +85,10 @@ interface Removable {
 /**
  * Connects a node with the archive, in the background:
  *
- * - It stores this node's own log, block by block. Other nodes do the same with theirs, so each object is usually stored once.
- * - It removes old bodies from the disk, after they were read back from the archive and verified. If the archive lacks any of them, this
- *   node stores them first, also those of other nodes' logs.
+ * - It stores this node's own log, block by block. Other nodes do the same with theirs, so each object is usually
+ *   stored once.
+ * - It removes old bodies from the disk, after they were read back from the archive and verified. If the archive lacks
+ *   any of them, this node stores them first, also those of other nodes' logs.
  * - It erases from the archive what was erased on this node. So every node cleans up what it has stored.
  * - It repairs broken objects, and removes what interrupted writes have left.
  */
@@ -245,7 +251,9 @@ export class Archiver implements Stoppable {
     return removable !== undefined;
   }
 
-  /** What can be removed of the oldest blocks, up to the limit of a batch. Undefined if no block has to leave this node. */
+  /**
+   * What can be removed of the oldest blocks, up to the limit of a batch. Undefined if no block has to leave this node.
+   */
   async #oldest(): Promise<Removable[] | undefined> {
     const { clock, options, work, usedBytes, ownOrigin, store } = this.#parts;
     const nowMs = clock.monotonicMs();

@@ -1,8 +1,9 @@
 /**
- * How the segments of a log are stored in the archive. A *block* consists of the segments that start among 256 consecutive entries, from a
- * multiple of 256 on. Its object contains them as `segment-frames.ts` describes. A segment with one large message has an object of its
- * own, which limits the size of the others. An object is named after the log, its first entry, and the root that the origin has signed at
- * its end. So all nodes give one name to the same content, also when they do not have all bodies.
+ * How the segments of a log are stored in the archive. A *block* consists of the segments that start among 256
+ * consecutive entries, from a multiple of 256 on. Its object contains them as `segment-frames.ts` describes. A segment
+ * with one large message has an object of its own, which limits the size of the others. An object is named after the
+ * log, its first entry, and the root that the origin has signed at its end. So all nodes give one name to the same
+ * content, also when they do not have all bodies.
  */
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { entryLength, isGap, maxSharedRecordBytes, type Segment } from '../../replication/wire/segment.ts';
@@ -27,8 +28,8 @@ export function blockStart(seq: number): number {
 }
 
 /**
- * The objects of the block that starts at `start`. Undefined if the log does not have the whole block yet. Leaves out segments in quarantine.
- * Throws `DataDamage`.
+ * The objects of the block that starts at `start`. Undefined if the log does not have the whole block yet. Leaves out
+ * segments in quarantine. Throws `DataDamage`.
  */
 export function objectsOf(reader: KeyValueReader, origin: string, start: number): ArchivedObject[] | undefined {
   if (sizeOf(reader, origin) < start + blockEntries) return undefined;

@@ -8,9 +8,15 @@ export interface Bodies {
    * `ARCHIVE_UNAVAILABLE`, and `DataDamage` if their places in the log cannot be read.
    */
   complete(items: readonly StoredEntry[]): Promise<CompleteEntry[]>;
-  /** Returns a message if its body is in memory or on disk. Otherwise starts to fetch it, so that a later call can succeed. */
+  /**
+   * Returns a message if its body is in memory or on disk. Otherwise starts to fetch it, so that a later call can
+   * succeed.
+   */
   ready(item: StoredEntry): CompleteEntry | undefined;
-  /** Fetches the segment with entry `seq`, so that the log can return it. Resolves to false if its bodies are not archived. */
+  /**
+   * Fetches the segment with entry `seq`, so that the log can return it. Resolves to false if its bodies are not
+   * archived.
+   */
   fetchSegment(origin: string, seq: number): Promise<boolean>;
   /** The names of the first few objects of the archive that this node has found broken. */
   brokenObjects(): string[];

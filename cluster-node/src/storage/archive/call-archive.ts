@@ -1,14 +1,14 @@
 import { archiveFailure } from './archive-failure.ts';
 
 /**
- * Time limit of one call in milliseconds, less than BFFs wait for a node. Transferring an object of maximum size takes less than a second in a data
- * centre, and electing a new leader after a server has failed takes a few.
+ * Time limit of one call in milliseconds, less than BFFs wait for a node. Transferring an object of maximum size takes
+ * less than a second in a data centre, and electing a new leader after a server has failed takes a few.
  */
 export const callMs = 8_000;
 
 /**
- * Runs the requests of one call to the archive. Rejects with `ARCHIVE_UNAVAILABLE` if they fail, at the time limit, and when `closed` is aborted,
- * also if `run` ignores its signal.
+ * Runs the requests of one call to the archive. Rejects with `ARCHIVE_UNAVAILABLE` if they fail, at the time limit, and
+ * when `closed` is aborted, also if `run` ignores its signal.
  */
 export async function callArchive<Result>(
   closed: AbortSignal,

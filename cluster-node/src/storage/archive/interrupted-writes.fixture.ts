@@ -75,8 +75,9 @@ async function archiveAndErase(openNode: OpenNode, storing: Fault, erasing?: Fau
 }
 
 /**
- * Starts `archiveAndErase`, and resolves when it reaches its first fault or ends. Runs that are started like this, one after another, overlap
- * mostly while they wait. Started all at once on a busy machine, they would keep each other beyond the archive's time limits.
+ * Starts `archiveAndErase`, and resolves when it reaches its first fault or ends. Runs that are started like this, one
+ * after another, overlap mostly while they wait. Started all at once on a busy machine, they would keep each other
+ * beyond the archive's time limits.
  */
 async function runUntilFault(openNode: OpenNode, storing: Fault, erasing?: Fault) {
   const reached = Promise.withResolvers<boolean>();

@@ -1,6 +1,7 @@
 /**
- * Makes a bucket in S3 equal to an archive in NATS, which it only reads. Each copy is labelled with its version in NATS. Nodes write without a label, and
- * what they wrote is never replaced: it may have bodies that NATS lacks, and lack erased ones that NATS has.
+ * Makes a bucket in S3 equal to an archive in NATS, which it only reads. Each copy is labelled with its version in
+ * NATS. Nodes write without a label, and what they wrote is never replaced: it may have bodies that NATS lacks, and
+ * lack erased ones that NATS has.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { MoveReport } from '@grapevine/shared/contracts/cluster/archive-move.ts';
@@ -12,7 +13,9 @@ import { checkBucket } from './s3-check.ts';
 
 /** Objects that are copied at the same time. Each may take several times 16 MiB of memory. */
 const maxCopies = 8;
-/** Attempts for one object, and the time between them in milliseconds. Nodes may change an object while it is copied. */
+/**
+ * Attempts for one object, and the time between them in milliseconds. Nodes may change an object while it is copied.
+ */
 const maxAttempts = 4;
 const retryMs = 500;
 /** Problems after which the move ends, so that an outage does not cost the time of all attempts for every object. */

@@ -103,7 +103,9 @@ export class NatsArchive implements Archive {
     await Promise.race([closed, pause(requestMs, undefined, { ref: false })]);
   }
 
-  /** Like `#call`, but repeats what fails until the time is over: another server takes over from one that has failed. */
+  /**
+   * Like `#call`, but repeats what fails until the time is over: another server takes over from one that has failed.
+   */
   #callRepeatedly<Result>(run: Call<Result>): Promise<Result> {
     return this.#call(async (opened, signal) => {
       for (;;) {

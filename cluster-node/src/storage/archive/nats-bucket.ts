@@ -1,4 +1,7 @@
-/** The layout of a bucket, which all clients of NATS share: a message for each chunk, and a message that describes the object. */
+/**
+ * The layout of a bucket, which all clients of NATS share: a message for each chunk, and a message that describes the
+ * object.
+ */
 import { createHash } from 'node:crypto';
 import { type JetStreamClient, type JetStreamManager, JsHeaders, type StoredMsg } from '@nats-io/jetstream';
 import { headers, nuid as nextId } from '@nats-io/transport-node';
@@ -31,7 +34,10 @@ export function newestDescription(bucket: NatsBucket, name: string): Promise<Sto
   return bucket.manager.streams.getMessage(streamOf(bucket), { last_by_subj: descriptionSubject(bucket, name) });
 }
 
-/** Stores a description if `previous` is still the newest one. If this rejects, it may have been stored, or may be stored later. */
+/**
+ * Stores a description if `previous` is still the newest one. If this rejects, it may have been stored, or may be
+ * stored later.
+ */
 export async function writeDescription(
   bucket: NatsBucket,
   name: string,

@@ -21,18 +21,25 @@ import {
   writeDescription,
 } from './nats-bucket.ts';
 
-/** The name under which the metadata of an object has the places of its chunks, as JSON. Objects of other clients lack it. */
+/**
+ * The name under which the metadata of an object has the places of its chunks, as JSON. Objects of other clients lack
+ * it.
+ */
 const placesKey = 'grapevine-chunks';
 const placesSchema = z.array(z.number().int().min(1));
 
-/** How long the leader of the bucket may take before another server is asked, in milliseconds. Electing a new leader takes seconds. */
+/**
+ * How long the leader of the bucket may take before another server is asked, in milliseconds. Electing a new leader
+ * takes seconds.
+ */
 const leaderMs = 500;
 /** Bytes of a chunk. Servers accept messages of 1 MiB by default, and larger chunks save little. */
 const usualChunkBytes = 512 * 1024;
 
 /**
- * Reads an object; undefined if there is none. Any server with a replica can respond, so reads continue while the servers elect a leader. The client
- * library reads through a consumer instead, which NATS may place on a server that has just failed.
+ * Reads an object; undefined if there is none. Any server with a replica can respond, so reads continue while the
+ * servers elect a leader. The client library reads through a consumer instead, which NATS may place on a server that
+ * has just failed.
  */
 export async function readNatsObject(bucket: NatsBucket, name: string): Promise<StoredObject | undefined> {
   const found = await readDescription(bucket, name);
@@ -58,7 +65,10 @@ export async function readNatsObject(bucket: NatsBucket, name: string): Promise<
   return { bytes, version: `${found.seq}` };
 }
 
-/** Stores an object. Rejects if another client has changed it since version `replaces`, or created it if that is undefined. */
+/**
+ * Stores an object. Rejects if another client has changed it since version `replaces`, or created it if that is
+ * undefined.
+ */
 export async function writeNatsObject(
   bucket: NatsBucket,
   name: string,

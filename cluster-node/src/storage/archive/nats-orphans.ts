@@ -22,14 +22,18 @@ export type WithBucket = <Result>(run: (bucket: NatsBucket) => Promise<Result>) 
 /** Descriptions that are read at the same time: enough to hide the latency, too few to delay reads of clients. */
 const batchDescriptions = 32;
 
-/** Removes the chunks of an object that its description does not refer to. `others` are further chunks that were written for it. */
+/**
+ * Removes the chunks of an object that its description does not refer to. `others` are further chunks that were written
+ * for it.
+ */
 export async function purgeOrphansOf(bucket: NatsBucket, name: string, others: readonly string[] = []): Promise<void> {
   const written = [...others, ...(await nuidsOf(bucket, `${nuidPrefix(name)}.*`))];
   const found = await newestDescription(bucket, name);
   const description = found === null ? deletedDescription(newNuid(name)) : descriptionSchema.parse(found.json());
   const { nuid, deleted, metadata } = description;
   const orphans = written.filter((other) => other !== nuid);
-  // Their description may still be on its way. It expects the present one, so NATS refuses it once that has been stored again.
+  // Their description may still be on its way. It expects the present one, so NATS refuses it once that has been stored
+  // again.
   if (orphans.length > 0) await writeDescription(bucket, name, description, found);
   const replaced = found !== null && deleted === true ? nuid : metadata?.[replacedKey];
   for (const orphan of new Set([...orphans, replaced])) if (orphan !== undefined) await purgeChunks(bucket, orphan);

@@ -5,7 +5,10 @@ import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import type { Archive } from './archive.ts';
 import type { NatsArchive } from './nats-archive.ts';
 
-/** Returns undefined if there is no archive, and that in NATS during a move to S3. `client` is the name that the archive's servers see. */
+/**
+ * Returns undefined if there is no archive, and that in NATS during a move to S3. `client` is the name that the
+ * archive's servers see.
+ */
 export async function openArchive(config: ArchiveConfig, client: string): Promise<Archive | undefined> {
   if (config.servers.length > 0) return openNatsArchive(config, client);
   if (config.s3 === undefined) return undefined;

@@ -1,4 +1,7 @@
-/** Cleans up after interrupted writes. Release 0.2.0 could lose the content of an object that way; the previous version is then an orphan. */
+/**
+ * Cleans up after interrupted writes. Release 0.2.0 could lose the content of an object that way; the previous version
+ * is then an orphan.
+ */
 
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
@@ -8,7 +11,9 @@ import type { Archive, Orphan } from './archive.ts';
 import { type ArchivedObject, blockStart, objectsOf } from './blocks.ts';
 import { decodeObject, type Segments, updateObject, withBodies } from './objects.ts';
 
-/** Age at which an incomplete orphan is removed, in milliseconds. Far more than a write takes and than clocks differ. */
+/**
+ * Age at which an incomplete orphan is removed, in milliseconds. Far more than a write takes and than clocks differ.
+ */
 const abandonedMs = 24 * 3_600_000;
 
 export interface OrphanParts {

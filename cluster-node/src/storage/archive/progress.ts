@@ -1,4 +1,7 @@
-/** How much of its own log a node has stored in the archive. It is in `meta` as `"archive until " · origin 16 → seq u48`. */
+/**
+ * How much of its own log a node has stored in the archive. It is in `meta` as
+ * `"archive until " · origin 16 → seq u48`.
+ */
 import { ByteReader, ByteWriter } from '@grapevine/shared/encoding/bytes.ts';
 import type { Batch } from '../store/batch.ts';
 import { readStored } from '../store/damage.ts';

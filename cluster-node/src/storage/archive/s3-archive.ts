@@ -15,7 +15,10 @@ export class S3Archive implements Archive {
   readonly #clock: Clock;
   readonly #closed = new AbortController();
   #checked: Promise<void> | undefined;
-  /** Objects with a write that may still arrive. They are few, because a node repeats the same writes until they succeed. */
+  /**
+   * Objects with a write that may still arrive. They are few, because a node repeats the same writes until they
+   * succeed.
+   */
   readonly #unconfirmed = new Set<string>();
   /** Until then, writes that this node sent before its start may arrive, for any object. */
   readonly #earlierWritesEndMs: number;

@@ -1,6 +1,7 @@
 /**
- * The layout of a bucket in S3. Each object starts with 16 random bytes, because its ETag, which is its version, depends only on its content. A deleted
- * object is a *tombstone* with nothing after these bytes. So a key never returns to an earlier state, in which a delayed write could succeed.
+ * The layout of a bucket in S3. Each object starts with 16 random bytes, because its ETag, which is its version,
+ * depends only on its content. A deleted object is a *tombstone* with nothing after these bytes. So a key never returns
+ * to an earlier state, in which a delayed write could succeed.
  */
 import { randomBytes } from 'node:crypto';
 import {
@@ -70,7 +71,8 @@ export class S3Bucket {
       ...(endpoint === undefined ? {} : { endpoint, forcePathStyle: true, region: 'us-east-1' }),
       ...(region === undefined ? {} : { region }),
       requestHandler: { connectionTimeout: times.silenceMs, socketTimeout: times.silenceMs },
-      // The signature covers what is written, and nodes verify what they read. Not all servers accept further checksums.
+      // The signature covers what is written, and nodes verify what they read. Not all servers accept further
+      // checksums.
       requestChecksumCalculation: 'WHEN_REQUIRED',
       responseChecksumValidation: 'WHEN_REQUIRED',
       // It would open a new connection for each large object.

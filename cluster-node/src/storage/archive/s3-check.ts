@@ -14,8 +14,9 @@ const otherRegion = 'it is in another region. Correct archive.s3.region';
 const passingRefusals = new Set(['RequestTimeTooSkewed', 'ExpiredToken', 'TokenRefreshRequired']);
 
 /**
- * Tries conditional writes on an object of this client, because some servers accept the conditions and ignore them. Rejects with `CONFIG_INVALID` if the
- * bucket cannot hold an archive, and with `ARCHIVE_UNAVAILABLE` if that is not known.
+ * Tries conditional writes on an object of this client, because some servers accept the conditions and ignore them.
+ * Rejects with `CONFIG_INVALID` if the bucket cannot hold an archive, and with `ARCHIVE_UNAVAILABLE` if that is not
+ * known.
  */
 export async function checkBucket(bucket: S3Bucket, client: string, closed: AbortSignal): Promise<void> {
   const problem = await bucket.call(closed, (signal) =>

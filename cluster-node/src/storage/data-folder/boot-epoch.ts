@@ -10,12 +10,12 @@ const fileName = 'boot-epoch';
 const maxEpoch = 2 ** 48 - 1;
 
 /**
- * Returns the boot epoch of this start for `Sealer`: the current time in milliseconds, or the last epoch plus one if the
- * clock is not ahead of it. The epoch is on disk before this returns, so a later start cannot get the same one. Two starts
- * with the same epoch would reuse nonces, and peers would refuse a start with an older one.
+ * Returns the boot epoch of this start for `Sealer`: the current time in milliseconds, or the last epoch plus one if
+ * the clock is not ahead of it. The epoch is on disk before this returns, so a later start cannot get the same one. Two
+ * starts with the same epoch would reuse nonces, and peers would refuse a start with an older one.
  *
- * Throws `DATA_DAMAGED` if the file contains no valid epoch, and `DATA_DIR_UNUSABLE` or `DISK_FULL` if it cannot be read or
- * written.
+ * Throws `DATA_DAMAGED` if the file contains no valid epoch, and `DATA_DIR_UNUSABLE` or `DISK_FULL` if it cannot be
+ * read or written.
  */
 export function claimBootEpoch(dataDir: string, clock: Clock): number {
   const path = join(dataDir, fileName);
@@ -42,8 +42,8 @@ function readLast(path: string): number {
 }
 
 /**
- * After a crash, either the old or the new epoch is there. An existing file is overwritten in place, which works on a full
- * disk: epochs never get shorter, and a disk writes one sector atomically.
+ * After a crash, either the old or the new epoch is there. An existing file is overwritten in place, which works on a
+ * full disk: epochs never get shorter, and a disk writes one sector atomically.
  */
 function writeEpoch(dataDir: string, epoch: number): void {
   const path = join(dataDir, fileName);

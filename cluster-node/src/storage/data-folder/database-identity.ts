@@ -10,7 +10,10 @@ export function originDatabaseFile(dataDir: string): string {
   return join(dataDir, 'origin-database');
 }
 
-/** Changes when the file is copied, but not when it is written, renamed, mounted elsewhere or given to another user. Inodes alone are reused. */
+/**
+ * Changes when the file is copied, but not when it is written, renamed, mounted elsewhere or given to another user.
+ * Inodes alone are reused.
+ */
 export function databaseIdentity(dataDir: string): string {
   return fileIdentity(dataFile(databaseFolder(dataDir)));
 }
@@ -21,7 +24,10 @@ export function fileIdentity(path: string): string {
   return `${ino} ${birthtimeNs}\n`;
 }
 
-/** Whether a database is known to be another one than that to which the origin wrote. It may then lack the end of the origin's log. */
+/**
+ * Whether a database is known to be another one than that to which the origin wrote. It may then lack the end of the
+ * origin's log.
+ */
 export function isCopy(recorded: string | undefined, identity: string): boolean {
   return recorded !== undefined && recorded !== identity;
 }

@@ -12,8 +12,8 @@ const held = new Set<DatabaseSync>();
 
 /**
  * Locks a data folder for this process. Node has no `flock`, but its built-in SQLite locks files with the system's own
- * method. The lock ends with the process, even after a crash, and leaves nothing to clean up. The file stays empty. Throws
- * `DATA_DIR_IN_USE` if another process has the lock, and `DATA_DIR_UNUSABLE` if the file cannot be created.
+ * method. The lock ends with the process, even after a crash, and leaves nothing to clean up. The file stays empty.
+ * Throws `DATA_DIR_IN_USE` if another process has the lock, and `DATA_DIR_UNUSABLE` if the file cannot be created.
  */
 export function lockFolder(folder: string): FolderLock {
   const path = lockFile(folder);

@@ -7,9 +7,9 @@ import { readIfPresent } from '../store/durable-file.ts';
 const fileName = 'owner';
 
 /**
- * Records in a data folder which node it belongs to, and rejects every other node. If two nodes swapped folders, each would
- * write to the other's log. The caller must hold the folder's lock. Throws `DATA_DIR_FOREIGN` for another node's folder, and
- * `DATA_DIR_UNUSABLE` or `DISK_FULL` if the file cannot be read or written.
+ * Records in a data folder which node it belongs to, and rejects every other node. If two nodes swapped folders, each
+ * would write to the other's log. The caller must hold the folder's lock. Throws `DATA_DIR_FOREIGN` for another node's
+ * folder, and `DATA_DIR_UNUSABLE` or `DISK_FULL` if the file cannot be read or written.
  */
 export function claimFolder(dataDir: string, node: string): void {
   const path = join(dataDir, fileName);

@@ -24,9 +24,9 @@ const contentPattern = /^[0-9a-f]{64}\n$/;
 const contentBytes = 65;
 
 /**
- * Reads the secret of this node's origin, 32 bytes, from `origin.key` in the data folder. Creates it at the first start. The
- * caller must hold the folder's lock. Throws `DATA_DIR_UNUSABLE` if the file cannot be read or written, and `DATA_DAMAGED`
- * if its content is invalid: a new key would silently turn this node into another one.
+ * Reads the secret of this node's origin, 32 bytes, from `origin.key` in the data folder. Creates it at the first
+ * start. The caller must hold the folder's lock. Throws `DATA_DIR_UNUSABLE` if the file cannot be read or written, and
+ * `DATA_DAMAGED` if its content is invalid: a new key would silently turn this node into another one.
  */
 export function readOrCreateOriginKey(dataDir: string): Uint8Array {
   const path = join(dataDir, fileName);
@@ -39,8 +39,8 @@ export function readOrCreateOriginKey(dataDir: string): Uint8Array {
 }
 
 /**
- * Retires the key of this node's origin by renaming it to `retired-ORIGIN.key`. The next start creates a new key and thereby
- * a new log. Throws `DATA_DIR_UNUSABLE`.
+ * Retires the key of this node's origin by renaming it to `retired-ORIGIN.key`. The next start creates a new key and
+ * thereby a new log. Throws `DATA_DIR_UNUSABLE`.
  */
 export function retireOriginKey(dataDir: string, origin: string): void {
   const path = join(dataDir, fileName);
@@ -53,8 +53,8 @@ export function retireOriginKey(dataDir: string, origin: string): void {
 }
 
 /**
- * Returns the signer of an origin if its key is in any file of the data folder: the current one, a retired one, or one that an operator has renamed.
- * Throws `DATA_DIR_UNUSABLE` if it could only be in a file that cannot be read.
+ * Returns the signer of an origin if its key is in any file of the data folder: the current one, a retired one, or one
+ * that an operator has renamed. Throws `DATA_DIR_UNUSABLE` if it could only be in a file that cannot be read.
  */
 export function findSigner(dataDir: string, origin: string): HeadSigner | undefined {
   let failure: Error | undefined;
@@ -88,7 +88,8 @@ export function countRetiredKeys(dataDir: string): number {
 }
 
 /**
- * Creates the file under a temporary name and renames it once it is flushed, so that a crash cannot leave an incomplete key.
+ * Creates the file under a temporary name and renames it once it is flushed, so that a crash cannot leave an incomplete
+ * key.
  */
 function createKey(dataDir: string, path: string): Uint8Array {
   const secret = generateOriginKey();

@@ -83,7 +83,10 @@ function requireSameBranch({ store, checks: { hash } }: OvertakenParts, gap: Gap
   throw stuck(gap.origin, 'it forked before a part that is pruned. Start this node with an empty data folder');
 }
 
-/** As many of the last segments of a stretch as one transaction takes. Stops at damage, whose repair waits for them to go. */
+/**
+ * As many of the last segments of a stretch as one transaction takes. Stops at damage, whose repair waits for them to
+ * go.
+ */
 function lastSegments(reader: KeyValueReader, { origin, firstSeq, endSeq }: Stretch): Segment[] {
   const segments: Segment[] = [];
   for (let [end, bytes] = [endSeq, 0]; end > firstSeq && bytes < stepBytes; ) {

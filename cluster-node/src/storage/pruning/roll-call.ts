@@ -26,7 +26,9 @@ export interface Standing {
   readonly isBehind: boolean;
 }
 
-/** Under load, two vectors are never equal. So this node waits for the member to reach `ours`, then reaches `theirs`. */
+/**
+ * Under load, two vectors are never equal. So this node waits for the member to reach `ours`, then reaches `theirs`.
+ */
 interface Exchange {
   ours: Vector;
   theirs: Vector | undefined;

@@ -14,7 +14,9 @@ import { treeOf } from '../store/stored-log.ts';
 import { pruneTiles } from '../store/tree-changes.ts';
 import { countDeadRecords } from './dead-records.ts';
 
-/** The gap from `firstSeq` to `head`. Throws `DataDamage` unless the stored tree leads to a head with a valid signature. */
+/**
+ * The gap from `firstSeq` to `head`. Throws `DataDamage` unless the stored tree leads to a head with a valid signature.
+ */
 export function provenGap(reader: KeyValueReader, checks: LogChecks, firstSeq: number, head: SignedHead): Gap {
   const { origin, size } = head;
   const gap = gapOf(checks.hash, treeOf(reader, origin), firstSeq, head);

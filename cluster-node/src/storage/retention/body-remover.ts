@@ -14,8 +14,9 @@ import type { UnfinishedWork } from './unfinished-work.ts';
 type Work = Pick<UnfinishedWork, 'isNeeded'>;
 
 /**
- * Returns the entries of a stored segment whose bodies can be removed from this node once the archive has them. None if a work queue still has
- * to process one of them, or if that saves no space. Records of the nodes stay, because nodes read them at any time. Throws `DataDamage`.
+ * Returns the entries of a stored segment whose bodies can be removed from this node once the archive has them. None if
+ * a work queue still has to process one of them, or if that saves no space. Records of the nodes stay, because nodes
+ * read them at any time. Throws `DataDamage`.
  */
 export function removableBodies({ firstSeq, records, ...segment }: Segment, work: Work): number[] {
   const removable: number[] = [];
@@ -38,8 +39,9 @@ export interface Removal {
 }
 
 /**
- * Prepares to remove the bodies of the entries `seqs` from a stored segment. Leaves out those that `copy`, the archive's copy of the segment, does
- * not have as the tree requires. Returns undefined if nothing is left to remove. Throws `DataDamage`.
+ * Prepares to remove the bodies of the entries `seqs` from a stored segment. Leaves out those that `copy`, the
+ * archive's copy of the segment, does not have as the tree requires. Returns undefined if nothing is left to remove.
+ * Throws `DataDamage`.
  */
 export function removalOf(
   segment: Segment,

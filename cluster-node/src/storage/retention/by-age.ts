@@ -109,7 +109,9 @@ function skipDamaged(slice: Slice, { nowMs }: Expiry, place: Omit<Postponed, 'un
   postpone(slice.batch, { ...place, untilMs: nowMs + damagedRetryMs });
 }
 
-/** Erases the expired entries of a segment, except those that a work queue needs, which it returns. Throws `DataDamage`. */
+/**
+ * Erases the expired entries of a segment, except those that a work queue needs, which it returns. Throws `DataDamage`.
+ */
 function eraseExpired(slice: Slice, expiry: Expiry, segment: Segment): LocalEntry[] {
   const [needed, due]: [LocalEntry[], number[]] = [[], []];
   for (const entry of entriesLeftIn(segment)) {
@@ -129,7 +131,9 @@ export function hasExpired({ topic, key }: LocalEntry, segment: Segment, expiry:
   return maxAgeSeconds !== undefined && !isKept && isOlder(segment, maxAgeSeconds, expiry);
 }
 
-/** A segment spans only a few clock ticks. Waiting until its last entry is old enough means that it is rewritten once. */
+/**
+ * A segment spans only a few clock ticks. Waiting until its last entry is old enough means that it is rewritten once.
+ */
 function isOlder({ head }: Segment, ageSeconds: number, { nowMs }: Expiry): boolean {
   return hlcMs(head.hlc) < nowMs - ageSeconds * 1_000;
 }

@@ -7,8 +7,8 @@ import type { RetentionRules } from './rules.ts';
 import type { Slice } from './slice.ts';
 
 /**
- * Checks the topics from the key `from` on and erases the oldest messages of topics that exceed their size rule. Returns the
- * key to continue from, or undefined at the end.
+ * Checks the topics from the key `from` on and erases the oldest messages of topics that exceed their size rule.
+ * Returns the key to continue from, or undefined at the end.
  */
 export function eraseBySize(slice: Slice, rules: RetentionRules, from: Uint8Array): Uint8Array | undefined {
   const due = new DueEntries(slice);
@@ -26,14 +26,15 @@ export function eraseBySize(slice: Slice, rules: RetentionRules, from: Uint8Arra
     }
   }
   due.erase();
-  // The last topic may be unfinished. But if nothing could be erased, trying the same topic again would not help either.
+  // The last topic may be unfinished. But if nothing could be erased, trying the same topic again would not help
+  // either.
   return stoppedAt === undefined || slice.erased.length > 0 ? stoppedAt : successor(stoppedAt);
 }
 
 /**
- * Adds the oldest messages of `topic` to `due`: `excess` bytes of them, and all messages up to its cut. Stops at a segment
- * that cannot be read, because its size is unknown and newer messages must not be erased instead. For the same reason, it erases nothing
- * after a message that a work queue needs.
+ * Adds the oldest messages of `topic` to `due`: `excess` bytes of them, and all messages up to its cut. Stops at a
+ * segment that cannot be read, because its size is unknown and newer messages must not be erased instead. For the same
+ * reason, it erases nothing after a message that a work queue needs.
  */
 function collect(slice: Slice, due: DueEntries, topic: string, excess: number): void {
   const cut = readCut(slice.batch, topic);

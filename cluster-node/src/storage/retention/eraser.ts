@@ -19,17 +19,22 @@ import { Slice } from './slice.ts';
 
 /** Time between two passes in milliseconds, for wiping the files and for what has failed. */
 const passEveryMs = 500;
-/** Time until messages are erased that could not be in the transaction of their request, in milliseconds. Those that arrive closely share one. */
+/**
+ * Time until messages are erased that could not be in the transaction of their request, in milliseconds. Those that
+ * arrive closely share one.
+ */
 const gatherMs = 5;
-/** Messages that one transaction erases. Each may need a segment of 64 KiB to be rewritten, and commits wait meanwhile. */
+/**
+ * Messages that one transaction erases. Each may need a segment of 64 KiB to be rewritten, and commits wait meanwhile.
+ */
 const maxIds = 16;
 /** Time until messages are tried again that could not be erased because of damage, in milliseconds. */
 const damagedRetryMs = 60_000;
 /** Time between two passes of a node that has never erased a message, in milliseconds. */
 const idleMs = 3_600_000;
 /**
- * Wiping the files writes as much as they have free space, whether one message was erased or a thousand. So erasures that follow
- * each other closely share it: it begins at most every 2 s, and takes at most a fifth of the time.
+ * Wiping the files writes as much as they have free space, whether one message was erased or a thousand. So erasures
+ * that follow each other closely share it: it begins at most every 2 s, and takes at most a fifth of the time.
  */
 const minWipePauseMs = 2_000;
 const wipePauseFactor = 4;
@@ -47,8 +52,8 @@ export interface EraserParts {
 }
 
 /**
- * Removes the bodies of messages whose erasure was requested, and their results as jobs, from this node's disk, in the background: first from the store, and
- * then also from the unused parts of its files.
+ * Removes the bodies of messages whose erasure was requested, and their results as jobs, from this node's disk, in the
+ * background: first from the store, and then also from the unused parts of its files.
  */
 export class Eraser implements Stoppable {
   readonly name = 'eraser';

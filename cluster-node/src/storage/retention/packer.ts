@@ -6,7 +6,10 @@ import type { KeyRange, Table } from '../store/key-value.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { forgetBlock, type LooseBlock, nextDueBlock, segmentsOf } from './loose-blocks.ts';
 
-/** Time between two passes, in milliseconds. It is longer than that of retention, so a block that is expiring changes in between. */
+/**
+ * Time between two passes, in milliseconds. It is longer than that of retention, so a block that is expiring changes in
+ * between.
+ */
 const passEveryMs = 1_500;
 
 export interface PackerParts {
@@ -26,7 +29,9 @@ export class Packer implements Stoppable {
   readonly #task: BackgroundTask;
   /** The block of this pass that was tried last. A block that fails does not hold up those after it. */
   #last: LooseBlock | undefined;
-  /** The bytes that blocks had lost in the previous pass, by origin and position. They are removed with their packing. */
+  /**
+   * The bytes that blocks had lost in the previous pass, by origin and position. They are removed with their packing.
+   */
   readonly #seen = new Map<string, number>();
 
   constructor(parts: PackerParts) {

@@ -2,9 +2,9 @@
  * The progress of retention, in the table `retention`:
  *
  * ```
- * 0                              → rules 32 · startedMs u48   digest of the rules that the rest belongs to, and since when
+ * 0                              → rules 32 · startedMs u48   the rest belongs to the rules with this digest
  * 1 · maxAgeSeconds u32 · origin → seq u48                    all entries before this one were checked for this age
- * 2 · topic                      → hlc u64 · origin 16 · seq u48   the topic's cut: bodies up to here were erased by size
+ * 2 · topic                      → hlc u64 · origin 16 · seq u48   bodies up to here were erased by size
  * 3 · origin · firstSeq u48      → untilMs u48                a postponed segment: check it again, but not before then
  * ```
  *

@@ -1,6 +1,6 @@
 /**
- * The places of erased messages whose text may still be in unused parts of the node's files. They are stored in `meta` as
- * `"remains " · origin 16 · seq u48` until the files have been wiped.
+ * The places of erased messages whose text may still be in unused parts of the node's files. They are stored in `meta`
+ * as `"remains " · origin 16 · seq u48` until the files have been wiped.
  */
 import type { Batch } from '../store/batch.ts';
 import type { KeyValueReader, Place } from '../store/key-value.ts';

@@ -20,13 +20,13 @@ import { Slice } from './slice.ts';
 import type { UnfinishedWork } from './unfinished-work.ts';
 
 /**
- * Time between passes, in milliseconds. Whatever expires in between is erased together, so that each segment is rewritten
- * once.
+ * Time between passes, in milliseconds. Whatever expires in between is erased together, so that each segment is
+ * rewritten once.
  */
 const passEveryMs = 1_000;
 /**
- * A search for replaced messages is followed by a pause of this many times its duration, because it also reads those that are not old enough
- * yet. With frequent changes, there can be very many.
+ * A search for replaced messages is followed by a pause of this many times its duration, because it also reads those
+ * that are not old enough yet. With frequent changes, there can be very many.
  */
 const searchPause = 9;
 
@@ -51,9 +51,10 @@ export interface RetentionCount {
 }
 
 /**
- * Erases bodies in the background, according to the rules of this node. The result depends only on the rules, the messages and the time, so
- * nodes with the same rules end up showing the same messages. Messages that a work queue has to process become dead letters first. Works in
- * slices of one transaction each, and pauses after each slice for as long as it took.
+ * Erases bodies in the background, according to the rules of this node. The result depends only on the rules, the
+ * messages and the time, so nodes with the same rules end up showing the same messages. Messages that a work queue has
+ * to process become dead letters first. Works in slices of one transaction each, and pauses after each slice for as
+ * long as it took.
  */
 export class Retention implements Stoppable {
   readonly name = 'retention';

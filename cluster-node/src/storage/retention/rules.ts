@@ -4,8 +4,9 @@ import { matchesTopic } from '@grapevine/shared/contracts/messages/topic-pattern
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 
 /**
- * Age in seconds up to which messages are kept although a newer one has their key, if the rule has no `maxAgeSeconds`. Retries of a publish
- * come within this time. They must find the message, or they would publish the old value again as the newest one.
+ * Age in seconds up to which messages are kept although a newer one has their key, if the rule has no `maxAgeSeconds`.
+ * Retries of a publish come within this time. They must find the message, or they would publish the old value again as
+ * the newest one.
  */
 const replacedAfterSeconds = 60;
 

@@ -11,13 +11,13 @@ export interface UnfinishedWork {
   readonly isKnown: boolean;
   isNeeded(topic: string, message: Pick<PostedMessage, 'origin' | 'seq'>): boolean;
   /**
-   * Moves those of the messages to the dead letters that this node would deliver and that no worker has. They can be erased afterwards.
-   * Resolves with whether there were any.
+   * Moves those of the messages to the dead letters that this node would deliver and that no worker has. They can be
+   * erased afterwards. Resolves with whether there were any.
    */
   expire(messages: readonly UnfinishedMessage[]): Promise<boolean>;
   /**
-   * Learns of groups that were defined at other nodes, if `isNeeded` was unsure. Resolves with whether more can be erased now, and rejects
-   * if too few nodes respond or this one stays behind them.
+   * Learns of groups that were defined at other nodes, if `isNeeded` was unsure. Resolves with whether more can be
+   * erased now, and rejects if too few nodes respond or this one stays behind them.
    */
   catchUp?(): Promise<boolean>;
 }

@@ -9,7 +9,10 @@ import type { TopicPlace } from '../views/postings.ts';
 
 type Node = Pick<NodeFacade, 'views' | 'erase'>;
 
-/** Time until due versions are erased, in milliseconds. Meanwhile the erasure of a node that noticed them earlier may arrive. */
+/**
+ * Time until due versions are erased, in milliseconds. Meanwhile the erasure of a node that noticed them earlier may
+ * arrive.
+ */
 const gatherMs = 50;
 /** Time until the next attempt, in milliseconds, for example while the node cannot write yet. */
 const retryMs = 1_000;
@@ -17,8 +20,8 @@ const retryMs = 1_000;
 const idleMs = 24 * 3_600_000;
 
 /**
- * Erases the versions that the node has. A history can be of any length, so it is erased in parts, between which the node serves other requests.
- * `beforePart` can end that by throwing.
+ * Erases the versions that the node has. A history can be of any length, so it is erased in parts, between which the
+ * node serves other requests. `beforePart` can end that by throwing.
  */
 export async function eraseVersions(node: Node, versions: Versions, beforePart: () => void): Promise<void> {
   const { author, key } = versions;
@@ -33,8 +36,8 @@ export async function eraseVersions(node: Node, versions: Versions, beforePart: 
 }
 
 /**
- * Erases versions that the node which accepted their erasure did not have. It writes ordinary erasures, so subscribers are told, and
- * nodes of release 0.2.0 follow. Several nodes may write the same ones, which does no harm.
+ * Erases versions that the node which accepted their erasure did not have. It writes ordinary erasures, so subscribers
+ * are told, and nodes of release 0.2.0 follow. Several nodes may write the same ones, which does no harm.
  */
 export class VersionEraser implements Stoppable {
   readonly name = 'eraser of versions';

@@ -3,7 +3,8 @@
  *
  * ```
  * version u8 = 2 · the rest of the segment as in wire/segment.ts, with archived records as erased ones
- * record × number of archived records:  index u8 · bodyLength u32 · length u32 · the entry's canonical bytes with an empty body
+ * record × number of archived records:  index u8 · bodyLength u32 · length u32
+ *                                       · the entry's canonical bytes with an empty body
  * length of all these records u32 · CRC-32 of everything before it u32
  * ```
  *

@@ -3,8 +3,8 @@ import { ChangeMap } from './change-map.ts';
 import type { Change, KeyRange, KeyValue, KeyValueReader, Table } from './key-value.ts';
 
 /**
- * Changes that will be written in one transaction. Reads include these changes, so several segments can be projected into
- * one transaction. If a key is changed repeatedly, only the last value is written.
+ * Changes that will be written in one transaction. Reads include these changes, so several segments can be projected
+ * into one transaction. If a key is changed repeatedly, only the last value is written.
  */
 export class Batch implements KeyValueReader {
   #base: KeyValueReader;

@@ -2,13 +2,20 @@ import { randomInt } from 'node:crypto';
 import { compareBytes, equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { Change } from './key-value.ts';
 
-/** Clients choose parts of keys, so they must not know which ones collide. Neither results nor their order depend on it. */
+/**
+ * Clients choose parts of keys, so they must not know which ones collide. Neither results nor their order depend on it.
+ */
 const seed = randomInt(2 ** 30);
 
-/** Sorting the keys takes about as long as this many searches through all of them. Most maps are searched less often. */
+/**
+ * Sorting the keys takes about as long as this many searches through all of them. Most maps are searched less often.
+ */
 const searchesPerSort = 16;
 
-/** The newest change of each key. Turning keys into texts for a `Map` would take several times as long as hashing their bytes. */
+/**
+ * The newest change of each key. Turning keys into texts for a `Map` would take several times as long as hashing their
+ * bytes.
+ */
 export class ChangeMap {
   /** By the hash of the key, or the next free number after it. Nothing is deleted, so a free number ends a search. */
   readonly #changes = new Map<number, Change>();

@@ -2,7 +2,10 @@ import { exposeGauge, type Sample } from '@grapevine/shared/telemetry/scraped-me
 import type { Registry } from 'prom-client';
 import { diskSpace } from './disk-room.ts';
 
-/** Exposes the space in the file system of `folder`. Each scrape measures it for the next one, so that a disk that hangs delays none. */
+/**
+ * Exposes the space in the file system of `folder`. Each scrape measures it for the next one, so that a disk that hangs
+ * delays none.
+ */
 export async function observeDiskSpace(registry: Registry, folder: string): Promise<void> {
   let space = await diskSpace(folder);
   let isMeasuring = false;

@@ -15,7 +15,9 @@ export interface DiskSpace {
   readonly totalBytes: number;
 }
 
-/** Returns the space in the file system of `folder`; undefined if it does not report it, like some network file systems. */
+/**
+ * Returns the space in the file system of `folder`; undefined if it does not report it, like some network file systems.
+ */
 export async function diskSpace(folder: string): Promise<DiskSpace | undefined> {
   const found = await statfs(folder).catch(() => undefined);
   if (found === undefined || found.blocks === 0) return undefined;
@@ -24,7 +26,10 @@ export async function diskSpace(folder: string): Promise<DiskSpace | undefined> 
   return { freeBytes: freeBlocks * found.bsize, totalBytes: found.blocks * found.bsize };
 }
 
-/** Throws `DISK_FULL` unless the file system of `folder` has space for a transaction with `bytes` of changes, or its space is unknown. */
+/**
+ * Throws `DISK_FULL` unless the file system of `folder` has space for a transaction with `bytes` of changes, or its
+ * space is unknown.
+ */
 export async function requireRoom(folder: string, bytes: number): Promise<void> {
   const free = (await diskSpace(folder))?.freeBytes ?? Number.POSITIVE_INFINITY;
   const needed = overheadBytes + growth * bytes;

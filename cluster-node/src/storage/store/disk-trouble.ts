@@ -6,7 +6,10 @@ const fullCodes = new Set(['ENOSPC', 'EDQUOT', 'EFBIG']);
 const fullNumbers = new Set([28, 122, 27]);
 const fullWords = /no space left|quota exceeded|file too large/i;
 
-/** Converts a failed write to the store into an error for its caller, with what to do about it. Clients see its message, so only its cause has paths. */
+/**
+ * Converts a failed write to the store into an error for its caller, with what to do about it. Clients see its message,
+ * so only its cause has paths.
+ */
 export function diskTrouble(cause: unknown): GrapevineError {
   if (cause instanceof GrapevineError) return cause;
   const reason = reasonWithoutPaths(cause);

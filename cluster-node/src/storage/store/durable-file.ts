@@ -34,7 +34,9 @@ async function withFile(path: string, flags: string, use: (file: FileHandle) => 
   }
 }
 
-/** Reads a small file as text. Returns undefined if it does not exist. Throws `DATA_DIR_UNUSABLE` if it cannot be read. */
+/**
+ * Reads a small file as text. Returns undefined if it does not exist. Throws `DATA_DIR_UNUSABLE` if it cannot be read.
+ */
 export function readIfPresent(path: string): string | undefined {
   try {
     return readFileSync(path, 'utf8');

@@ -50,8 +50,8 @@ export function sizeOf(reader: KeyValueReader, origin: string): number {
 }
 
 /**
- * The origin whose log has the entry at `place`. Returns undefined if none has it, for example while its commit is under
- * way.
+ * The origin whose log has the entry at `place`. Returns undefined if none has it, for example while its commit is
+ * under way.
  */
 export function originAt(reader: KeyValueReader, { ordinal, seq }: Place): string | undefined {
   const key = reader.get('origins', ordinalKey(ordinal));

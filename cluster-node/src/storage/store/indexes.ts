@@ -13,9 +13,9 @@ import { isManifestKey } from './run-manifest.ts';
 import { decodeStoredSegment, entriesLeftIn, storedLeaves } from './stored-log.ts';
 
 /**
- * Messages whose index records are only in memory. A larger number means fewer runs to search, but longer flushes, during
- * which all commits wait (about 2 ms for this number). It also means a longer start, because a start reads these messages
- * again.
+ * Messages whose index records are only in memory. A larger number means fewer runs to search, but longer flushes,
+ * during which all commits wait (about 2 ms for this number). It also means a longer start, because a start reads these
+ * messages again.
  */
 export const recentMessages = 4096;
 const checkpointKey = metaKey('checkpoint');
@@ -53,8 +53,8 @@ export class Indexes {
   }
 
   /**
-   * Copies what flushes wrote to `lost`, a batch that is given up, into `batch`. The records are no longer in memory. Those of messages
-   * that are given up too do no harm.
+   * Copies what flushes wrote to `lost`, a batch that is given up, into `batch`. The records are no longer in memory.
+   * Those of messages that are given up too do no harm.
    */
   keepFlushed(lost: Batch, batch: Batch): void {
     for (const change of lost.changesTo('runs')) batch.add(change);
@@ -94,7 +94,8 @@ export class Indexes {
 }
 
 /**
- * The entries of a stored segment. Returns none for a damaged segment, so that the node can start. A repair adds them later.
+ * The entries of a stored segment. Returns none for a damaged segment, so that the node can start. A repair adds them
+ * later.
  */
 function readableEntries(origin: string, firstSeq: number, bytes: Uint8Array): LocalEntry[] {
   try {

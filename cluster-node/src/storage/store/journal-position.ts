@@ -1,6 +1,6 @@
 /**
- * How far the database has caught up with its journal. Stored in `meta` as `applied u48 · id 16 · [salt 16]`, twice: release 0.1.0
- * writes only the first record, so that the two differ if it has used the data.
+ * How far the database has caught up with its journal. Stored in `meta` as `applied u48 · id 16 · [salt 16]`, twice:
+ * release 0.1.0 writes only the first record, so that the two differ if it has used the data.
  */
 import { randomBytes } from 'node:crypto';
 import { ByteReader, ByteWriter, equalBytes } from '@grapevine/shared/encoding/bytes.ts';
@@ -14,7 +14,9 @@ export interface JournalPosition {
   readonly applied: number;
   /** Identifies this database's journal. */
   readonly id: Uint8Array;
-  /** The salt of the journal's current records; undefined if the database has everything and the journal is not needed. */
+  /**
+   * The salt of the journal's current records; undefined if the database has everything and the journal is not needed.
+   */
   readonly salt: Uint8Array | undefined;
 }
 

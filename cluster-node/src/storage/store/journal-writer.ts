@@ -59,7 +59,10 @@ export class JournalWriter {
     return this.#confirmed;
   }
 
-  /** Resolves once fewer than `maxRecordsUnderWay` records are being written and the file for `payloadBytes` is not being wiped. */
+  /**
+   * Resolves once fewer than `maxRecordsUnderWay` records are being written and the file for `payloadBytes` is not
+   * being wiped.
+   */
   async room(payloadBytes: number): Promise<void> {
     while (this.#memory.length === 0) await this.#underWay[0]?.catch(ignore);
     if (!this.#fits(payloadBytes)) await this.#wiped.catch(ignore);
@@ -77,9 +80,9 @@ export class JournalWriter {
   }
 
   /**
-   * Appends a record. Resolves once it and all records before it are on disk, and rejects if writing any of them failed.
-   * `fill` must write the payload of `payloadBytes` bytes synchronously. Up to `maxRecordsUnderWay` calls may overlap. The
-   * record that `blockedBy` returns must already be in the database.
+   * Appends a record. Resolves once it and all records before it are on disk, and rejects if writing any of them
+   * failed. `fill` must write the payload of `payloadBytes` bytes synchronously. Up to `maxRecordsUnderWay` calls may
+   * overlap. The record that `blockedBy` returns must already be in the database.
    */
   append(payloadBytes: number, fill: (payload: Buffer) => void): Promise<void> {
     const memory = this.#memory.pop();
@@ -99,8 +102,8 @@ export class JournalWriter {
   }
 
   /**
-   * Overwrites all records in the file `name`. Later records go to the other file meanwhile. `room` must have resolved for
-   * `fileBytes`, and all records must be in the database.
+   * Overwrites all records in the file `name`. Later records go to the other file meanwhile. `room` must have resolved
+   * for `fileBytes`, and all records must be in the database.
    */
   wipe(name: string): Promise<void> {
     if (basename(this.#active.path) === name) this.#changeFile();
@@ -109,8 +112,9 @@ export class JournalWriter {
   }
 
   /**
-   * Throws if a file of the journal was moved or replaced, because the next start would not find what is written to it. Synchronous, because
-   * the system has the names of open files in memory, and a trip to the thread pool costs several times as much as the check.
+   * Throws if a file of the journal was moved or replaced, because the next start would not find what is written to it.
+   * Synchronous, because the system has the names of open files in memory, and a trip to the thread pool costs several
+   * times as much as the check.
    */
   requireFiles(): void {
     for (const { path, identity } of [this.#active, this.#other]) {
@@ -165,9 +169,9 @@ async function wipeFile(file: JournalFile): Promise<void> {
 }
 
 /**
- * Opens a file with O_DSYNC, so that writing and syncing take one call and one trip to the thread pool. Also uses O_DIRECT,
- * which saves searching the page cache for changed pages. Falls back to the page cache if the file system does not support
- * O_DIRECT (EINVAL).
+ * Opens a file with O_DSYNC, so that writing and syncing take one call and one trip to the thread pool. Also uses
+ * O_DIRECT, which saves searching the page cache for changed pages. Falls back to the page cache if the file system
+ * does not support O_DIRECT (EINVAL).
  */
 function openForSync(path: string): number {
   const flags = constants.O_RDWR | constants.O_DSYNC;

@@ -40,7 +40,8 @@ function append(writer: JournalWriter, length: number): Promise<void> {
 }
 
 /**
- * A file with three acknowledged records, followed by two from `from` to `to` that were being written when the power failed.
+ * A file with three acknowledged records, followed by two from `from` to `to` that were being written when the power
+ * failed.
  */
 async function powerFailure(): Promise<{ file: Buffer; salt: Uint8Array; from: number; to: number }> {
   const { folder, position, writer } = await newJournal();
@@ -233,8 +234,8 @@ describe('journal', () => {
   test('does not mistake a record inside a payload for a real one', async () => {
     const journal = await newJournal();
     await append(journal.writer, 10);
-    // A complete record with the next number, but with the wrong salt. It starts at a block inside a record that is then
-    // torn.
+    // A complete record with the next number, but with the wrong salt. It starts at a block inside a record that is
+    // then torn.
     const forged = Buffer.alloc(blockBytes, 7);
     sealRecord(forged, newPosition().id, { sequence: 2, confirmed: 1, payloadBytes: 10 });
     await journal.writer.append(2 * blockBytes, (payload) =>

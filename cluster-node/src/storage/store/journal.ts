@@ -1,5 +1,6 @@
 /**
- * Creates the files of the write-ahead journal, and reads them after a crash. `journal-format.ts` describes their format.
+ * Creates the files of the write-ahead journal, and reads them after a crash. `journal-format.ts` describes their
+ * format.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,8 +10,8 @@ import { blockBytes, emptyFile, type JournalRecord, journalNames, mismatchOf, re
 import type { JournalPosition } from './journal-position.ts';
 
 /**
- * Reads the acknowledged records from the files in `folder`. Throws `DATA_DAMAGED` if one is missing, or if a file is not
- * this database's journal.
+ * Reads the acknowledged records from the files in `folder`. Throws `DATA_DAMAGED` if one is missing, or if a file is
+ * not this database's journal.
  */
 export function readJournal(folder: string, { applied, id, salt }: JournalPosition): JournalRecord[] {
   if (salt === undefined) return [];
@@ -39,8 +40,8 @@ export function acknowledgedRecords(files: readonly Buffer[], salt: Uint8Array, 
 
 /** Creates new files without records, replacing existing ones. */
 export async function createJournal(folder: string, id: Uint8Array): Promise<void> {
-  // Write zeros instead of only reserving space. Otherwise the first write to each block would also have to flush the file's
-  // block map.
+  // Write zeros instead of only reserving space. Otherwise the first write to each block would also have to flush the
+  // file's block map.
   const empty = emptyFile(id);
   for (const name of journalNames) await replaceDurably(join(folder, name), empty);
 }
@@ -51,7 +52,9 @@ export function hasJournal(folder: string, id: Uint8Array): boolean {
   return paths.every((path) => existsSync(path) && mismatchOf(readFileSync(path), id) === undefined);
 }
 
-/** The path of a journal file in `folder` that contains records, if any. Its folder must then have had a database too. */
+/**
+ * The path of a journal file in `folder` that contains records, if any. Its folder must then have had a database too.
+ */
 export function usedJournal(folder: string): string | undefined {
   const paths = journalNames.map((name) => join(folder, name));
   return paths.find((path) => existsSync(path) && !isUnused(readFileSync(path)));

@@ -38,15 +38,15 @@ const applyBytes = 2 * 1024 * 1024;
 const retryMs = 1_000;
 
 /**
- * A database with a write-ahead journal. A write is durable and visible once it is in the journal. The database receives it
- * a little later, with many writes in one transaction. After a crash, the database has the state after some earlier
- * transaction, and the journal contains all writes since then.
+ * A database with a write-ahead journal. A write is durable and visible once it is in the journal. The database
+ * receives it a little later, with many writes in one transaction. After a crash, the database has the state after some
+ * earlier transaction, and the journal contains all writes since then.
  *
- * If a write or a sync fails, it is unknown what reached the disk, and a later successful sync proves nothing (Rebello et
- * al., "Can applications recover from fsync failures?", 2020). So the store then rejects all writes, while reads continue
- * from the acknowledged state. Every second it tries to recover without relying on the old files: it reopens the database,
- * writes everything acknowledged to it from memory, invalidates the old journal in the same transaction, and creates a new
- * one.
+ * If a write or a sync fails, it is unknown what reached the disk, and a later successful sync proves nothing (Rebello
+ * et al., "Can applications recover from fsync failures?", 2020). So the store then rejects all writes, while reads
+ * continue from the acknowledged state. Every second it tries to recover without relying on the old files: it reopens
+ * the database, writes everything acknowledged to it from memory, invalidates the old journal in the same transaction,
+ * and creates a new one.
  */
 export class JournaledKeyValue implements KeyValueStore {
   readonly #database: Database;
@@ -83,9 +83,10 @@ export class JournaledKeyValue implements KeyValueStore {
   }
 
   /**
-   * Opens the store and applies the records of the journal in `folder` to the database. Creates the journal for an empty
-   * database. Throws `DATA_DAMAGED` if the database and the journal do not match. If an existing database cannot be written,
-   * the store starts as after a failed write: reads include the journal, and writes are rejected until it has recovered.
+   * Opens the store and applies the records of the journal in `folder` to the database. Creates the journal for an
+   * empty database. Throws `DATA_DAMAGED` if the database and the journal do not match. If an existing database cannot
+   * be written, the store starts as after a failed write: reads include the journal, and writes are rejected until it
+   * has recovered.
    */
   static async open(
     database: Database,
@@ -143,8 +144,9 @@ export class JournaledKeyValue implements KeyValueStore {
   }
 
   /**
-   * Overwrites what deleted and replaced values left in the journal and the database, such as erased texts. `places` are
-   * those of the values. Reads and writes continue meanwhile. After a crash, call it again. Rejects with the reason of `stop`.
+   * Overwrites what deleted and replaced values left in the journal and the database, such as erased texts. `places`
+   * are those of the values. Reads and writes continue meanwhile. After a crash, call it again. Rejects with the reason
+   * of `stop`.
    */
   async wipe(places: readonly Place[], stop: AbortSignal): Promise<void> {
     for (const name of journalNames) {
@@ -223,8 +225,8 @@ export class JournaledKeyValue implements KeyValueStore {
   }
 
   /**
-   * Runs a transaction that does not come from the journal. Waiting changes are transferred first, because writes wait when
-   * the journal is full.
+   * Runs a transaction that does not come from the journal. Waiting changes are transferred first, because writes wait
+   * when the journal is full.
    */
   async #betweenTransfers(write: () => Promise<void>): Promise<void> {
     if (this.#waitingBytes > 0) await this.#apply();
@@ -334,7 +336,8 @@ export class JournaledKeyValue implements KeyValueStore {
   }
 
   async #recover(): Promise<void> {
-    // Nothing may be under way when the files are opened again. Writes that still succeed now have already been rejected.
+    // Nothing may be under way when the files are opened again. Writes that still succeed now have already been
+    // rejected.
     await this.#placed;
     await this.#journal.settled();
     await this.#applying?.catch(ignore);
@@ -369,8 +372,8 @@ export class JournaledKeyValue implements KeyValueStore {
 }
 
 /**
- * Reads the database together with its journal, without changing either. Shows the state that a clean stop would leave in
- * the database.
+ * Reads the database together with its journal, without changing either. Shows the state that a clean stop would leave
+ * in the database.
  */
 export function readJournaled(database: KeyValueReader, folder: string): KeyValueReader {
   const state = new Batch(database);

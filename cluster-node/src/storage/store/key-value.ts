@@ -48,8 +48,8 @@ export interface Change {
 export interface KeyValueStore extends KeyValueReader {
   /**
    * Applies all changes or none. Resolves once they are flushed and visible, and rejects if none was applied. Calls may
-   * overlap. They take effect in call order. If one fails, so do all calls made after it until its failure is known. Keys
-   * and values must not change until the promise settles.
+   * overlap. They take effect in call order. If one fails, so do all calls made after it until its failure is known.
+   * Keys and values must not change until the promise settles.
    */
   write(changes: Iterable<Change>): Promise<void>;
   close(): Promise<void>;
@@ -66,8 +66,8 @@ export interface Database extends KeyValueStore {
    */
   reopen(): Promise<void>;
   /**
-   * Overwrites what deleted and replaced values left in the file. `places` are those of the values. Calls `inTurn` with one
-   * short transaction after another, and waits for each. Rejects with the reason of `stop`.
+   * Overwrites what deleted and replaced values left in the file. `places` are those of the values. Calls `inTurn` with
+   * one short transaction after another, and waits for each. Rejects with the reason of `stop`.
    */
   wipe(
     places: readonly Place[],

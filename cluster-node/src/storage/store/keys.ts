@@ -11,7 +11,7 @@
  * meta      1 to 3 · topic · 0 · …                   → see views/state-records.ts
  * heads     origin 16                                → ordinal u16 · head, see head-record.ts
  * origins   ordinal u16                              → origin 16
- * segments  origin 16 · firstSeq u48                 → a segment or gap as in wire/segment.ts, or see archived-segment.ts
+ * segments  origin 16 · firstSeq u48                 → a segment or gap as in wire/segment.ts or archived-segment.ts
  * tiles     origin 16 · group u8 · tile u48          → hashes, see tiles.ts
  * topics    topic                                    → see topic-record.ts
  * postings  topic · 0 · hlc u64 · origin 16 · firstSeq u48 → see postings.ts

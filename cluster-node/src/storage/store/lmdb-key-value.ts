@@ -64,8 +64,8 @@ export class LmdbKeyValue implements Database {
   }
 
   /**
-   * Reads in chunks, and closes LMDB's cursor before it yields. An open cursor holds a snapshot, whose pages are neither
-   * reused nor wiped, so a caller that abandons the iterator must not be able to leave one behind.
+   * Reads in chunks, and closes LMDB's cursor before it yields. An open cursor holds a snapshot, whose pages are
+   * neither reused nor wiped, so a caller that abandons the iterator must not be able to leave one behind.
    */
   *range(table: Table, { from, to, reverse = false }: KeyRange): Generator<KeyValue> {
     let bounds: RangeOptions = reverse
@@ -162,7 +162,8 @@ export class LmdbKeyValue implements Database {
   }
 
   async #commit(changes: readonly Change[]): Promise<void> {
-    // If the file was removed, LMDB would continue in a file without a name, and the next start would not find the data.
+    // If the file was removed, LMDB would continue in a file without a name, and the next start would not find the
+    // data.
     this.#requireFile();
     if (this.#env === undefined) throw closed();
     // LMDB prints to standard error when a page does not fit, calls it an I/O error, and sometimes ends the process.
@@ -245,7 +246,10 @@ function readChunk(database: BinaryDatabase, bounds: RangeOptions, limit: number
   }
 }
 
-/** Copies a value, which LMDB only lends until the next read. Copies share no buffer: one that is cached would keep all of it alive. */
+/**
+ * Copies a value, which LMDB only lends until the next read. Copies share no buffer: one that is cached would keep all
+ * of it alive.
+ */
 function copyOf(lent: Buffer): Uint8Array {
   const copy = new Uint8Array(lent.length);
   lent.copy(copy, 0, 0, lent.length);
@@ -266,8 +270,8 @@ function openEnvironment(folder: string, options: OpenOptions): RootDatabase<Uin
       // Without overlapping sync, a transaction becomes visible only after its fsync. So everything that can be read is
       // durable.
       overlappingSync: false,
-      // `batch` already groups changes. With both, lmdb would create a promise that nothing handles, and its rejection would
-      // end the process.
+      // `batch` already groups changes. With both, lmdb would create a promise that nothing handles, and its rejection
+      // would end the process.
       eventTurnBatching: false,
       maxDbs: tables.length,
     });
@@ -327,8 +331,8 @@ function identityOf(folder: string): string | undefined {
 }
 
 /**
- * Returns the reason of a failed commit. lmdb attaches it to the error as a rejected promise, which would end the process if
- * nothing handled it.
+ * Returns the reason of a failed commit. lmdb attaches it to the error as a rejected promise, which would end the
+ * process if nothing handled it.
  */
 async function commitErrorOf(error: unknown): Promise<unknown> {
   const reason: unknown = error instanceof Error && 'commitError' in error ? error.commitError : undefined;

@@ -10,8 +10,8 @@ import type { Indexes } from './indexes.ts';
 import type { KeyValueReader } from './key-value.ts';
 
 /**
- * Neighbouring tree nodes of one level, starting with number `first`, that were completed together. `hashes` contains their
- * hashes, concatenated.
+ * Neighbouring tree nodes of one level, starting with number `first`, that were completed together. `hashes` contains
+ * their hashes, concatenated.
  */
 export interface NodeRun {
   readonly level: number;
@@ -32,13 +32,16 @@ export interface CheckedSegment {
   readonly entries: readonly (LocalEntry | undefined)[];
   /** Leaf hashes of the records, 32 bytes each, concatenated. They are the message ids. */
   readonly leafHashes: Uint8Array;
-  /** Every tree node that this segment completes, in the order of `Frontier.append`: leaves first, then level by level. */
+  /**
+   * Every tree node that this segment completes, in the order of `Frontier.append`: leaves first, then level by level.
+   */
   readonly nodes: readonly NodeRun[];
 }
 
 /**
- * A change to stored data, for retention and repair. It reads and changes `batch` synchronously and without I/O. It must be
- * quick, because commits wait for it. Roots and heads must not change, and the views must still match the logs afterwards.
+ * A change to stored data, for retention and repair. It reads and changes `batch` synchronously and without I/O. It
+ * must be quick, because commits wait for it. Roots and heads must not change, and the views must still match the logs
+ * afterwards.
  */
 export type Maintenance<Result> = (batch: Batch, indexes: Indexes) => Result;
 
@@ -48,27 +51,27 @@ export type Maintenance<Result> = (batch: Batch, indexes: Indexes) => Result;
  * Invariants:
  * - D1: reads only return flushed data, which a crash cannot undo.
  * - D2: a commit is atomic: all its segments with tree and views, or nothing.
- * - D3: the segments of an origin are contiguous: `commit` rejects a segment whose `firstSeq` is not the size of the log.
- *   Only a gap may start earlier, inside a gap with which the log ends.
+ * - D3: the segments of an origin are contiguous: `commit` rejects a segment whose `firstSeq` is not the size of the
+ *   log. Only a gap may start earlier, inside a gap with which the log ends.
  */
 export interface LogStore {
   /** The newest signed head of every origin, in no particular order. */
   heads(): SignedHead[];
   /**
-   * Appends segments in order. Resolves once all are flushed and visible, and rejects if none was stored. Calls may overlap;
-   * they are committed in call order.
+   * Appends segments in order. Resolves once all are flushed and visible, and rejects if none was stored. Calls may
+   * overlap; they are committed in call order.
    */
   commit(segments: readonly CheckedSegment[]): Promise<void>;
   /**
    * Runs `change` on the flushed data, after all earlier commits, and writes its changes in one transaction.
-   * Resolves with its result once that is flushed and visible. If `change` throws or the write fails, rejects and changes
-   * nothing.
+   * Resolves with its result once that is flushed and visible. If `change` throws or the write fails, rejects and
+   * changes nothing.
    */
   maintain<Result>(change: Maintenance<Result>): Promise<Result>;
   /**
-   * The stored bytes of segments of `origin`, from the one that contains entry `seq`. Stops before exceeding `maxBytes`, but
-   * returns at least one segment if there is one. Stops before a segment with damage that can be detected without hashing, and before one whose
-   * bodies are in the archive, unless `restoreWith` provides them.
+   * The stored bytes of segments of `origin`, from the one that contains entry `seq`. Stops before exceeding
+   * `maxBytes`, but returns at least one segment if there is one. Stops before a segment with damage that can be
+   * detected without hashing, and before one whose bodies are in the archive, unless `restoreWith` provides them.
    */
   segmentsFrom(origin: string, seq: number, maxBytes: number): Uint8Array[];
   /** The logs of nodes that are gone, according to the flushed records. */
@@ -77,7 +80,10 @@ export interface LogStore {
   tree(origin: string): NodeReader;
   /** All flushed data, for checks. */
   readonly flushed: KeyValueReader;
-  /** Sets the function that returns the bytes of an archived segment as its origin signed it, or undefined if it does not have them now. */
+  /**
+   * Sets the function that returns the bytes of an archived segment as its origin signed it, or undefined if it does
+   * not have them now.
+   */
   restoreWith(restore: (segment: Segment) => Uint8Array | undefined): void;
   /** Sets the listener for segments that `segmentsFrom` could not read. There is only one. */
   onDamage(listener: (damage: DataDamage) => void): void;

@@ -7,7 +7,10 @@ import { everything, ordinalKey, originKey } from './keys.ts';
 /** The range of a two-byte ordinal. Each origin whose log this node has ever stored takes one. */
 export const maxOrigins = 0x1_0000;
 
-/** The ordinals of all origins, in memory: the table `origins` can only be searched by ordinal. An origin takes about 100 bytes. */
+/**
+ * The ordinals of all origins, in memory: the table `origins` can only be searched by ordinal. An origin takes about
+ * 100 bytes.
+ */
 export class Ordinals {
   readonly #byOrigin = new Map<string, number>();
   #next = 0;
@@ -24,8 +27,8 @@ export class Ordinals {
   }
 
   /**
-   * Returns the ordinal of a log that has no head. It is a new one, unless the whole log was removed to adopt another branch. Throws
-   * `UNAVAILABLE` if there is no room for a new origin.
+   * Returns the ordinal of a log that has no head. It is a new one, unless the whole log was removed to adopt another
+   * branch. Throws `UNAVAILABLE` if there is no room for a new origin.
    */
   assign(batch: Batch, origin: string): number {
     const known = this.#byOrigin.get(origin);

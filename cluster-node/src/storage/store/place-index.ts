@@ -20,9 +20,9 @@ export class PlaceIndex {
   #flushing: { readonly flush: number; readonly memtable: Memtable }[] = [];
 
   /**
-   * `index` is its number in the table `runs`, and `capacity` the number of records between two flushes (see `Memtable`). `mostlyNew`: most
-   * searches are for hashes that it does not have. Filters then save reading the runs, but they have to be built from them after every
-   * start.
+   * `index` is its number in the table `runs`, and `capacity` the number of records between two flushes (see
+   * `Memtable`). `mostlyNew`: most searches are for hashes that it does not have. Filters then save reading the runs,
+   * but they have to be built from them after every start.
    */
   constructor(index: number, capacity: number, { mostlyNew }: { readonly mostlyNew: boolean }) {
     this.#index = index;

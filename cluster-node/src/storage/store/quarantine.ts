@@ -1,7 +1,7 @@
 /**
- * The table `quarantine`: stretches of logs that were found damaged. While a stretch is in quarantine, its segment is not in
- * the log, so it cannot be served. After the repair, the record is kept for a while, to show operators what went wrong on a
- * disk.
+ * The table `quarantine`: stretches of logs that were found damaged. While a stretch is in quarantine, its segment is
+ * not in the log, so it cannot be served. After the repair, the record is kept for a while, to show operators what went
+ * wrong on a disk.
  *
  * ```
  * key    origin 16 · firstSeq u48
@@ -28,15 +28,17 @@ export interface Quarantined extends Stretch {
   /** Undefined while the stretch is damaged. */
   readonly repairedMs: number | undefined;
   readonly reason: string;
-  /** The damaged bytes, or their beginning. Empty if nothing was stored, or if enough bytes of other places are kept. */
+  /**
+   * The damaged bytes, or their beginning. Empty if nothing was stored, or if enough bytes of other places are kept.
+   */
   readonly bytes: Uint8Array;
 }
 
 /** Bytes kept of one place. Only segments with a single large message are longer. */
 const maxKeptBytes = 64 * 1024;
 /**
- * Limit for places whose bytes are kept, and for repaired places. The resulting 4 MiB are enough to understand what a disk
- * does.
+ * Limit for places whose bytes are kept, and for repaired places. The resulting 4 MiB are enough to understand what a
+ * disk does.
  */
 const maxKept = 64;
 const maxReasonLength = 300;

@@ -9,7 +9,9 @@ const bitsPerRecord = 10;
 const probes = 6;
 /** For 13 million records of an index. Later runs are searched without a filter. */
 const maxBytes = 16 * 1024 * 1024;
-/** Chunks that are read at a time, which takes less than half a millisecond. After a start, filters need several steps. */
+/**
+ * Chunks that are read at a time, which takes less than half a millisecond. After a start, filters need several steps.
+ */
 const chunksPerStep = 32;
 
 interface RunFilter {
@@ -19,8 +21,8 @@ interface RunFilter {
 }
 
 /**
- * Bloom filters of an index's runs, in memory. Most searches are for new idempotency keys, which no run contains. Without filters, each of
- * them would read a page or two of every run.
+ * Bloom filters of an index's runs, in memory. Most searches are for new idempotency keys, which no run contains.
+ * Without filters, each of them would read a page or two of every run.
  */
 export class RunFilters {
   readonly #index: number;
@@ -40,7 +42,10 @@ export class RunFilters {
     return filter !== undefined && filter.next >= end && !mayContain(filter.bits, prefix);
   }
 
-  /** Whether no run has a record that starts with `prefix`. False if that is unknown. Needs no manifest, which would have to be read. */
+  /**
+   * Whether no run has a record that starts with `prefix`. False if that is unknown. Needs no manifest, which would
+   * have to be read.
+   */
   excludesAll(prefix: Uint8Array): boolean {
     if (this.#isBehind || !this.#coversAllRuns) return false;
     for (const { bits } of this.#filters.values()) if (mayContain(bits, prefix)) return false;
@@ -52,7 +57,10 @@ export class RunFilters {
     this.#isBehind = true;
   }
 
-  /** Adds some of the chunks that are missing. `flushed` must be data that no failure can undo, because run ids would then be used again. */
+  /**
+   * Adds some of the chunks that are missing. `flushed` must be data that no failure can undo, because run ids would
+   * then be used again.
+   */
   extend(flushed: KeyValueReader): void {
     if (!this.#isBehind) return;
     const manifest = unlessDamaged(() => readManifest(flushed, this.#index));

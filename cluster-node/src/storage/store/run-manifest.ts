@@ -1,4 +1,6 @@
-/** The runs of an index. Stored in `meta` as `nextId u32 · (id u32 · level u8 · into u32 · first u32 · end u32) × runs`. */
+/**
+ * The runs of an index. Stored in `meta` as `nextId u32 · (id u32 · level u8 · into u32 · first u32 · end u32) × runs`.
+ */
 import { ByteReader, ByteWriter, equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { Batch } from './batch.ts';
 import { readStored } from './damage.ts';
@@ -29,7 +31,9 @@ export interface Manifest {
 const maxRuns = 12 * 16;
 const maxBytes = 4 + 17 * maxRuns;
 
-/** The manifest that was read last, by index. Every message with an idempotency key reads one, and they rarely change. */
+/**
+ * The manifest that was read last, by index. Every message with an idempotency key reads one, and they rarely change.
+ */
 const lastRead = new Map<number, { readonly bytes: Uint8Array; readonly manifest: Manifest }>();
 
 export function readManifest(reader: KeyValueReader, index: number): Manifest {

@@ -16,8 +16,9 @@ export function mayHaveGaps(data: KeyValueReader): boolean {
   return data.get('meta', schemaKey)?.[1] === versionWithGaps;
 }
 /**
- * Version of the views that were added after release 0.1.0, which opens data with them and does not update them. While they are being built, the
- * record is `0 · origin 16 · seq u48` instead: they include all logs before this origin, and its entries before `seq`.
+ * Version of the views that were added after release 0.1.0, which opens data with them and does not update them. While
+ * they are being built, the record is `0 · origin 16 · seq u48` instead: they include all logs before this origin, and
+ * its entries before `seq`.
  */
 const laterViewsVersion = 1;
 const laterViewsKey = metaKey('later views');

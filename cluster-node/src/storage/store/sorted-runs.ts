@@ -1,10 +1,10 @@
 /**
- * An index on disk as sorted runs (a log-structured merge tree, O'Neil et al. 1996). New records arrive as one sorted run,
- * and runs of similar size are merged into larger ones. A B-tree would change one random page per record, which would cost
- * two thirds of the write throughput. Here, pages are always written in order.
+ * An index on disk as sorted runs (a log-structured merge tree, O'Neil et al. 1996). New records arrive as one sorted
+ * run, and runs of similar size are merged into larger ones. A B-tree would change one random page per record, which
+ * would cost two thirds of the write throughput. Here, pages are always written in order.
  *
- * A run is divided into chunks of one page. Merging works in steps: each step extends the output run and deletes the input
- * chunks that it has consumed. So each record is in one of the manifest's runs at any moment. Merges preserve two
+ * A run is divided into chunks of one page. Merging works in steps: each step extends the output run and deletes the
+ * input chunks that it has consumed. So each record is in one of the manifest's runs at any moment. Merges preserve two
  * invariants:
  *
  * - S1: the records of a run are strictly ascending, also across its chunks.
@@ -29,8 +29,8 @@ import { fullMergeLevel, type Manifest, readManifest, type SortedRun, writeManif
 import { readChunk, recordsPerChunk } from './run-search.ts';
 
 /**
- * Number of runs that are merged into one of the next level. A smaller number means more rewriting, a larger one more runs
- * to search.
+ * Number of runs that are merged into one of the next level. A smaller number means more rewriting, a larger one more
+ * runs to search.
  */
 const fanOut = 4;
 const chunkBytes = recordsPerChunk * recordBytes;
@@ -47,8 +47,8 @@ export function addRun(batch: Batch, index: number, sorted: Uint8Array): void {
 }
 
 /**
- * Continues merges, the smallest first, for about `budget` records per level. Each record passes each level once, so merging
- * keeps up if `budget` records are added between calls.
+ * Continues merges, the smallest first, for about `budget` records per level. Each record passes each level once, so
+ * merging keeps up if `budget` records are added between calls.
  */
 export function mergeRuns(batch: Batch, index: number, budget: number): void {
   let manifest = readManifest(batch, index);
@@ -109,7 +109,10 @@ export function continueFullMerge(
   writeManifest(batch, index, { ...manifest, runs: next });
 }
 
-/** Starts merging the oldest runs of `level` into a new run, if there are enough and no merge of that level is under way. */
+/**
+ * Starts merging the oldest runs of `level` into a new run, if there are enough and no merge of that level is under
+ * way.
+ */
 function startMerge(manifest: Manifest, level: number): Manifest {
   const ofLevel = manifest.runs.filter((run) => run.level === level);
   // Do not merge a run that is still growing: its last record shows how far its own merge has come.
@@ -128,7 +131,9 @@ interface MergeStep {
   readonly replaced: ReadonlyMap<number, readonly SortedRun[]>;
 }
 
-/** Moves records from the inputs to the output, until `budget`, rounded up to whole chunks, is used up or none is left. */
+/**
+ * Moves records from the inputs to the output, until `budget`, rounded up to whole chunks, is used up or none is left.
+ */
 function mergeStep(
   batch: Batch,
   index: number,
@@ -176,7 +181,10 @@ class RunCursor {
   chunk: Uint8Array = new Uint8Array(0);
   words: Uint32Array = new Uint32Array(0);
   at = 0;
-  /** `roughOrderOf` the current record, or `afterAllRecords`. Comparing numbers takes a fraction of the time of comparing bytes. */
+  /**
+   * `roughOrderOf` the current record, or `afterAllRecords`. Comparing numbers takes a fraction of the time of
+   * comparing bytes.
+   */
   order = afterAllRecords;
 
   /** Starts after the record `after`. */

@@ -37,8 +37,8 @@ export function* originsIn(reader: KeyValueReader, table: 'heads' | 'segments' |
 }
 
 /**
- * The segment of `origin` that contains entry `seq`; `undefined` if the log is shorter. Throws `DataDamage` if the log has
- * the entry, but its segment cannot be read or is in quarantine.
+ * The segment of `origin` that contains entry `seq`; `undefined` if the log is shorter. Throws `DataDamage` if the log
+ * has the entry, but its segment cannot be read or is in quarantine.
  */
 export function segmentAt(reader: KeyValueReader, origin: string, seq: number): Segment | undefined {
   for (const [key, bytes] of reader.range('segments', seqsDownFrom(origin, seq))) {
@@ -91,8 +91,8 @@ export function entriesLeftIn(segment: Segment): LocalEntry[] {
 }
 
 /**
- * The complete tree nodes of `origin`. Use the result immediately, because it caches tiles of the snapshot that it reads
- * first. It throws `PRUNED` for a node that a gap has replaced, and `DataDamage` for any other that is missing.
+ * The complete tree nodes of `origin`. Use the result immediately, because it caches tiles of the snapshot that it
+ * reads first. It throws `PRUNED` for a node that a gap has replaced, and `DataDamage` for any other that is missing.
  */
 export function treeOf(reader: KeyValueReader, origin: string): NodeReader {
   const tiles = new TileReader((group, tile) => reader.get('tiles', tileKey(origin, group, tile)));
@@ -139,8 +139,8 @@ export function* storedLeaves(
 }
 
 /**
- * Decodes the stored segment of `origin` that starts with entry `firstSeq`. Throws `DataDamage` if the bytes are not that
- * segment.
+ * Decodes the stored segment of `origin` that starts with entry `firstSeq`. Throws `DataDamage` if the bytes are not
+ * that segment.
  */
 export function decodeStoredSegment(origin: string, firstSeq: number, bytes: Uint8Array): Segment {
   const place = { origin, seq: firstSeq };

@@ -1,14 +1,15 @@
 /**
- * Overwrites what deleted values left in an LMDB file. LMDB does not clear pages, so deleted bytes remain in two places:
+ * Overwrites what deleted values left in an LMDB file. LMDB does not clear pages, so deleted bytes remain in two
+ * places:
  *
- * - in free pages: the ones that contained the value, older copies of changed pages, and after the last page in use, what a
- *   killed process wrote of its last transaction;
- * - in the unused part of other pages: where a value was removed, or moved to the next page because its own was full. When
- *   LMDB copies a page to change it, it leaves the unused part out.
+ * - in free pages: the ones that contained the value, older copies of changed pages, and after the last page in use,
+ *   what a killed process wrote of its last transaction;
+ * - in the unused part of other pages: where a value was removed, or moved to the next page because its own was full.
+ *   When LMDB copies a page to change it, it leaves the unused part out.
  *
- * So this first changes the pages around each place, and then fills the free pages with *fillers*, values of one page each,
- * until none is left. Deleting the fillers makes the pages available again. All of this happens in ordinary transactions, so
- * a crash at any moment loses nothing.
+ * So this first changes the pages around each place, and then fills the free pages with *fillers*, values of one page
+ * each, until none is left. Deleting the fillers makes the pages available again. All of this happens in ordinary
+ * transactions, so a crash at any moment loses nothing.
  */
 import { ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { Change, KeyRange, Place, Table } from './key-value.ts';
@@ -46,11 +47,14 @@ const fillersPerStep = 512;
 /** Fillers that one transaction deletes, which writes much less. */
 const deletedPerStep = 4096;
 /**
- * LMDB uses a free page only after two more transactions, because older snapshots may still contain it. So the first steps add
- * a single filler.
+ * LMDB uses a free page only after two more transactions, because older snapshots may still contain it. So the first
+ * steps add a single filler.
  */
 const firstSteps = 3;
-/** Free pages that the transactions themselves need. Below that, single fillers keep the file from growing by more than a page. */
+/**
+ * Free pages that the transactions themselves need. Below that, single fillers keep the file from growing by more than
+ * a page.
+ */
 const reserve = 16;
 /** The header of a page with a large value. */
 const pageHeaderBytes = 24;

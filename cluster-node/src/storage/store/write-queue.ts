@@ -3,17 +3,22 @@ import type { KeyValueStore } from './key-value.ts';
 
 /** Maximum bytes of segments in one transaction. In larger ones, the first write would wait for the last. */
 const maxGroupBytes = 2 * 1024 * 1024;
-/** Pending transactions: the next one is prepared while one is being flushed. With more, fewer writes would share a sync. */
+/**
+ * Pending transactions: the next one is prepared while one is being flushed. With more, fewer writes would share a
+ * sync.
+ */
 const maxUnderWay = 2;
 
 /**
- * Adds the changes of one write to the batch, which includes all earlier writes. Returns a callback to run once they are
- * flushed.
+ * Adds the changes of one write to the batch, which includes all earlier writes. Returns a callback to run once they
+ * are flushed.
  */
 export type Project = (batch: Batch) => () => void;
 
 export interface WriteQueueHooks {
-  /** Called when a transaction is complete. Returns a callback to run once it is flushed, before those of its writes. */
+  /**
+   * Called when a transaction is complete. Returns a callback to run once it is flushed, before those of its writes.
+   */
   projected(batch: Batch): () => void;
   /**
    * Resets all state in memory to the flushed data, because the pending transactions were lost. Throws if that is
@@ -37,9 +42,9 @@ interface Transaction {
 }
 
 /**
- * Groups writes into transactions. Writes of the same turn of the event loop share one, and so do writes that arrive while
- * the maximum number of transactions is pending. Each transaction builds on the pending ones before it, and is visible to
- * reads once it is flushed. If one fails, all that build on it fail too.
+ * Groups writes into transactions. Writes of the same turn of the event loop share one, and so do writes that arrive
+ * while the maximum number of transactions is pending. Each transaction builds on the pending ones before it, and is
+ * visible to reads once it is flushed. If one fails, all that build on it fail too.
  */
 export class WriteQueue {
   readonly #data: KeyValueStore;

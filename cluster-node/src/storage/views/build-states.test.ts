@@ -83,7 +83,8 @@ test('builds them again after release 0.1.0 has used the data', async () => {
   assert.ok(expected.length > before.length);
   const database = LmdbKeyValue.open(databaseFolder(folder), { readOnly: false });
   const position = readPosition(database) ?? assert.fail();
-  // What that release leaves: the states are as they were before the last message, and so is the second record of the position.
+  // What that release leaves: the states are as they were before the last message, and so is the second record of the
+  // position.
   const lost = Array.from(database.range('meta', allRecords), ([key]) => key.slice()).slice(1);
   await database.write([
     ...lost.map((key) => ({ table: 'meta' as const, key, value: undefined })),

@@ -15,8 +15,8 @@ import { addToState } from './topic-state.ts';
 const perTransaction = 4096;
 
 /**
- * Builds the states of all topics from the logs, for data that release 0.1.0 has written. Reads every segment once, and continues after an
- * interruption. Segments that cannot be read are added when they are repaired.
+ * Builds the states of all topics from the logs, for data that release 0.1.0 has written. Reads every segment once, and
+ * continues after an interruption. Segments that cannot be read are added when they are repaired.
  */
 export async function buildStates(data: KeyValueStore): Promise<void> {
   const done = viewsProgress(data);
@@ -45,7 +45,9 @@ async function deleteStates(data: KeyValueStore): Promise<void> {
   }
 }
 
-/** Adds messages of a log from entry `seq` on, in one transaction. Returns where to continue, or undefined at the end. */
+/**
+ * Adds messages of a log from entry `seq` on, in one transaction. Returns where to continue, or undefined at the end.
+ */
 async function addFrom(data: KeyValueStore, origin: string, seq: number): Promise<number | undefined> {
   const batch = new Batch(data);
   let added = 0;

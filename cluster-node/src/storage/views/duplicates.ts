@@ -15,8 +15,8 @@ export interface FoundEntry {
 
 /**
  * The message that owns an author's idempotency key: the first one in topic order that has it. All nodes with the same
- * messages agree on it, whatever the order of arrival. The others are hidden as duplicates. Throws `DataDamage` if one of
- * them cannot be read.
+ * messages agree on it, whatever the order of arrival. The others are hidden as duplicates. Throws `DataDamage` if one
+ * of them cannot be read.
  */
 export function ownerOf(
   reader: KeyValueReader,
@@ -45,8 +45,8 @@ export function firstOf<Found extends Pick<FoundEntry, 'entry'>>(carriers: Itera
 }
 
 /**
- * The messages with an author's idempotency key. May return duplicates. Calls `onDamage` for each message that cannot be
- * read.
+ * The messages with an author's idempotency key. May return duplicates. Calls `onDamage` for each message that cannot
+ * be read.
  */
 export function* carriersOf(
   reader: KeyValueReader,

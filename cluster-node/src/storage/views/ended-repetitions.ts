@@ -1,6 +1,7 @@
 /**
- * A repeated message ends when a newer one has its key. Erasing that one would remove the only evidence, so a record takes its place. These
- * records are in the topic of the erasures, where release 0.2.0 skips them as an unknown version.
+ * A repeated message ends when a newer one has its key. Erasing that one would remove the only evidence, so a record
+ * takes its place. These records are in the topic of the erasures, where release 0.2.0 skips them as an unknown
+ * version.
  */
 import { groupHeader, repetitionOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
@@ -14,13 +15,15 @@ import type { Views } from './views.ts';
 
 /** Records that erase messages have 1 in this place. */
 const kind = 2;
-/** Earlier messages of a key that are read for one erasure. More than one is needed only if they are for single groups. */
+/**
+ * Earlier messages of a key that are read for one erasure. More than one is needed only if they are for single groups.
+ */
 const maxEarlier = 100;
 const everyGroup = '';
 
 /**
- * Returns the record that has to be written before the message `id` is erased; undefined if it has replaced no repeated message. Its body is
- * `0xff · 2 · group u16 length + text`, and for each replaced message `id 32`.
+ * Returns the record that has to be written before the message `id` is erased; undefined if it has replaced no repeated
+ * message. Its body is `0xff · 2 · group u16 length + text`, and for each replaced message `id 32`.
  */
 export function endRecord(
   views: Pick<Views, 'message' | 'earlierOfKey'>,

@@ -12,7 +12,10 @@ import { eraseEntries } from './erasure.ts';
 import { locate } from './locate.ts';
 import { erasedBy } from './requested-erasures.ts';
 
-/** Messages that one transaction erases. Each may need a segment of 64 KiB to be rewritten, and publishes wait meanwhile. */
+/**
+ * Messages that one transaction erases. Each may need a segment of 64 KiB to be rewritten, and publishes wait
+ * meanwhile.
+ */
 const maxMessages = 16;
 
 export interface ErasureParts {
@@ -25,10 +28,10 @@ export interface ErasureParts {
 }
 
 /**
- * Erases the messages that new records name, in the transaction that makes reads leave them out. The digests of their topics change with
- * it, so caches stop showing them. Reads also show the next message with an idempotency key from the same moment on: if that happened
- * later, a reader that passed both in between would never get either. `Eraser` erases all others: those that arrive later, or cannot be
- * read now.
+ * Erases the messages that new records name, in the transaction that makes reads leave them out. The digests of their
+ * topics change with it, so caches stop showing them. Reads also show the next message with an idempotency key from the
+ * same moment on: if that happened later, a reader that passed both in between would never get either. `Eraser` erases
+ * all others: those that arrive later, or cannot be read now.
  */
 export function eraseAtOnce(parts: ErasureParts, segments: readonly CheckedSegment[]): void {
   const { batch, isRequested } = parts;

@@ -71,7 +71,10 @@ export class ErasedVersions {
   /** Called when versions became due. */
   onDue: () => void = () => {};
   readonly #reader: KeyValueReader;
-  /** The erased versions that reach furthest, by `nameOf`. Each belongs to an erased message, and those of end users have a limit. */
+  /**
+   * The erased versions that reach furthest, by `nameOf`. Each belongs to an erased message, and those of end users
+   * have a limit.
+   */
   readonly #furthest = new Map<string, Versions>();
   /** Of the places before which they lie. */
   #newestHlc = -1n;

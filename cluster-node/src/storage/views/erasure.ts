@@ -44,9 +44,10 @@ export interface ErasedEntry {
 }
 
 /**
- * Erases the entries `seqs`, in ascending order, of a stored segment. Skips entries that are already erased. An idempotency
- * key is valid as long as the body of its message. After that, the next message with the key, which was hidden so far, is
- * shown instead. Throws `DataDamage` if an entry does not match the tree or the views; `batch` must then be discarded.
+ * Erases the entries `seqs`, in ascending order, of a stored segment. Skips entries that are already erased. An
+ * idempotency key is valid as long as the body of its message. After that, the next message with the key, which was
+ * hidden so far, is shown instead. Throws `DataDamage` if an entry does not match the tree or the views; `batch` must
+ * then be discarded.
  */
 export function eraseEntries(
   batch: Batch,
@@ -96,9 +97,9 @@ export function eraseEntries(
 }
 
 /**
- * Removes entries from the views after a repair: those that the lost segment had, but that are erased in its copy `segment`.
- * Their topics and keys are unknown, so this checks every topic and every hidden duplicate. That is slow but rare, since it
- * takes both damage and retention.
+ * Removes entries from the views after a repair: those that the lost segment had, but that are erased in its copy
+ * `segment`. Their topics and keys are unknown, so this checks every topic and every hidden duplicate. That is slow but
+ * rare, since it takes both damage and retention.
  */
 export function forgetErased(batch: Batch, indexes: Indexes, segment: Segment): void {
   const { origin, firstSeq, head } = segment;

@@ -35,9 +35,9 @@ import { StoredViews } from './stored-views.ts';
 import { TopicSchemas } from './topic-schemas.ts';
 
 /**
- * The logs of all origins and their views, in one key-value store. Reads only return flushed data. Only projections also see
- * transactions that are still being written. So after a failed write, the only state in memory that must be reset is the
- * indexes' newest records.
+ * The logs of all origins and their views, in one key-value store. Reads only return flushed data. Only projections
+ * also see transactions that are still being written. So after a failed write, the only state in memory that must be
+ * reset is the indexes' newest records.
  */
 export class IndexedLogStore implements LogStore {
   readonly views: StoredViews;

@@ -10,7 +10,10 @@ import { TopicSeeker } from './topic-seeker.ts';
 const maxEntries = 2_048;
 /** Steps in the topic index that take as long as reading one entry. */
 const stepsPerEntry = 4;
-/** Entries that the reader of a pattern passes in vain before it lists the pattern's topics. Most readers are nearly up to date. */
+/**
+ * Entries that the reader of a pattern passes in vain before it lists the pattern's topics. Most readers are nearly up
+ * to date.
+ */
 const patternPatience = 256;
 /** Each topic needs a search of its own. Patterns that match more topics are served sooner by reading the logs. */
 const maxTopics = 1_024;

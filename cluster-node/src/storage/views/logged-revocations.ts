@@ -59,7 +59,10 @@ export class LoggedRevocations {
     return [...this.#byOrigin.values()].flatMap((items) => items.filter((one) => !isObsolete(one, nowMs)));
   }
 
-  /** Returns up to `limit` of those that follow `after`. The position leaves out origins of which this node has no current revocation. */
+  /**
+   * Returns up to `limit` of those that follow `after`. The position leaves out origins of which this node has no
+   * current revocation.
+   */
   after(after: RevocationPosition, limit: number, nowMs: number): FollowResponse {
     const page: FollowResponse = { items: [], position: {}, hasMore: false };
     for (const [origin, items] of this.#byOrigin) {

@@ -15,12 +15,15 @@ export interface MessageFilter {
 }
 
 /**
- * Limits for the entries, and the bytes of their bodies, that one page reads to find messages by author or headers. Reading as
- * many small entries takes about 15 ms the first time, in which the node does nothing else.
+ * Limits for the entries, and the bytes of their bodies, that one page reads to find messages by author or headers.
+ * Reading as many small entries takes about 15 ms the first time, in which the node does nothing else.
  */
 const maxEntriesRead = 512;
 const maxBytesRead = 4 * 1024 * 1024;
-/** Limit for already read messages that one page or count skips to find late ones among them. Skipping as many takes about 5 ms. */
+/**
+ * Limit for already read messages that one page or count skips to find late ones among them. Skipping as many takes
+ * about 5 ms.
+ */
 export const maxSkipped = 10_000;
 
 /** The places, both exclusive, between which all messages in the filter's time range are. */

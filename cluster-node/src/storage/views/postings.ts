@@ -1,7 +1,7 @@
 /**
- * The topic index. A posting lists the records of one segment that are visible in one topic, and the total length of their
- * entries: `bytes u32 · record u8 × n`, ascending. Its key starts with the clock value of the segment's first record. Record
- * i has that value plus i, so the topic order is known without reading the segment.
+ * The topic index. A posting lists the records of one segment that are visible in one topic, and the total length of
+ * their entries: `bytes u32 · record u8 × n`, ascending. Its key starts with the clock value of the segment's first
+ * record. Record i has that value plus i, so the topic order is known without reading the segment.
  *
  * Postings are ordered by the start of their segments, messages by their own clock values. A segment spans at most 256
  * ticks, so the two orders differ only within such a window. Reading in topic order merges the postings in the window.

@@ -1,6 +1,6 @@
 /**
- * Updates the views for new segments. All functions read and change the same `Batch` that stores the segment, so the views
- * always match the logs.
+ * Updates the views for new segments. All functions read and change the same `Batch` that stores the segment, so the
+ * views always match the logs.
  */
 
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
@@ -26,8 +26,8 @@ import {
 import { addToState, removeFromState } from './topic-state.ts';
 
 /**
- * Adds a segment to the views. Its bytes, tree nodes and head must already be in `batch`, and `indexes` must have reserved
- * space for it.
+ * Adds a segment to the views. Its bytes, tree nodes and head must already be in `batch`, and `indexes` must have
+ * reserved space for it.
  */
 export function projectSegment(batch: Batch, indexes: Indexes, checked: CheckedSegment, ordinal: number): void {
   const { segment, entries, leafHashes } = checked;
@@ -62,9 +62,9 @@ function showEntry(batch: Batch, indexes: Indexes, entry: LocalEntry, ordinal: n
 }
 
 /**
- * Checks again which messages own the idempotency keys of `entries`, after these could not be read for a while. Shows and
- * hides messages accordingly. The entries must be in the log of the origin with this `ordinal`. Returns how many keys had to
- * be added to the index.
+ * Checks again which messages own the idempotency keys of `entries`, after these could not be read for a while. Shows
+ * and hides messages accordingly. The entries must be in the log of the origin with this `ordinal`. Returns how many
+ * keys had to be added to the index.
  */
 export function settleDuplicates(
   batch: Batch,
@@ -87,8 +87,8 @@ export function settleDuplicates(
 }
 
 /**
- * Shows entries of a stored segment that are neither visible nor hidden: retention had erased them here, and a peer's copy
- * of the segment brought them back. Entries with idempotency keys are left to `settleDuplicates`.
+ * Shows entries of a stored segment that are neither visible nor hidden: retention had erased them here, and a peer's
+ * copy of the segment brought them back. Entries with idempotency keys are left to `settleDuplicates`.
  */
 export function showReturned(batch: Batch, { segment, entries }: Pick<CheckedSegment, 'segment' | 'entries'>): void {
   const place = postingPlaceOf(segment);
@@ -104,8 +104,8 @@ export function showReturned(batch: Batch, { segment, entries }: Pick<CheckedSeg
 }
 
 /**
- * Shows the first message with an idempotency key and hides the others. While one of them cannot be read, no hidden message
- * is shown, because the unreadable one may be the first.
+ * Shows the first message with an idempotency key and hides the others. While one of them cannot be read, no hidden
+ * message is shown, because the unreadable one may be the first.
  */
 export function settleKey(batch: Batch, indexes: Indexes, author: string, idempotencyKey: string): void {
   let isComplete = true;

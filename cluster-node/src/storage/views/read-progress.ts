@@ -8,9 +8,9 @@ export type Clocks = ReadonlyMap<string, bigint>;
 const everythingBefore: Watermarks = { clocks: new Map(), others: 2n ** 64n - 1n, detached: false };
 
 /**
- * What a reader has read of a topic: for each log, the messages up to a clock value. Clock values ascend within a log, and a
- * node's logs have no gaps. So messages that arrive later have greater clock values, even if they come before messages of
- * other logs in topic order.
+ * What a reader has read of a topic: for each log, the messages up to a clock value. Clock values ascend within a log,
+ * and a node's logs have no gaps. So messages that arrive later have greater clock values, even if they come before
+ * messages of other logs in topic order.
  */
 export class ReadProgress {
   /** The reader's position in topic order. */

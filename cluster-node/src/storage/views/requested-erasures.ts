@@ -13,7 +13,10 @@ const textEncoder = new TextEncoder();
 /** The id, and the length and name of the topic. */
 const maxItemBytes = hashLength + 1 + 255;
 
-/** Returns a record that erases messages. Its body is `0xff · version u8 = 1`, and for each `id 32 · topic u8 length + text`. */
+/**
+ * Returns a record that erases messages. Its body is `0xff · version u8 = 1`, and for each
+ * `id 32 · topic u8 length + text`.
+ */
 export function erasureRecord(requester: string, messages: readonly ErasedMessage[]): EntryDraft {
   const writer = new ByteWriter(2 + messages.length * maxItemBytes);
   writer.u8(recordMark);
@@ -29,8 +32,9 @@ export function erasureRecord(requester: string, messages: readonly ErasedMessag
 }
 
 /**
- * Returns what a request to erase the messages `ids` has to name: they and their copies. A copy has the same text, and would be shown as
- * soon as the message that hides it is erased. There is at most one for each node that accepted the message.
+ * Returns what a request to erase the messages `ids` has to name: they and their copies. A copy has the same text, and
+ * would be shown as soon as the message that hides it is erased. There is at most one for each node that accepted the
+ * message.
  */
 export function withCopies(views: Pick<Views, 'copiesOf' | 'topicOfMessage'>, ids: readonly string[]): ErasedMessage[] {
   const all = new Set(ids.flatMap((id) => views.copiesOf(id)));
@@ -44,7 +48,9 @@ export function erasedBy({ topic, body }: LocalEntry): ErasedMessage[] {
 
 export interface DueErasure {
   readonly id: string;
-  /** Whether the request arrived since the start. Its text may be on disk even if the body is no longer in the store. */
+  /**
+   * Whether the request arrived since the start. Its text may be on disk even if the body is no longer in the store.
+   */
   readonly isNew: boolean;
 }
 
@@ -57,8 +63,8 @@ interface Requester {
 }
 
 /**
- * The messages whose erasure was requested. Reads leave them out as soon as the request is flushed. `Eraser` then removes their bodies,
- * also of those that arrive later, for example from a node that was away.
+ * The messages whose erasure was requested. Reads leave them out as soon as the request is flushed. `Eraser` then
+ * removes their bodies, also of those that arrive later, for example from a node that was away.
  */
 export class RequestedErasures {
   /** By the id of the message. */
@@ -124,7 +130,10 @@ export class RequestedErasures {
     return this.#requests.get(id)?.record;
   }
 
-  /** Adds the messages that `entry` erases, if it is an erasure record. `isNew` is false for records from before the start. */
+  /**
+   * Adds the messages that `entry` erases, if it is an erasure record. `isNew` is false for records from before the
+   * start.
+   */
   add(entry: LocalEntry, isNew: boolean): void {
     this.endedRepetitions.add(entry);
     for (const { id, topic } of erasedBy(entry)) {
@@ -153,7 +162,10 @@ export class RequestedErasures {
     if (records.length > 0) this.onForgotten();
   }
 
-  /** Notes a segment that was committed: it may contain erasure records, messages that were erased before they arrived, and their results. */
+  /**
+   * Notes a segment that was committed: it may contain erasure records, messages that were erased before they arrived,
+   * and their results.
+   */
   committed({ entries, leafHashes }: Pick<CheckedSegment, 'entries' | 'leafHashes'>): void {
     for (const [i, entry] of entries.entries()) {
       if (entry === undefined) continue;

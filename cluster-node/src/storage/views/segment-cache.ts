@@ -18,7 +18,10 @@ interface CachedSegment {
   readonly segment: Segment;
   /** The memory that it keeps alive. Grows as entries are decoded. */
   bytes: number;
-  /** The leaves of the tree for its entries, concatenated. Undefined again after a failure, because the tree may be repaired. */
+  /**
+   * The leaves of the tree for its entries, concatenated. Undefined again after a failure, because the tree may be
+   * repaired.
+   */
   leaves: Uint8Array | undefined;
   /** Decoded entries by position in the segment, filled on first use; null for erased ones. */
   readonly entries: (StoredEntry | null | undefined)[];
@@ -57,8 +60,8 @@ export class SegmentCache {
   }
 
   /**
-   * The start of the segment that contains entry `seq`; `undefined` if the log is shorter. Neighbours are usually looked up one after another.
-   * Throws `DATA_DAMAGED` if the segment cannot be read.
+   * The start of the segment that contains entry `seq`; `undefined` if the log is shorter. Neighbours are usually
+   * looked up one after another. Throws `DATA_DAMAGED` if the segment cannot be read.
    */
   startOf(origin: string, seq: number): number | undefined {
     const last = this.#lookedUp.get(origin);

@@ -44,9 +44,9 @@ export interface SegmentViews {
 }
 
 /**
- * Compares the views with a sound segment of the origin with this ordinal. Without `indexes`, it skips lookups, which take
- * most of the time, and assumes that the marks for hidden entries are correct. It also trusts the mark of an entry if the
- * owner of its idempotency key is unknown, because another message with the key cannot be read.
+ * Compares the views with a sound segment of the origin with this ordinal. Without `indexes`, it skips lookups, which
+ * take most of the time, and assumes that the marks for hidden entries are correct. It also trusts the mark of an entry
+ * if the owner of its idempotency key is unknown, because another message with the key cannot be read.
  */
 export function checkSegmentViews(
   reader: KeyValueReader,
@@ -95,8 +95,8 @@ export function checkSegmentViews(
 }
 
 /**
- * Corrects the findings of `checkSegmentViews` in the same state of the store. Does not change the totals of topics, because
- * only a recount shows whether they were computed from correct or wrong records (see `topic-count.ts`).
+ * Corrects the findings of `checkSegmentViews` in the same state of the store. Does not change the totals of topics,
+ * because only a recount shows whether they were computed from correct or wrong records (see `topic-count.ts`).
  */
 export function repairSegmentViews(
   batch: Batch,

@@ -3,14 +3,17 @@
  *
  * ```
  * 1 · topic · 0 · key 16                             → hlc u64 · origin 16 · rest   the newest message of a key
- * 2 · topic · 0 · hlc u64 · origin 16 · seq u48      → rest                         the state: the newest messages that do not end their key
- * 3 · topic · 0 · key 16 · hlc u64 · origin 16 · seq u48 → rest                     messages of a key that are older than its newest one
+ * 2 · topic · 0 · hlc u64 · origin 16 · seq u48      → rest
+ *     the state: the newest messages that do not end their key
+ * 3 · topic · 0 · key 16 · hlc u64 · origin 16 · seq u48 → rest
+ *     messages of a key that are older than its newest one
  *
  * rest = firstSeq u48 · record u8 · ends u8
  * ```
  *
- * They have no table of their own, because release 0.1.0 would refuse a journal with changes to a table that it does not know, and
- * operators return to it after a crash. Names in `meta` start with letters, so the records do not mix with others.
+ * They have no table of their own, because release 0.1.0 would refuse a journal with changes to a table that it does
+ * not know, and operators return to it after a crash. Names in `meta` start with letters, so the records do not mix
+ * with others.
  */
 import { hash } from 'node:crypto';
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';

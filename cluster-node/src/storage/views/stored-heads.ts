@@ -13,14 +13,14 @@ import type { Clocks } from './read-progress.ts';
 export type LogEnd = Pick<SignedHead, 'origin' | 'size' | 'hlc'>;
 
 /**
- * A cursor has the logs with the highest clock values, and one value for the others. It can also have as many older ones from the cursor
- * before it.
+ * A cursor has the logs with the highest clock values, and one value for the others. It can also have as many older
+ * ones from the cursor before it.
  */
 const clocksInCursors = 2 * maxWatermarks + 1;
 
 /**
- * The ends of all logs as the flushed data has them, in memory. Reads need the ends of all logs, and decoding 10,000 of them takes longer
- * than everything else that a read does.
+ * The ends of all logs as the flushed data has them, in memory. Reads need the ends of all logs, and decoding 10,000 of
+ * them takes longer than everything else that a read does.
  */
 export class StoredHeads {
   readonly #reader: KeyValueReader;
@@ -30,7 +30,10 @@ export class StoredHeads {
   #origins: readonly string[] | undefined;
   readonly #sizes: LogSizes;
   #messages = 0;
-  /** Logs that a transaction under way changes, and in how many. They are read again each time, because it becomes visible at any moment. */
+  /**
+   * Logs that a transaction under way changes, and in how many. They are read again each time, because it becomes
+   * visible at any moment.
+   */
   readonly #changing = new Map<string, number>();
   /** Logs that have not changed since they were closed, the one with the newest entry first. */
   #closed: readonly LogEnd[] = [];

@@ -182,7 +182,10 @@ export class StoredViews implements Views {
     return firstSeq === undefined ? undefined : this.readable(origin, firstSeq, seq);
   }
 
-  /** The entry, unless it was erased, its erasure was requested, or it is a record of the nodes. `firstSeq` is the start of its segment. */
+  /**
+   * The entry, unless it was erased, its erasure was requested, or it is a record of the nodes. `firstSeq` is the start
+   * of its segment.
+   */
   readable(origin: string, firstSeq: number, seq: number): StoredEntry | undefined {
     const stored = this.#segments.entry(origin, firstSeq, seq);
     if (stored === undefined || this.#erasures.has(stored.id) || isInternalTopic(stored.entry.topic)) return undefined;
@@ -228,7 +231,9 @@ export class StoredViews implements Views {
     });
   }
 
-  /** The entries after `since` that `wantedIn` selects by their sequence numbers, in the segments that `search` visits. */
+  /**
+   * The entries after `since` that `wantedIn` selects by their sequence numbers, in the segments that `search` visits.
+   */
   #after(
     since: Vector,
     limit: number,
@@ -261,7 +266,10 @@ export class StoredViews implements Views {
     return { items, vector: short ?? this.#closedLogs.summarise(vector), more };
   }
 
-  /** Returns a function that returns how many entries of a log `vector` covers. `isShort`: whether it is from `withNewest`. */
+  /**
+   * Returns a function that returns how many entries of a log `vector` covers. `isShort`: whether it is from
+   * `withNewest`.
+   */
   #readTo(vector: Vector, isShort: boolean): (origin: string) => number {
     const { closed } = this.#closedLogs;
     return (origin) => vector.get(origin) ?? (isShort ? closed.get(origin) : undefined) ?? 0;
@@ -311,7 +319,10 @@ export class StoredViews implements Views {
     if (changed.length > 0) for (const listener of this.#topicListeners) listener(changed);
   }
 
-  /** Sequence numbers of the segment's visible entries in any of `topics`, ascending. An empty set means all that `access` allows. */
+  /**
+   * Sequence numbers of the segment's visible entries in any of `topics`, ascending. An empty set means all that
+   * `access` allows.
+   */
   #visibleIn(segment: Segment, topics: ReadonlySet<string>, access: TopicAccess): number[] {
     const { origin, firstSeq, head } = segment;
     if (topics.size === 0) {
@@ -354,8 +365,8 @@ export class StoredViews implements Views {
 }
 
 /**
- * The first messages of a walk that match the filter and are accepted by `inWindow`. `more` tells whether others follow, and
- * `stop` where the budget was used up.
+ * The first messages of a walk that match the filter and are accepted by `inWindow`. `more` tells whether others
+ * follow, and `stop` where the budget was used up.
  */
 function take(
   walk: Generator<PostedMessage>,

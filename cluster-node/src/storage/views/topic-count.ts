@@ -25,9 +25,9 @@ export interface TopicDifference {
 }
 
 /**
- * Counts the postings of one topic in steps. Changes behind the current position make the result wrong, which must not be
- * mistaken for damage. So the record is only wrong if two counts in a row return the same difference. A false alarm would
- * require changes to the same messages during both counts.
+ * Counts the postings of one topic in steps. Changes behind the current position make the result wrong, which must not
+ * be mistaken for damage. So the record is only wrong if two counts in a row return the same difference. A false alarm
+ * would require changes to the same messages during both counts.
  */
 export class TopicCount {
   readonly topic: string;
@@ -45,8 +45,8 @@ export class TopicCount {
   }
 
   /**
-   * Counts about `messages` more messages. Once `isDone` is true, `difference` returns the result, provided that nothing has
-   * changed since. Throws `DataDamage` if ids cannot be read.
+   * Counts about `messages` more messages. Once `isDone` is true, `difference` returns the result, provided that
+   * nothing has changed since. Throws `DataDamage` if ids cannot be read.
    */
   advance(messages: number): { readonly counted: number; readonly isDone: boolean } {
     const trees = new Map<string, NodeReader>();

@@ -113,7 +113,8 @@ function readTopic(batch: Batch, topic: string, key: Uint8Array): TopicRecord {
 }
 
 /**
- * Deletes the record of a topic without visible messages, so that it equals that of a node where the topic never had any.
+ * Deletes the record of a topic without visible messages, so that it equals that of a node where the topic never had
+ * any.
  */
 function writeTopic(batch: Batch, key: Uint8Array, record: TopicRecord): void {
   if (record.count === 0) batch.delete('topics', key);

@@ -7,8 +7,9 @@ import { type SchemaChange, schemaChangeIn } from './schema-record.ts';
 export interface SchemaVersion extends SchemaChange, Pick<LocalEntry, 'origin' | 'seq' | 'hlc' | 'author'> {}
 
 /**
- * The current schema of each topic pattern, derived from the records in the logs. The highest version is the current one. If two nodes
- * accepted the same version at the same time, the later record counts, so all nodes agree, whatever the order in which records arrive.
+ * The current schema of each topic pattern, derived from the records in the logs. The highest version is the current
+ * one. If two nodes accepted the same version at the same time, the later record counts, so all nodes agree, whatever
+ * the order in which records arrive.
  */
 export class TopicSchemas {
   /** By pattern, including removed schemas, whose successors continue the numbers. */

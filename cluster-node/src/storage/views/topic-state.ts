@@ -1,10 +1,10 @@
 /**
- * The state of a topic: the newest message of each key, by topic order. A message with a key and an empty body ends the key, so
- * that it is not part of the state until another message has it. Only visible messages count. So nodes with the same messages have the same
- * state, whatever the order in which these arrived.
+ * The state of a topic: the newest message of each key, by topic order. A message with a key and an empty body ends the
+ * key, so that it is not part of the state until another message has it. Only visible messages count. So nodes with the
+ * same messages have the same state, whatever the order in which these arrived.
  *
- * The view also lists the older messages of each key: readers get its history from them, one of them becomes the newest if the newest is erased, and retention can find what newer
- * messages replaced.
+ * The view also lists the older messages of each key: readers get its history from them, one of them becomes the newest
+ * if the newest is erased, and retention can find what newer messages replaced.
  */
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
@@ -34,7 +34,10 @@ import {
 
 const maxHlc = 2n ** 64n - 1n;
 
-/** Adds a message that became visible. Does nothing if it is already there, or has no key. `firstSeq` is that of its segment. */
+/**
+ * Adds a message that became visible. Does nothing if it is already there, or has no key. `firstSeq` is that of its
+ * segment.
+ */
 export function addToState(batch: Batch, entry: LocalEntry, firstSeq: number): void {
   if (entry.key !== undefined) addKeyed(batch, keyOfTopic(entry.topic, entry.key), keyedMessage(entry, firstSeq));
 }

@@ -39,7 +39,9 @@ export function unreadSince(reader: KeyValueReader, heads: StoredHeads, since: V
   return { fromHlc, includes: ({ origin, seq }) => seq >= (since.get(origin) ?? 0) };
 }
 
-/** Begins with the newest message, because most unread ones are there. Late ones can lie among very many that were read. */
+/**
+ * Begins with the newest message, because most unread ones are there. Late ones can lie among very many that were read.
+ */
 export function countUnread(reader: KeyValueReader, topic: string, { fromHlc, includes }: Unread): MessageCount {
   let count = 0;
   let skipped = 0;

@@ -5,8 +5,8 @@ import type { ReadProgress } from './read-progress.ts';
 import type { StoredHeads } from './stored-heads.ts';
 
 /**
- * A position after which everything lies that the reader has not read, in any topic. It is the reader's own position or, if
- * a log was behind then, the position before that log's first unread entry.
+ * A position after which everything lies that the reader has not read, in any topic. It is the reader's own position
+ * or, if a log was behind then, the position before that log's first unread entry.
  */
 export function unreadFrom(
   reader: KeyValueReader,

@@ -31,7 +31,8 @@ export interface Page {
   readonly hasNext: boolean;
   readonly hasPrevious: boolean;
   /**
-   * The last message that was checked, if the page ended before it found enough matches. The next page continues from there.
+   * The last message that was checked, if the page ended before it found enough matches. The next page continues from
+   * there.
    */
   readonly stop?: TopicPosition;
 }
@@ -48,15 +49,18 @@ export interface Views {
   topics(limit: number, after?: string, before?: string): Topic[];
   topic(name: string): Topic | undefined;
   /**
-   * One page of a topic. Returns an empty page for an unknown topic. Skips hidden duplicates (same author and idempotency
-   * key).
+   * One page of a topic. Returns an empty page for an unknown topic. Skips hidden duplicates (same author and
+   * idempotency key).
    *
-   * With a filter for author or headers, a page may have fewer items than requested, or none, and then has `stop`. `hasNext` and
-   * `hasPrevious` consider only the filter's key and time range. With `progress`, a page may also end early
-   * with `stop`, if the unread messages are scattered among very many read ones.
+   * With a filter for author or headers, a page may have fewer items than requested, or none, and then has `stop`.
+   * `hasNext` and `hasPrevious` consider only the filter's key and time range. With `progress`, a page may also end
+   * early with `stop`, if the unread messages are scattered among very many read ones.
    */
   page(query: PageQuery): Page;
-  /** How many messages of a topic a reader has not read. `read` is what it has: the progress of a cursor, or the vector of a token. */
+  /**
+   * How many messages of a topic a reader has not read. `read` is what it has: the progress of a cursor, or the vector
+   * of a token.
+   */
   unread(topic: string, read: ReadProgress | Vector): MessageCount;
   message(id: string): StoredEntry | undefined;
   /** Finds a message by its id, even if its body has been erased. */
@@ -64,8 +68,9 @@ export interface Views {
   /** The topic of a message, also after its erasure was requested; undefined if it is not known. */
   topicOfMessage(id: string): string | undefined;
   /**
-   * The ids of all messages in this message's topic that have its author and idempotency key, hidden ones too: two nodes can store one
-   * message when a client retries. Only `id` itself if the message has no key or cannot be read. Throws `DataDamage` if a copy is damaged.
+   * The ids of all messages in this message's topic that have its author and idempotency key, hidden ones too: two
+   * nodes can store one message when a client retries. Only `id` itself if the message has no key or cannot be read.
+   * Throws `DataDamage` if a copy is damaged.
    */
   copiesOf(id: string): readonly string[];
   /**
@@ -83,9 +88,10 @@ export interface Views {
   /** The message that owns this author's idempotency key: the one with the smallest `(hlc, origin, seq)`. */
   byIdempotencyKey(author: string, key: string): StoredEntry | undefined;
   /**
-   * Entries that the vector `since` does not cover, in order for each origin. An empty set of `topics` means all that `access` allows. `vector`
-   * covers everything up to the returned items, including skipped entries of other topics. `more` tells whether the caller
-   * should immediately call again. Entries for which `isWanted` returns false are skipped too.
+   * Entries that the vector `since` does not cover, in order for each origin. An empty set of `topics` means all that
+   * `access` allows. `vector` covers everything up to the returned items, including skipped entries of other topics.
+   * `more` tells whether the caller should immediately call again. Entries for which `isWanted` returns false are
+   * skipped too.
    */
   since(
     since: Vector,
@@ -95,8 +101,8 @@ export interface Views {
     isWanted?: (entry: LocalEntry) => boolean,
   ): { items: StoredEntry[]; vector: Vector; more: boolean };
   /**
-   * Like `since`, but only messages that are the newest of their key now, including those that end it. A reader that applies them in this
-   * order to the state of the topics gets their current state.
+   * Like `since`, but only messages that are the newest of their key now, including those that end it. A reader that
+   * applies them in this order to the state of the topics gets their current state.
    */
   stateSince(
     since: Vector,
@@ -109,11 +115,14 @@ export interface Views {
   hasExpired(since: Vector, kind: HistoryKind, topics: TopicAccess): boolean;
   /** Number of messages of all origins. */
   count(): number;
-  /** Messages whose erasure was requested in the entries that `until` covers and `since` does not. `topics` and `access` are as for `since`. */
+  /**
+   * Messages whose erasure was requested in the entries that `until` covers and `since` does not. `topics` and `access`
+   * are as for `since`.
+   */
   erasures(since: Vector, until: Vector, topics: ReadonlySet<string>, access?: TopicAccess): ErasedMessage[];
   /**
-   * Calls `listener` after each flushed write with the topics that it changed by adding, hiding or erasing messages. A topic
-   * without messages has count 0. Returns a function that removes the listener.
+   * Calls `listener` after each flushed write with the topics that it changed by adding, hiding or erasing messages. A
+   * topic without messages has count 0. Returns a function that removes the listener.
    */
   onTopics(listener: (changed: readonly Topic[]) => void): () => void;
 }

@@ -6,8 +6,8 @@ import { covers } from './subjects.ts';
 const description = 'Created by the Grapevine bridge';
 
 /**
- * Creates the stream with these subjects if there is none with its name, and adds those that are missing if a bridge has created it. Of two
- * calls at the same time, one can undo the other: call it again if no stream takes a message.
+ * Creates the stream with these subjects if there is none with its name, and adds those that are missing if a bridge
+ * has created it. Of two calls at the same time, one can undo the other: call it again if no stream takes a message.
  */
 export async function ensureStream(stream: NatsStream, subjects: readonly string[]): Promise<StreamInfo> {
   const { streams } = stream.manager;
@@ -22,7 +22,10 @@ export async function ensureStream(stream: NatsStream, subjects: readonly string
   return streams.update(stream.name, { subjects: [...kept, ...missing] });
 }
 
-/** Release 0.2.0 wrote no description. For patterns such as `orders-*`, it wrote a subject in which the star is no wildcard. */
+/**
+ * Release 0.2.0 wrote no description. For patterns such as `orders-*`, it wrote a subject in which the star is no
+ * wildcard.
+ */
 function isCreatedByBridge({ config }: StreamInfo): boolean {
   return config.description === description || (config.subjects ?? []).some((subject) => /[^.]\*/.test(subject));
 }

@@ -9,7 +9,10 @@ import { type Delivery, StreamReader } from './stream-reader.ts';
 
 type NatsConfig = NonNullable<IncomingConfig['nats']>;
 
-/** Reads a stream of NATS JetStream in order. The server forgets the reader when it stops: the route remembers the position. */
+/**
+ * Reads a stream of NATS JetStream in order. The server forgets the reader when it stops: the route remembers the
+ * position.
+ */
 export class JetStreamSource implements Source {
   readonly place: string;
   readonly start: Position;

@@ -63,7 +63,9 @@ test('a message that two nodes have stored, because its client repeated the publ
   assert.equal((await streams.info('RETRIED')).state.messages, 3);
 });
 
-/** A stream that soon forgets the ids of its messages. `forget` resolves when it has forgotten those that it has now. */
+/**
+ * A stream that soon forgets the ids of its messages. `forget` resolves when it has forgotten those that it has now.
+ */
 async function addForgetfulStream(name: string, subject: string) {
   const { streams } = await manager();
   await streams.add({ name, subjects: [subject, `${name}.probe`], duplicate_window: 100_000_000 });

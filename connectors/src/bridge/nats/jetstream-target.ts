@@ -67,8 +67,8 @@ export class JetStreamTarget implements Target {
   }
 
   /**
-   * Creates the stream whenever there is none, for the subjects of these topics or patterns. `since`: when the oldest message was published that
-   * may have been stored without being settled.
+   * Creates the stream whenever there is none, for the subjects of these topics or patterns. `since`: when the oldest
+   * message was published that may have been stored without being settled.
    */
   static async open(
     { nats, topics }: { readonly nats: NatsConfig; readonly topics: readonly string[] },
@@ -107,7 +107,10 @@ export class JetStreamTarget implements Target {
     await session?.then(({ stream }) => stream.close()).catch(() => undefined);
   }
 
-  /** Connects if necessary. An error that is not the stream's response to a message ends the connection, so that the next call finds the stream as it is then. */
+  /**
+   * Connects if necessary. An error that is not the stream's response to a message ends the connection, so that the
+   * next call finds the stream as it is then.
+   */
   async #connected<Result>(work: (session: Session) => Promise<Result>): Promise<Result> {
     this.#session ??= NatsStream.open(this.#config, this.#timeoutMs, async (stream) => {
       const info = await ensureStream(stream, this.#subjects);
@@ -129,7 +132,8 @@ export class JetStreamTarget implements Target {
     const createdMs = message.createdAt.getTime();
     // Another instance of the bridge may have had the message.
     const doubt = this.#doubts.get(key) ?? (message.attempt > 1 ? { sinceMs: createdMs, round: 0 } : undefined);
-    // A node that could not be reached can return with an old message. Its client may have published it again, to another node.
+    // A node that could not be reached can return with an old message. Its client may have published it again, to
+    // another node.
     if (createdMs < this.#known.sinceMs) await this.#known.readBack(session.stream, createdMs);
     else if (doubt?.sinceMs !== undefined) await this.#known.readBack(session.stream, doubt.sinceMs);
     const known = this.#known.get(subject, copyId);
@@ -147,14 +151,18 @@ export class JetStreamTarget implements Target {
   }
 }
 
-/** Believes that the message is a duplicate only if the stream has its copy, or if there is a doubt and the copy may have been consumed. */
+/**
+ * Believes that the message is a duplicate only if the stream has its copy, or if there is a doubt and the copy may
+ * have been consumed.
+ */
 async function publishOnce(copy: Copy, session: Session, doubt: Doubt | undefined): Promise<void> {
   const { message, subject, copyId } = copy;
   const natsIds = natsIdsOf(copyId, subject, message, doubt?.round ?? 0);
   for (const natsId of natsIds) {
     const { duplicate, seq } = await publish(copy, natsId, session);
     if (!duplicate) return;
-    // Replicated streams know an id before they store its message. With NATS 2.10, they keep it if they refuse the message.
+    // Replicated streams know an id before they store its message. With NATS 2.10, they keep it if they refuse the
+    // message.
     if (seq === 0 && doubt !== undefined) break;
     if (seq === 0) continue;
     const first = await session.stream.messageAt(seq);
@@ -178,7 +186,8 @@ async function publish({ message, path, subject }: Copy, msgID: string, { stream
   for (const [name, value] of Object.entries(headersOfCopy(message, path))) copied.set(name, value);
   copied.set(copyHeaders.subject, subject);
   copied.set(copyHeaders.digest, digestOf(message));
-  // Another stream may take the subject. The header that prevents this is not always sent, because mirrors of NATS 2.9 refuse messages with it.
+  // Another stream may take the subject. The header that prevents this is not always sent, because mirrors of NATS 2.9
+  // refuse messages with it.
   const isTaken = info.config.subjects?.some((filter) => covers(filter, subject));
   const options = { headers: copied, msgID, ...(isTaken ? {} : { expect: { streamName: stream.name } }) };
   const ack = await stream.manager

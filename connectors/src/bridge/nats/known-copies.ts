@@ -6,12 +6,16 @@ import { StreamReader } from './stream-reader.ts';
 
 /** How far the clocks of our nodes and of the NATS server may differ, in milliseconds. */
 const clockToleranceMs = 60_000;
-/** Requests for single messages at the same time. Their responses stay below the 64 MiB at which servers disconnect a client. */
+/**
+ * Requests for single messages at the same time. Their responses stay below the 64 MiB at which servers disconnect a
+ * client.
+ */
 const maxRequests = 16;
 
 /**
- * The latest copies in a stream. The server recognizes a repeated id only for some time, usually two minutes. Whatever may have been stored
- * earlier than that, before a crash or a long outage, is therefore read back from the end of the stream.
+ * The latest copies in a stream. The server recognizes a repeated id only for some time, usually two minutes. Whatever
+ * may have been stored earlier than that, before a crash or a long outage, is therefore read back from the end of the
+ * stream.
  */
 export class KnownCopies {
   /** By subject and copy id, oldest first. */
@@ -89,7 +93,10 @@ export class KnownCopies {
   }
 }
 
-/** With other kinds of retention, a consumer takes messages away. With a limit for consumers, it takes the place of an application's. */
+/**
+ * With other kinds of retention, a consumer takes messages away. With a limit for consumers, it takes the place of an
+ * application's.
+ */
 function allowsConsumer({ config }: StreamInfo): boolean {
   return config.retention === RetentionPolicy.Limits && config.max_consumers <= 0;
 }

@@ -23,8 +23,8 @@ const pingMs = 10_000;
 const discovered = new WeakMap<NatsServerConfig, readonly string[]>();
 
 /**
- * Connects to a NATS cluster. Throws if none of its servers accepts the connection. One that is lost later is closed for good: what was on its way
- * is lost too, and the stream may be another one, so the caller has to begin again.
+ * Connects to a NATS cluster. Throws if none of its servers accepts the connection. One that is lost later is closed
+ * for good: what was on its way is lost too, and the stream may be another one, so the caller has to begin again.
  */
 export async function connectToNats(config: NatsServerConfig, timeoutMs = connectMs): Promise<NatsConnection> {
   const { servers, tls, ...credentials } = config;

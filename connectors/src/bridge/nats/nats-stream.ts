@@ -6,7 +6,10 @@ import { connectToNats, type NatsServerConfig } from './nats-connection.ts';
 export const responseMs = 10_000;
 export const nanosPerMs = 1_000_000;
 
-/** A stream of JetStream on a connection of its own. It need not exist. Every request fails after `timeoutMs` without a response. */
+/**
+ * A stream of JetStream on a connection of its own. It need not exist. Every request fails after `timeoutMs` without a
+ * response.
+ */
 export class NatsStream {
   readonly name: string;
   readonly connection: NatsConnection;
@@ -52,8 +55,8 @@ export class NatsStream {
   }
 
   /**
-   * Returns the sequence number before that of the first message that was stored at or after a time, or the last one if there is no such
-   * message. A binary search, because a consumer could tell it only for streams that allow one.
+   * Returns the sequence number before that of the first message that was stored at or after a time, or the last one if
+   * there is no such message. A binary search, because a consumer could tell it only for streams that allow one.
    */
   async sequenceBefore(timeNs: bigint, { state }: StreamInfo): Promise<number> {
     let before = state.last_seq;
@@ -75,8 +78,8 @@ export class NatsStream {
 }
 
 /**
- * Returns a name for a stream that another one never has, also if it was deleted and created again. It can change although the stream stays:
- * servers report another time of creation after an edit and a restart.
+ * Returns a name for a stream that another one never has, also if it was deleted and created again. It can change
+ * although the stream stays: servers report another time of creation after an edit and a restart.
  */
 export function placeOf({ config, created }: StreamInfo): string {
   return placePrefix(config.name) + created;

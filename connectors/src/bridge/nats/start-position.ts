@@ -6,7 +6,10 @@ type Beginning = Pick<Source, 'start' | 'isRenumbered'>;
 
 const anotherStream: Beginning = { start: { position: '0' }, isRenumbered: true };
 
-/** Returns where a route begins in a stream. A position is a sequence number, and its mark the time of that message in nanoseconds. */
+/**
+ * Returns where a route begins in a stream. A position is a sequence number, and its mark the time of that message in
+ * nanoseconds.
+ */
 export async function beginningOf(start: Start, stream: NatsStream, info: StreamInfo): Promise<Beginning> {
   if (start === 'all') return { start: { position: '0' }, isRenumbered: false };
   if (start !== 'new' && !(start instanceof Date)) return resume(start, stream, info);
@@ -20,7 +23,8 @@ async function resume({ place, position, mark }: Copied, stream: NatsStream, inf
   const found = await positionAt(copied, stream);
   if (mark !== undefined && found.mark === mark) return { start: found, isRenumbered: false };
   if (place !== placeOf(info) && !hasOlderMessages(info)) return anotherStream;
-  // The message was removed, or the stream has lost its end. In both cases, exactly the messages with a later time are new.
+  // The message was removed, or the stream has lost its end. In both cases, exactly the messages with a later time are
+  // new.
   const beforeNew = mark === undefined ? info.state.last_seq : await stream.sequenceBefore(BigInt(mark) + 1n, info);
   const seq = Math.min(copied, beforeNew);
   const start = await positionAt(seq, stream);

@@ -19,8 +19,9 @@ export interface StoredCopy {
 const separator = '+';
 
 /**
- * Returns the values for `Nats-Msg-Id` to try in turn. The server knows each of them once for the whole stream, so the copy id may belong to
- * a copy with another subject, and the second value to an erased message with the same idempotency key. Each `round` has other values.
+ * Returns the values for `Nats-Msg-Id` to try in turn. The server knows each of them once for the whole stream, so the
+ * copy id may belong to a copy with another subject, and the second value to an erased message with the same
+ * idempotency key. Each `round` has other values.
  */
 export function natsIdsOf(copyId: string, subject: string, { id }: Job, round: number): readonly string[] {
   const variant = (...parts: readonly unknown[]): string =>
@@ -28,7 +29,10 @@ export function natsIdsOf(copyId: string, subject: string, { id }: Job, round: n
   return [...(round === 0 ? [copyId] : []), variant(subject), variant(subject, id)];
 }
 
-/** Returns undefined for a message of another program. `headersOf` may throw, as the library does for headers that it cannot decode. */
+/**
+ * Returns undefined for a message of another program. `headersOf` may throw, as the library does for headers that it
+ * cannot decode.
+ */
 export function copyIn(
   subject: string,
   headersOf: () => MsgHdrs | undefined,
@@ -47,8 +51,9 @@ export function copyIn(
 }
 
 /**
- * Whether a copy with the copy id of a message stands for that message. One that was stored before the message was published does so only if the
- * publish was a repetition. Otherwise, it belongs to an earlier message with the idempotency key, which has been erased since.
+ * Whether a copy with the copy id of a message stands for that message. One that was stored before the message was
+ * published does so only if the publish was a repetition. Otherwise, it belongs to an earlier message with the
+ * idempotency key, which has been erased since.
  */
 export function isCopyOf(message: Job, { messageId, digest, storedMs }: StoredCopy): boolean {
   const laterMs = message.createdAt.getTime() - storedMs;

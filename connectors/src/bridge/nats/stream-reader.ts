@@ -17,8 +17,9 @@ export interface Delivery {
 }
 
 /**
- * Reads a stream in order, with a temporary pull consumer. It repairs nothing: after an error, the caller opens another one at the position
- * that it knows. The library's consumers cannot do this job. They limit either messages or bytes, and start again at places of their own choice.
+ * Reads a stream in order, with a temporary pull consumer. It repairs nothing: after an error, the caller opens another
+ * one at the position that it knows. The library's consumers cannot do this job. They limit either messages or bytes,
+ * and start again at places of their own choice.
  */
 export class StreamReader {
   readonly #stream: NatsStream;

@@ -8,8 +8,9 @@ export function subjectOf(template: string, topic: string): string {
 }
 
 /**
- * Returns the subjects with which a stream takes the copies of these topics and patterns. The wildcard `>` stands only for whole parts at the end,
- * and alone it would take the server's own subjects too. Patterns such as `orders-*` and `*` therefore have no subject: each of their topics needs one.
+ * Returns the subjects with which a stream takes the copies of these topics and patterns. The wildcard `>` stands only
+ * for whole parts at the end, and alone it would take the server's own subjects too. Patterns such as `orders-*` and
+ * `*` therefore have no subject: each of their topics needs one.
  */
 export function subjectsFor(template: string, topics: readonly string[]): string[] {
   const subjects = new Set(topics.map((topic) => fill(template, topic.replace(/\*$/, '>'))));

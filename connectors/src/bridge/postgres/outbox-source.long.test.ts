@@ -175,7 +175,10 @@ test('a table that is emptied, or replaced by its dump, continues, and nothing i
   await route.copies('one', 'two', 'three');
 });
 
-/** Returns a route that has published `one`, and a dump that also has the unpublished row `two`. Both have high transaction ids. */
+/**
+ * Returns a route that has published `one`, and a dump that also has the unpublished row `two`. Both have high
+ * transaction ids.
+ */
 async function dumpAhead() {
   const outbox = await addOutbox(server, admin);
   await admin.query('DO $$ BEGIN FOR i IN 1..2000 LOOP PERFORM pg_current_xact_id(); COMMIT; END LOOP; END $$');

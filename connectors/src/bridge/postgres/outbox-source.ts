@@ -27,7 +27,10 @@ const defaultTimes: OutboxTimes = { waitMs: 5_000, timeoutMs: 30_000 };
 
 /** The table's trigger notifies this channel. */
 const channel = 'grapevine_outbox';
-/** Nothing announces the end of a transaction that rows wait for. The pauses between reads grow from the first to the second, in milliseconds. */
+/**
+ * Nothing announces the end of a transaction that rows wait for. The pauses between reads grow from the first to the
+ * second, in milliseconds.
+ */
 const [minPollMs, maxPollMs] = [10, 1_000];
 /** Longest pause behind a pooler, where nothing announces a commit either, in milliseconds. */
 const pooledPollMs = 500;

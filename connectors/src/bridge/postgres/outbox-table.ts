@@ -16,7 +16,10 @@ export class OutboxTable {
   /** With its schema, and quoted. */
   readonly name: string;
   readonly #connection: PostgresConnection;
-  /** Follows the size of recent rows, because the server converts all that a statement selects, also those that do not fit. */
+  /**
+   * Follows the size of recent rows, because the server converts all that a statement selects, also those that do not
+   * fit.
+   */
   #batchRows = maxBatch;
 
   constructor(connection: PostgresConnection, name: string) {

@@ -8,7 +8,10 @@ const defaultPort = 5_432;
 
 type TransactionMode = 'REPEATABLE READ, READ ONLY' | 'READ COMMITTED';
 
-/** One connection to PostgreSQL. It is not opened again, because the primary, passwords and certificates may have changed. */
+/**
+ * One connection to PostgreSQL. It is not opened again, because the primary, passwords and certificates may have
+ * changed.
+ */
 export class PostgresConnection {
   readonly #client: pg.Client;
   readonly #timeoutMs: number;
@@ -85,7 +88,10 @@ export class PostgresConnection {
     return isDirect;
   }
 
-  /** Returns a signal that the next notification aborts, and so does the end of the connection. Replaces the previous signal. */
+  /**
+   * Returns a signal that the next notification aborts, and so does the end of the connection. Replaces the previous
+   * signal.
+   */
   nextWakeUp(): AbortSignal {
     if (!this.ended.aborted) this.#wakeUp = new AbortController();
     return this.#wakeUp.signal;
@@ -113,7 +119,10 @@ export class PostgresConnection {
   }
 }
 
-/** Reads the current password and certificates. Names each option, because the library takes missing ones from the environment. */
+/**
+ * Reads the current password and certificates. Names each option, because the library takes missing ones from the
+ * environment.
+ */
 async function serverOptions({ url, password, passwordFile, tls = {} }: OutboxConfig): Promise<pg.ClientConfig> {
   const { hostname, port, username, pathname, searchParams } = new URL(url);
   const host = hostname.replace(/^\[(.*)\]$/, '$1');

@@ -3,14 +3,17 @@ import type { SourceMessage } from '../source.ts';
 
 /** The field of an entry that contains the body of a message. The others are its headers. */
 export const bodyField = 'body';
-/** Bytes of the longest entry that is converted. Far more than a message can have; the longest entries of Redis do not fit in a string. */
+/**
+ * Bytes of the longest entry that is converted. Far more than a message can have; the longest entries of Redis do not
+ * fit in a string.
+ */
 const maxEntryBytes = 64 * 1024 * 1024;
 
 type Field = readonly [name: Buffer, value: Buffer];
 
 /**
- * Returns the headers and the body of an entry, whose names and values alternate. The body is JSON with all fields if the entry has no body, or
- * if headers cannot hold the other fields.
+ * Returns the headers and the body of an entry, whose names and values alternate. The body is JSON with all fields if
+ * the entry has no body, or if headers cannot hold the other fields.
  */
 export function contentOf(parts: readonly Buffer[]): Pick<SourceMessage, 'headers' | 'body' | 'defect'> {
   const bytes = parts.reduce((sum, { length }) => sum + length, 0);

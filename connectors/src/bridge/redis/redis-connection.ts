@@ -8,7 +8,9 @@ const connectMs = 5_000;
 const defaultPingMs = 5_000;
 /** Far more than one route has in progress. */
 const maxCommands = 1_000;
-/** Holds a random name for each Redis. A stream is another one after the data was lost, although its key is the same. */
+/**
+ * Holds a random name for each Redis. A stream is another one after the data was lost, although its key is the same.
+ */
 const nameKey = 'grapevine:bridge';
 const typeMapping = { [RESP_TYPES.BLOB_STRING]: Buffer };
 
@@ -19,7 +21,10 @@ interface Client {
   destroy(): void;
 }
 
-/** One connection to the Redis server of a stream. It is not opened again, because the primary, passwords and certificates may have changed. */
+/**
+ * One connection to the Redis server of a stream. It is not opened again, because the primary, passwords and
+ * certificates may have changed.
+ */
 export class RedisConnection {
   readonly config: RedisStreamConfig;
   readonly #client: Client;
@@ -33,8 +38,8 @@ export class RedisConnection {
   /** Throws if Redis does not accept the connection. It is lost after three times `pingMs` without any traffic. */
   static async open(config: RedisStreamConfig, pingMs = defaultPingMs): Promise<RedisConnection> {
     const options = await redisOptions(config, { connectMs, pingMs, maxCommands });
-    // `createClient` builds a class with all commands whenever any option differs from its last call. That blocks the process for 50 ms, so
-    // routes that connect at the same time would make each other time out.
+    // `createClient` builds a class with all commands whenever any option differs from its last call. That blocks the
+    // process for 50 ms, so routes that connect at the same time would make each other time out.
     const client = RedisClient.factory({ RESP: options.RESP })(options);
     // Each command reports the error too.
     client.on('error', () => undefined);
@@ -52,7 +57,9 @@ export class RedisConnection {
     return this.#client.isOpen;
   }
 
-  /** Returns the reply to a command, with buffers for strings. The message of an error says why Redis cannot be used. */
+  /**
+   * Returns the reply to a command, with buffers for strings. The message of an error says why Redis cannot be used.
+   */
   async send<Reply>(...command: (string | Buffer)[]): Promise<Reply> {
     try {
       return await this.#client.sendCommand<Reply>(command, { typeMapping });
@@ -61,7 +68,10 @@ export class RedisConnection {
     }
   }
 
-  /** Returns a name for the stream that no other one has. Writes only the first time, because a full server refuses writes. */
+  /**
+   * Returns a name for the stream that no other one has. Writes only the first time, because a full server refuses
+   * writes.
+   */
   async place(): Promise<string> {
     const read = () => this.send<Buffer | null>('GET', nameKey);
     const create = () => this.send('SET', nameKey, crypto.randomUUID().slice(0, 13), 'NX');

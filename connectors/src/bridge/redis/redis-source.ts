@@ -7,8 +7,8 @@ import { beginning, entriesAfter, idBefore, idsOf, markAt, orderOf } from './str
 /** Interval of pings, and longest wait for a new entry, in milliseconds. */
 const defaultWaitMs = 5_000;
 /**
- * How much of a stream is read again if it has lost its last entries, in milliseconds: more than clocks differ. The copies of earlier
- * entries may have expired, so that they would be stored twice.
+ * How much of a stream is read again if it has lost its last entries, in milliseconds: more than clocks differ. The
+ * copies of earlier entries may have expired, so that they would be stored twice.
  */
 const rereadMs = 60_000;
 
@@ -82,11 +82,15 @@ async function beginningOf(connection: RedisConnection, place: string, start: St
   if (!(await hasLost(connection, start)))
     return mark === undefined ? after(position) : { start: { position, mark }, isRenumbered: false };
   if (!isTime(position) || (await markAt(connection, position)) !== undefined) return renumbered;
-  // It was deleted or restored, or a replica without the last entries took over. There can already be new entries with earlier ids.
+  // It was deleted or restored, or a replica without the last entries took over. There can already be new entries with
+  // earlier ids.
   return after(idBefore(Number.parseInt(notAfterLast(position), 10) - rereadMs));
 }
 
-/** Whether the stream no longer continues from a position. Trimming it or deleting single entries changes nothing about that. */
+/**
+ * Whether the stream no longer continues from a position. Trimming it or deleting single entries changes nothing about
+ * that.
+ */
 async function hasLost(connection: RedisConnection, { position, mark }: Position): Promise<boolean> {
   if (position === beginning) return false;
   const found = await markAt(connection, position);
@@ -97,7 +101,10 @@ async function hasLost(connection: RedisConnection, { position, mark }: Position
   return mark !== undefined && orderOf(first) < order && orderOf(deleted) < order;
 }
 
-/** Whether an id looks like those that Redis makes from its clock, which do not come again. Producers can also number entries themselves. */
+/**
+ * Whether an id looks like those that Redis makes from its clock, which do not come again. Producers can also number
+ * entries themselves.
+ */
 function isTime(id: string): boolean {
   return /^\d{13}-/.test(id);
 }

@@ -8,12 +8,13 @@ import { bodyField } from './fields.ts';
 import { placeSuffix, RedisConnection } from './redis-connection.ts';
 
 /**
- * Adds an entry and remembers its message in one step, or does nothing if Redis has a copy. KEYS: the stream, and the names of the copies by
- * the time of their entries. ARGV: two names of the message, each with the earliest time at which a copy counts; how many names to keep;
- * how many entries to keep and for how long, or nothing; the fields.
+ * Adds an entry and remembers its message in one step, or does nothing if Redis has a copy. KEYS: the stream, and the
+ * names of the copies by the time of their entries. ARGV: two names of the message, each with the earliest time at
+ * which a copy counts; how many names to keep; how many entries to keep and for how long, or nothing; the fields.
  *
- * Redis does not undo a script that fails. The first ZADD changes nothing: it fails before the entry is added if the last one would fail.
- * Trimming comes last for the same reason, and leaves the names alone, so that a removed copy is not added again.
+ * Redis does not undo a script that fails. The first ZADD changes nothing: it fails before the entry is added if the
+ * last one would fail. Trimming comes last for the same reason, and leaves the names alone, so that a removed copy is
+ * not added again.
  */
 const addOnce = `
 for i = 1, 3, 2 do
@@ -32,10 +33,16 @@ if ARGV[7] ~= '' then redis.call('XTRIM', KEYS[1], 'MINID', string.format('%.0f'
 
 type TargetConfig = NonNullable<OutgoingConfig['redis']>;
 
-/** Longest wait for a reply, in milliseconds. The connection's own limit does not end it while other messages are being sent. */
+/**
+ * Longest wait for a reply, in milliseconds. The connection's own limit does not end it while other messages are being
+ * sent.
+ */
 const defaultReplyMs = 15_000;
 
-/** Copies messages to a stream of Redis. Connects again after any error: the server may have become a replica, for example. */
+/**
+ * Copies messages to a stream of Redis. Connects again after any error: the server may have become a replica, for
+ * example.
+ */
 export class RedisTarget implements Target {
   readonly #trim: TargetConfig['trim'];
   readonly #replyMs: number;
@@ -105,8 +112,8 @@ export class RedisTarget implements Target {
 }
 
 /**
- * Returns the names of a message for `addOnce`. A copy from before its time stands for it only if the publish was a repetition. Otherwise, the copy
- * belongs to an earlier message with the idempotency key, which has been erased since.
+ * Returns the names of a message for `addOnce`. A copy from before its time stands for it only if the publish was a
+ * repetition. Otherwise, the copy belongs to an earlier message with the idempotency key, which has been erased since.
  */
 function namesOf(message: Job, path: readonly string[]): (readonly [name: string, earliestMs: number])[] {
   const id = copyIdOf(message, path);

@@ -1,4 +1,6 @@
-/** `Designer` for the principal `demo:designer`. The gateway sets the author of every message, so users cannot fake it. */
+/**
+ * `Designer` for the principal `demo:designer`. The gateway sets the author of every message, so users cannot fake it.
+ */
 export function nameOf(principal: string): string {
   const subject = principal.slice(principal.indexOf(':') + 1);
   return subject.charAt(0).toUpperCase() + subject.slice(1);

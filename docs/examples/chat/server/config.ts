@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import { issuerName } from './accounts.ts';
 import type { Provider } from './provider.ts';
 
-/** All permissions of the application. `{sub}` is the user, and `{rooms}` each room in the user's claim of that name. */
+/**
+ * All permissions of the application. `{sub}` is the user, and `{rooms}` each room in the user's claim of that name.
+ */
 const claims = {
   everyone: [
     'messages:read:rooms/{rooms}',

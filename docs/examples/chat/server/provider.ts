@@ -1,6 +1,6 @@
 /**
- * Stands in for an OpenID provider such as Keycloak, Auth0 or Entra ID, with only what the gateway calls. It is for development: anyone can choose
- * any account, without a password.
+ * Stands in for an OpenID provider such as Keycloak, Auth0 or Entra ID, with only what the gateway calls. It is for
+ * development: anyone can choose any account, without a password.
  */
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';

@@ -9,8 +9,8 @@ import { Http2Request, Http2Response } from './http2-exchange.ts';
 import { sendShutdownNotice } from './shutdown-notice.ts';
 
 /**
- * Node's limits for one connection. A client that exceeds the first two is told so by a reset of the request; the others
- * end the connection.
+ * Node's limits for one connection. A client that exceeds the first two is told so by a reset of the request; the
+ * others end the connection.
  */
 const limits = {
   settings: {
@@ -27,8 +27,8 @@ const limits = {
   /** Memory in MB for headers and for data that waits to be sent: 16 KB for each request. */
   maxSessionMemory: 16,
   /**
-   * Requests that a client may cancel: this many at once, and in the long run this many per second. Leaving a page cancels
-   * all that it was loading. Without a limit, a client could start and cancel any number ("rapid reset").
+   * Requests that a client may cancel: this many at once, and in the long run this many per second. Leaving a page
+   * cancels all that it was loading. Without a limit, a client could start and cancel any number ("rapid reset").
    */
   streamResetBurst: 1_000,
   streamResetRate: 33,
@@ -36,8 +36,8 @@ const limits = {
   maxSettings: 32,
 };
 /**
- * PING and SETTINGS frames that a client may send at once, and in the long run per second. Each needs a response, but rate
- * limits count only requests. Clients of gRPC send a PING for every round trip while they measure the bandwidth.
+ * PING and SETTINGS frames that a client may send at once, and in the long run per second. Each needs a response, but
+ * rate limits count only requests. Clients of gRPC send a PING for every round trip while they measure the bandwidth.
  */
 const controlFrameBurst = 20_000;
 const controlFrameRate = 5_000;
@@ -126,8 +126,8 @@ export class Http2Connections {
   }
 
   /**
-   * Asks clients to use other connections for their next requests (GOAWAY). Requests that are already on their way are served for
-   * `graceMs`: proxies cannot repeat all of them. Then each connection closes after its last request.
+   * Asks clients to use other connections for their next requests (GOAWAY). Requests that are already on their way are
+   * served for `graceMs`: proxies cannot repeat all of them. Then each connection closes after its last request.
    */
   drain(graceMs: number): void {
     const ask = (): void => {
@@ -210,8 +210,9 @@ export class Http2Connections {
   }
 
   /**
-   * The client of a call may send messages for any time, so only a PING shows that it has stalled, for example behind a proxy that keeps the
-   * connection open. A stream of jobs would otherwise use up their attempts. `timeoutChecks`: the timeout as a number of checks.
+   * The client of a call may send messages for any time, so only a PING shows that it has stalled, for example behind a
+   * proxy that keeps the connection open. A stream of jobs would otherwise use up their attempts. `timeoutChecks`: the
+   * timeout as a number of checks.
    */
   #checkCalls(session: ServerHttp2Session, connection: Connection, timeoutChecks: number): void {
     if (session.closed || session.destroyed || !connection.uploads.values().some(isCall)) return;

@@ -145,7 +145,8 @@ export class Http2Response implements EdgeResponse {
         afterUpload(stream, () => stream.end());
       }
     }
-    // Discards the rest of the request. Resetting the stream could also cancel parts of the response that wait to be sent.
+    // Discards the rest of the request. Resetting the stream could also cancel parts of the response that wait to be
+    // sent.
     stream.resume();
   }
 

@@ -70,8 +70,8 @@ export interface ScriptedNode extends AsyncDisposable {
 }
 
 /**
- * Starts a server that reports itself and `named` as members; `handle` responds to all other requests. `ownUrl` returns the URL under which
- * it reports itself, if clients cannot use its address directly.
+ * Starts a server that reports itself and `named` as members; `handle` responds to all other requests. `ownUrl` returns
+ * the URL under which it reports itself, if clients cannot use its address directly.
  */
 export async function startScriptedNode(
   handle: RequestListener,

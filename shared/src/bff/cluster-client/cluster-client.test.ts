@@ -18,7 +18,10 @@ const draft = { topic: 't', body: 'hello' };
 const withCode = (code: ErrorCode) => (error: unknown) => error instanceof GrapevineError && error.code === code;
 const none = { items: [], next: null, token: encodeToken(new Map()) };
 const empty = JSON.stringify(none);
-/** A moment lasts a few milliseconds. On the system's clock, it would end whenever the process is interrupted between two calls. */
+/**
+ * A moment lasts a few milliseconds. On the system's clock, it would end whenever the process is interrupted between
+ * two calls.
+ */
 const startInOneMoment = () => startClient(3, 10_000, new ManualClock());
 
 test('publishes and reads back by topic, page, id and proof', async () => {

@@ -37,7 +37,10 @@ type ClusterOperation = {
   [Name in OperationName]: Operations[Name]['node'] extends 'named' ? never : Name;
 }[OperationName];
 
-/** `after` is a complete cursor with watermarks, so that the page includes messages that arrived late and sort before it. */
+/**
+ * `after` is a complete cursor with watermarks, so that the page includes messages that arrived late and sort before
+ * it.
+ */
 export interface PageRequest extends Omit<RequestOf<'readPage'>, 'topic'> {
   /** Only the newest message of each key, without keys that ended. */
   readonly newestPerKey?: boolean;
@@ -48,26 +51,30 @@ export interface PublishOrder extends PublishRequestInput {
   readonly requireAcks?: boolean | undefined;
 }
 
-/** `acknowledged` is false if fewer than `acks` nodes had all messages in time. The messages are accepted, but not yet on enough nodes. */
+/**
+ * `acknowledged` is false if fewer than `acks` nodes had all messages in time. The messages are accepted, but not yet
+ * on enough nodes.
+ */
 export interface PublishOutcome extends PublishResponse {
   readonly acknowledged: boolean;
 }
 
 /**
- * Number of further nodes to ask for a message that one node does not have. A new message takes a gossip round to reach all nodes. Ids are
- * content hashes, so every node that has the message returns the same one.
+ * Number of further nodes to ask for a message that one node does not have. A new message takes a gossip round to reach
+ * all nodes. Ids are content hashes, so every node that has the message returns the same one.
  */
 const furtherNodesForMissing = 2;
 /** Metrics of one node: about 20 KiB in practice. */
 const maxMetricsBytes = 1024 * 1024;
 
 /**
- * Client for the whole cluster; it works while at least one node is available. Each call goes to the less loaded of two random live nodes. If
- * that node is down or too far behind, the call is retried at another one; see `mayRetryElsewhere` for the rules.
+ * Client for the whole cluster; it works while at least one node is available. Each call goes to the less loaded of two
+ * random live nodes. If that node is down or too far behind, the call is retried at another one; see
+ * `mayRetryElsewhere` for the rules.
  *
- * Every method throws `GrapevineError`: an error that a node returned is passed on. `UNAVAILABLE` with `retryAfterSeconds` means that no
- * node could be reached, `UPSTREAM_TIMEOUT` that the time ran out, and `UPSTREAM_FAILED` that the outcome is unknown or the response was
- * invalid.
+ * Every method throws `GrapevineError`: an error that a node returned is passed on. `UNAVAILABLE` with
+ * `retryAfterSeconds` means that no node could be reached, `UPSTREAM_TIMEOUT` that the time ran out, and
+ * `UPSTREAM_FAILED` that the outcome is unknown or the response was invalid.
  */
 export class ClusterClient implements Stoppable {
   readonly name = 'cluster client';
@@ -122,7 +129,10 @@ export class ClusterClient implements Stoppable {
     }
   }
 
-  /** Calls an operation only at the node `nodeName`. Throws `UPSTREAM_FAILED` if the response names another node as its `node`. */
+  /**
+   * Calls an operation only at the node `nodeName`. Throws `UPSTREAM_FAILED` if the response names another node as its
+   * `node`.
+   */
   async callAt<Name extends OperationName>(
     caller: Caller,
     nodeName: string,
@@ -136,14 +146,15 @@ export class ClusterClient implements Stoppable {
   }
 
   /**
-   * One node accepts all messages, in order, or none; others may receive them in parts. Retries at another node only if the first one
-   * certainly did not store them, or if every message has an idempotency key.
+   * One node accepts all messages, in order, or none; others may receive them in parts. Retries at another node only if
+   * the first one certainly did not store them, or if every message has an idempotency key.
    *
-   * All publishes that have keys go to the same node while it is available, from every BFF. They can then share requests and segments, and
-   * two nodes rarely accept the same key at the same time. With `affinity`, all requests with the same text go to one node.
+   * All publishes that have keys go to the same node while it is available, from every BFF. They can then share
+   * requests and segments, and two nodes rarely accept the same key at the same time. With `affinity`, all requests
+   * with the same text go to one node.
    *
-   * With `requireAcks`, throws `TOO_FEW_COPIES` instead of returning an outcome that is not acknowledged. The messages are stored then, so each
-   * needs an idempotency key that makes the retry safe.
+   * With `requireAcks`, throws `TOO_FEW_COPIES` instead of returning an outcome that is not acknowledged. The messages
+   * are stored then, so each needs an idempotency key that makes the retry safe.
    */
   async publish(
     caller: Caller,
@@ -192,9 +203,9 @@ export class ClusterClient implements Stoppable {
   }
 
   /**
-   * Returns one item per id, in the order of `ids`, which has at most `limits.idsPerRead` entries. An item is `undefined` if none of the
-   * nodes asked has the message, and an `ERASED` error if only its hash is left. With `consistency`, no covered message is reported as
-   * missing; throws `NOT_YET` instead.
+   * Returns one item per id, in the order of `ids`, which has at most `limits.idsPerRead` entries. An item is
+   * `undefined` if none of the nodes asked has the message, and an `ERASED` error if only its hash is left. With
+   * `consistency`, no covered message is reported as missing; throws `NOT_YET` instead.
    */
   async messagesByIds(
     caller: Caller,
@@ -222,8 +233,8 @@ export class ClusterClient implements Stoppable {
   }
 
   /**
-   * Returns the message with this id; `undefined` if none of the nodes asked has it. Throws `ERASED` if only its hash is left, and
-   * `NOT_YET` like `messagesByIds`.
+   * Returns the message with this id; `undefined` if none of the nodes asked has it. Throws `ERASED` if only its hash
+   * is left, and `NOT_YET` like `messagesByIds`.
    */
   async message(caller: Caller, id: string, consistency?: string): Promise<Message | undefined> {
     const [message] = await this.messagesByIds(caller, [id], consistency);
@@ -232,8 +243,8 @@ export class ClusterClient implements Stoppable {
   }
 
   /**
-   * Returns the proof that the message is in its origin's signed log; `undefined` if none of the nodes asked has the message. The proof of an
-   * erased message has no entry. Throws `NOT_YET` like `messagesByIds`.
+   * Returns the proof that the message is in its origin's signed log; `undefined` if none of the nodes asked has the
+   * message. The proof of an erased message has no entry. Throws `NOT_YET` like `messagesByIds`.
    */
   async proof(caller: Caller, id: string, consistency?: string): Promise<MessageProof | undefined> {
     let proof: MessageProof | undefined;
@@ -246,8 +257,9 @@ export class ClusterClient implements Stoppable {
   }
 
   /**
-   * Calls `ask` for several nodes until one returns all of the data, which must be the same on every node that has it. Only nodes that have
-   * everything that `consistency` covers count: others may lack a message, or its erasure. It waits for such a node only if there is none yet.
+   * Calls `ask` for several nodes until one returns all of the data, which must be the same on every node that has it.
+   * Only nodes that have everything that `consistency` covers count: others may lack a message, or its erasure. It
+   * waits for such a node only if there is none yet.
    */
   async #searchNodes(
     consistency: string | undefined,
@@ -269,8 +281,8 @@ export class ClusterClient implements Stoppable {
   }
 
   /**
-   * Erases messages on all nodes, all of `ids` or none. Reads with the returned token do not return them any more. Throws `NOT_FOUND` if none of
-   * the nodes asked has all of them, or the caller may not erase them.
+   * Erases messages on all nodes, all of `ids` or none. Reads with the returned token do not return them any more.
+   * Throws `NOT_FOUND` if none of the nodes asked has all of them, or the caller may not erase them.
    */
   async erase(caller: Caller, request: RequestOf<'erase'>): Promise<ResponseOf<'erase'>> {
     // Only an erasure of versions depends on other messages. The others also have to work at nodes of release 0.2.0,
@@ -283,7 +295,10 @@ export class ClusterClient implements Stoppable {
     throw new GrapevineError('NOT_FOUND', `There is no ${which} that this caller may erase.`);
   }
 
-  /** Returns the messages of a subscription one by one; see `Feeds`. Ends when `caller.signal` is aborted or the consumer returns. */
+  /**
+   * Returns the messages of a subscription one by one; see `Feeds`. Ends when `caller.signal` is aborted or the
+   * consumer returns.
+   */
   stream({ identity, signal }: Caller, request: MessagesRequest): PulledEvents<MessageEvent> {
     return new PulledEvents((sink) => this.feeds.messages(identity, request, sink), signal);
   }
@@ -293,12 +308,18 @@ export class ClusterClient implements Stoppable {
     return new PulledEvents((sink) => this.feeds.erasures(identity, request, sink), signal);
   }
 
-  /** Returns a token that covers everything that a live node has, to start a subscription from. Concurrent calls share a request. */
+  /**
+   * Returns a token that covers everything that a live node has, to start a subscription from. Concurrent calls share a
+   * request.
+   */
   currentToken(): Promise<string> {
     return this.#source.currentToken();
   }
 
-  /** Follows changes of topics until it is stopped. One instance per process is enough. See `TopicChanges` for `closesAfterMs`. */
+  /**
+   * Follows changes of topics until it is stopped. One instance per process is enough. See `TopicChanges` for
+   * `closesAfterMs`.
+   */
   followChanges(closesAfterMs?: number): TopicChanges {
     return new TopicChanges(this.#calls, this.#writes, closesAfterMs);
   }
@@ -311,13 +332,18 @@ export class ClusterClient implements Stoppable {
     throw otherNode(nodeName, body.self);
   }
 
-  /** Returns the root, in hex, over the first `size` entries of the origin's log on `nodeName`; `undefined` if the node has fewer entries. */
+  /**
+   * Returns the root, in hex, over the first `size` entries of the origin's log on `nodeName`; `undefined` if the node
+   * has fewer entries.
+   */
   async rootAt(caller: Caller, nodeName: string, origin: string, size: number): Promise<string | undefined> {
     const { body } = await this.#calls.call(caller, 'originRoot', { id: origin, size }, { node: nodeName });
     return body instanceof GrapevineError ? undefined : body.root;
   }
 
-  /** Returns the metrics of the node `nodeName` in the Prometheus text format. The caller limits the time with `signal`. */
+  /**
+   * Returns the metrics of the node `nodeName` in the Prometheus text format. The caller limits the time with `signal`.
+   */
   async metrics(nodeName: string, signal: AbortSignal): Promise<string> {
     const body = await this.#calls.openAt(this.#calls.self, nodeName, '/metrics', signal);
     return readBounded(body, maxMetricsBytes);
@@ -336,7 +362,10 @@ export class ClusterClient implements Stoppable {
     return sightings(this.#calls, caller, names, topic);
   }
 
-  /** For readiness checks. Throws `UNAVAILABLE` if no node responds, and `INTERNAL_AUTH_FAILED` if nodes do not accept this service. */
+  /**
+   * For readiness checks. Throws `UNAVAILABLE` if no node responds, and `INTERNAL_AUTH_FAILED` if nodes do not accept
+   * this service.
+   */
   async requireReachable(): Promise<void> {
     await this.#calls.requireReachable();
   }

@@ -4,7 +4,10 @@ import { GrapevineError } from '../../errors/grapevine-error.ts';
 const index = z.int().min(0);
 const extensionsSchema = z.object({ message: index, messages: z.array(index).optional() });
 
-/** Returns the indexes of the messages because of which a node refused a whole publish; none for other errors. The rest can be sent again. */
+/**
+ * Returns the indexes of the messages because of which a node refused a whole publish; none for other errors. The rest
+ * can be sent again.
+ */
 export function refusedMessages(error: unknown): readonly number[] {
   const named = error instanceof GrapevineError ? extensionsSchema.safeParse(error.extensions).data : undefined;
   return named === undefined ? [] : (named.messages ?? [named.message]);

@@ -6,9 +6,15 @@ import type { Relays } from '../presence/relays.ts';
 import type { ClusterCalls } from './nodes/cluster-calls.ts';
 import { eventBatches } from './streams/event-stream.ts';
 
-/** Nodes that get each update. Two can fail at once without a member being lost, and the work does not grow with the cluster. */
+/**
+ * Nodes that get each update. Two can fail at once without a member being lost, and the work does not grow with the
+ * cluster.
+ */
 const relayCount = 3;
-/** Milliseconds for which other nodes are preferred to one that does not know the operation. It may have been upgraded by then. */
+/**
+ * Milliseconds for which other nodes are preferred to one that does not know the operation. It may have been upgraded
+ * by then.
+ */
 const passOverMs = 30_000;
 
 /** Calls the nodes that relay signals and presence, in the name of this process. */

@@ -20,7 +20,10 @@ const published = JSON.stringify({
   token: 'AQAA',
 });
 
-/** Three nodes. A publish takes `writeMs` of its node on the client's clock, and every list of groups fails. `publish` returns the node. */
+/**
+ * Three nodes. A publish takes `writeMs` of its node on the client's clock, and every list of groups fails. `publish`
+ * returns the node.
+ */
 async function start(t) {
   const clock = new ManualClock();
   const writeMs = [0, 0, 0];

@@ -26,9 +26,9 @@ const limits = {
 };
 
 /**
- * Creates a server, not started yet, that passes every request to `router`. Unknown paths and errors of handlers get problem documents.
- * Handlers get Node's own request and response: an Express application would replace their prototypes, which slows down all code that
- * touches them.
+ * Creates a server, not started yet, that passes every request to `router`. Unknown paths and errors of handlers get
+ * problem documents. Handlers get Node's own request and response: an Express application would replace their
+ * prototypes, which slows down all code that touches them.
  */
 export function createBffServer(router: Router, logger: Logger, tls: MutualTls | undefined): Server {
   const serve = (request: IncomingMessage, response: ServerResponse): void =>

@@ -14,8 +14,8 @@ export interface RequestObservers {
 }
 
 /**
- * Logs every request when it has ended, and records its duration. The status is `aborted` if the client disconnected first. With `byRoute`,
- * the histogram also has the pattern of the path as a label, such as `/messages/:id`.
+ * Logs every request when it has ended, and records its duration. The status is `aborted` if the client disconnected
+ * first. With `byRoute`, the histogram also has the pattern of the path as a label, such as `/messages/:id`.
  */
 export function observeRequests(
   { logger, clock, registry }: RequestObservers,

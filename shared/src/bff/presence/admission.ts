@@ -6,7 +6,10 @@ import { GrapevineError } from '../../errors/grapevine-error.ts';
 import type { Identity } from '../../identity/identity.ts';
 import { topicAccess } from '../../identity/topic-access.ts';
 
-/** Levels of arrays and objects in a body or state. Decoders of protobuf take about 100 levels, and need two or three for each of these. */
+/**
+ * Levels of arrays and objects in a body or state. Decoders of protobuf take about 100 levels, and need two or three
+ * for each of these.
+ */
 const maxDepth = 16;
 
 /** Tells the connections or devices of one principal apart. */

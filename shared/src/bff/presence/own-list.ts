@@ -21,8 +21,8 @@ export interface Added {
 }
 
 /**
- * The members that are connected to this BFF, and the topics that it watches. Every relay gets a copy of this list, and every signal. No timer
- * runs while the list is empty.
+ * The members that are connected to this BFF, and the topics that it watches. Every relay gets a copy of this list, and
+ * every signal. No timer runs while the list is empty.
  */
 export class OwnList {
   readonly #ports: OwnListPorts;

@@ -20,7 +20,10 @@ import { type Signal, type WatchedTopic, WatchedTopics, type Watcher } from './w
 
 /** Milliseconds for which `checkIn` counts. */
 export const checkInMs = 30_000;
-/** A claim that a member has left outlasts the earlier ones at other BFFs, also if one of these dies before it removes its own. */
+/**
+ * A claim that a member has left outlasts the earlier ones at other BFFs, also if one of these dies before it removes
+ * its own.
+ */
 const checkOutMs = checkInMs + listLifeMs;
 /** Signals that wait for one reader. A slower reader misses the oldest ones. */
 const maxWaitingSignals = 256;
@@ -40,8 +43,9 @@ export interface JoinRequest {
 }
 
 /**
- * Signals and presence for the clients of one BFF. Sending and joining require `messages:write` or `messages:post` for the topic, reading `messages:read`. Methods
- * throw `GrapevineError`; `UNAVAILABLE` means that no node has confirmed the call. Readers end when the caller's signal is aborted.
+ * Signals and presence for the clients of one BFF. Sending and joining require `messages:write` or `messages:post` for
+ * the topic, reading `messages:read`. Methods throw `GrapevineError`; `UNAVAILABLE` means that no node has confirmed
+ * the call. Readers end when the caller's signal is aborted.
  */
 export class Presence {
   readonly #clock: Clock;
@@ -83,7 +87,10 @@ export class Presence {
     });
   }
 
-  /** Returns the signals of a topic from now on; those that have waited together in one list. The first list comes at once, and may be empty. */
+  /**
+   * Returns the signals of a topic from now on; those that have waited together in one list. The first list comes at
+   * once, and may be empty.
+   */
   async signals(caller: Caller, topic: string): Promise<Reader<readonly Signal[]>> {
     const { watchers } = await this.#watch(caller, topic);
     const { signals: counter } = this.#metrics;
@@ -114,7 +121,10 @@ export class Presence {
     return { members, count };
   }
 
-  /** Returns the changes of a topic's members. In the first one, all members join. A slow reader gets several changes as one. */
+  /**
+   * Returns the changes of a topic's members. In the first one, all members join. A slow reader gets several changes as
+   * one.
+   */
   async changes(caller: Caller, topic: string): Promise<Reader<PresenceChange>> {
     const { shown, watchers } = await this.#watch(caller, topic);
     let known: MemberList | undefined;
@@ -132,7 +142,10 @@ export class Presence {
     return reader;
   }
 
-  /** Makes the caller a member until the reader ends. Its only item is the member. A later call with the same session replaces the state. */
+  /**
+   * Makes the caller a member until the reader ends. Its only item is the member. A later call with the same session
+   * replaces the state.
+   */
   join(caller: Caller, request: JoinRequest): Promise<Reader<Member>> {
     return this.#counting(async () => {
       const state = jsonWithin(this.#config.maxStateBytes, request.state, 'state');

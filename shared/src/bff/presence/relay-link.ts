@@ -3,7 +3,10 @@ import { GrapevineError } from '../../errors/grapevine-error.ts';
 
 /** Changes in one update. A long list takes several updates, so that it blocks neither side. */
 const maxChanges = 200;
-/** Characters of the signals that wait for the next update: bounds the memory for a slow node, and the size of a request. */
+/**
+ * Characters of the signals that wait for the next update: bounds the memory for a slow node, and the size of a
+ * request.
+ */
 const maxWaitingCharacters = 2 * 1024 * 1024;
 /** What a signal takes beside its texts, in characters. */
 const signalOverhead = 64;
@@ -21,7 +24,10 @@ export interface LinkPorts {
   onState(): void;
 }
 
-/** Keeps one node's copy of a BFF's list up to date, and sends it signals. One request is open at a time; what comes meanwhile shares the next. */
+/**
+ * Keeps one node's copy of a BFF's list up to date, and sends it signals. One request is open at a time; what comes
+ * meanwhile shares the next.
+ */
 export class RelayLink {
   readonly #ports: LinkPorts;
   #state: 'new' | 'working' | 'failed' = 'new';
@@ -61,7 +67,9 @@ export class RelayLink {
     return this.flush();
   }
 
-  /** Sends an update, which also renews the copy. Resolves when the node has responded. Callers may ignore the outcome. */
+  /**
+   * Sends an update, which also renews the copy. Resolves when the node has responded. Callers may ignore the outcome.
+   */
   flush(): Promise<void> {
     if (this.#next === undefined) {
       this.#next = Promise.withResolvers();

@@ -1,6 +1,9 @@
 import { listedMembers, type MemberList, type RelayedMember, renewMs } from '../../contracts/cluster/relay.ts';
 
-/** Milliseconds for which the members of a lost node stay. The next node may have just started; by then, every BFF has sent it its list. */
+/**
+ * Milliseconds for which the members of a lost node stay. The next node may have just started; by then, every BFF has
+ * sent it its list.
+ */
 const graceMs = 2 * renewMs;
 
 export interface Member {
@@ -23,7 +26,10 @@ export interface PresenceChange {
 
 export const noMembers: MemberList = { count: 0, members: [] };
 
-/** The members of a topic as a BFF shows them: those that its node reports, and for a while those that an earlier node did. Times are monotonic. */
+/**
+ * The members of a topic as a BFF shows them: those that its node reports, and for a while those that an earlier node
+ * did. Times are monotonic.
+ */
 export class ShownMembers {
   /** Replaced with every change, never modified. */
   list: MemberList = noMembers;

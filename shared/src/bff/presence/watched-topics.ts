@@ -42,13 +42,19 @@ interface Watch extends WatchedTopic {
   isUsed: boolean;
 }
 
-/** Receives the signals and members of all topics that clients of this BFF read, by one stream from one relay. Nothing runs without readers. */
+/**
+ * Receives the signals and members of all topics that clients of this BFF read, by one stream from one relay. Nothing
+ * runs without readers.
+ */
 export class WatchedTopics {
   readonly #ports: Omit<OwnListPorts, 'onNodes'>;
   readonly #own: OwnList;
   readonly #quota: Quota;
   readonly #watches = new Map<string, Watch>();
-  /** The number of the last signal of each source. After a change of node, the new one may send signals that the old one has sent. */
+  /**
+   * The number of the last signal of each source. After a change of node, the new one may send signals that the old one
+   * has sent.
+   */
   readonly #lastSignals = new LRUCache<string, number>({ max: maxSources });
   #stream: { readonly node: string; readonly ended: AbortController } | undefined;
   #sweep: Timer | undefined;
@@ -59,7 +65,10 @@ export class WatchedTopics {
     this.#ports = ports;
   }
 
-  /** Resolves when a node sends the signals of the topic, and has reported its members. Throws `UNAVAILABLE`, and the errors of the quota. */
+  /**
+   * Resolves when a node sends the signals of the topic, and has reported its members. Throws `UNAVAILABLE`, and the
+   * errors of the quota.
+   */
   async open(topic: string, principal: string): Promise<WatchedTopic> {
     const watch = this.#watches.get(topic) ?? this.#watch(topic, principal);
     watch.isUsed = true;

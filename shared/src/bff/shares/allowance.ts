@@ -1,7 +1,10 @@
 import { RateLimiterMemory } from 'rate-limiter-flexible';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 
-/** Principals that one allowance counts, about 400 bytes each. Above it, the one that was seen least recently starts afresh. */
+/**
+ * Principals that one allowance counts, about 400 bytes each. Above it, the one that was seen least recently starts
+ * afresh.
+ */
 const maxPrincipals = 100_000;
 
 export interface AllowanceTerms {
@@ -28,8 +31,8 @@ export class Allowance {
   }
 
   /**
-   * Counts `amount`. If nothing was left, throws `RATE_LIMITED` and counts nothing. The last use may exceed what is left, so that no use is
-   * too large for ever.
+   * Counts `amount`. If nothing was left, throws `RATE_LIMITED` and counts nothing. The last use may exceed what is
+   * left, so that no use is too large for ever.
    */
   async take(principal: string, amount: number): Promise<void> {
     const { consumedPoints, msBeforeNext } = await this.#count(principal, amount);

@@ -10,8 +10,8 @@ const overheadBytes = 512;
 type Options = ConstructorParameters<typeof ClusterClient>[0] & { readonly shares: Shares };
 
 /**
- * The client of a BFF: it keeps each end user within their shares. All APIs publish and read through it, so a batch, a stream or an alias
- * counts for what it does. Its feeds get `shares` with the other options.
+ * The client of a BFF: it keeps each end user within their shares. All APIs publish and read through it, so a batch, a
+ * stream or an alias counts for what it does. Its feeds get `shares` with the other options.
  */
 export class FairClusterClient extends ClusterClient {
   readonly #shares: Shares;
@@ -57,7 +57,8 @@ export class FairClusterClient extends ClusterClient {
     if (!isEndUser(identity)) return read(caller);
     return this.#shares.read(identity.subject, () => {
       signal?.throwIfAborted();
-      // A node finishes a read whose caller has left. So the turn lasts until its response, or giving up would be a way around it.
+      // A node finishes a read whose caller has left. So the turn lasts until its response, or giving up would be a way
+      // around it.
       return read({ ...caller, signal: undefined, deadlineMs: undefined });
     });
   }

@@ -7,9 +7,15 @@ import { Quota } from '../../shares/quota.ts';
 import { Allowance } from './allowance.ts';
 import { Turns } from './turns.ts';
 
-/** Reads of one end user that run at nodes at the same time. Their size and cost are known only afterwards, and a node serves one at a time. */
+/**
+ * Reads of one end user that run at nodes at the same time. Their size and cost are known only afterwards, and a node
+ * serves one at a time.
+ */
 const maxRunningReads = 2;
-/** Milliseconds for which a read may wait for its turn. After that it would time out, which looks like a fault of the node. */
+/**
+ * Milliseconds for which a read may wait for its turn. After that it would time out, which looks like a fault of the
+ * node.
+ */
 const maxWaitMs = 5_000;
 
 /** After these errors, the messages of a publish may be stored. */
@@ -21,13 +27,19 @@ const mayBeStored: ReadonlySet<ErrorCode> = new Set([
   'UPSTREAM_TIMEOUT',
 ]);
 
-/** What each end user may use of one BFF. Methods take the principal of an end user, and throw `RATE_LIMITED` above a share. */
+/**
+ * What each end user may use of one BFF. Methods take the principal of an end user, and throw `RATE_LIMITED` above a
+ * share.
+ */
 export class Shares {
   /** Calls for messages, and the events of subscriptions. */
   readonly responseBytes: Allowance;
   /** Published messages and operations over WebSockets. */
   readonly operations: Allowance;
-  /** The reads of subscriptions that are behind, at most one for each. They have their own turns, so that pages do not wait for them. */
+  /**
+   * The reads of subscriptions that are behind, at most one for each. They have their own turns, so that pages do not
+   * wait for them.
+   */
   readonly catchUps = new Turns(maxRunningReads);
   readonly #storedBytes: readonly Allowance[];
   readonly #subscriptions: Quota;

@@ -8,7 +8,9 @@ import { memberStateSchema, type SignedHeadJson, signedHeadSchema } from '../nod
 import { pathSchema } from './proof.ts';
 import { nodeNameSchema } from './repair.ts';
 
-/** Auditors need one of these. `cluster:read` is not enough, because proofs contain the ids of messages of all topics. */
+/**
+ * Auditors need one of these. `cluster:read` is not enough, because proofs contain the ids of messages of all topics.
+ */
 export const auditScopes = ['cluster:audit', 'cluster:admin'] as const;
 
 export const headsRequestSchema = z.object({ node: nodeNameSchema, after: originSchema.optional() });

@@ -2,8 +2,8 @@ import { GrapevineError } from '../../errors/grapevine-error.ts';
 import type { Comparison, OriginComparison } from '../node-api.ts';
 
 /**
- * The part of a head that is compared; `root` in lower-case hex. The caller verifies the signatures, or reports that it did
- * not.
+ * The part of a head that is compared; `root` in lower-case hex. The caller verifies the signatures, or reports that it
+ * did not.
  */
 export interface ComparedHead {
   readonly origin: string;
@@ -26,10 +26,10 @@ export type RootAt = (side: 'a' | 'b', origin: string, size: number) => Promise<
 const maxConcurrentRequests = 8;
 
 /**
- * Compares the logs of two nodes at the smaller of their sizes. If the roots are equal there, the logs are `equal` or, if
- * their sizes differ, `a` is `behind` or `ahead`. Different roots mean `forked`. Logs may grow during the comparison: a
- * log's root at a given size never changes, so lag is never mistaken for damage. Throws `UPSTREAM_FAILED` if a node does not
- * return the root of a log at a size that its own head covers.
+ * Compares the logs of two nodes at the smaller of their sizes. If the roots are equal there, the logs are `equal` or,
+ * if their sizes differ, `a` is `behind` or `ahead`. Different roots mean `forked`. Logs may grow during the
+ * comparison: a log's root at a given size never changes, so lag is never mistaken for damage. Throws `UPSTREAM_FAILED`
+ * if a node does not return the root of a log at a size that its own head covers.
  */
 export async function compareHeads(a: ComparedNode, b: ComparedNode, rootAt: RootAt): Promise<Comparison> {
   const headsA = byOrigin(a.heads);

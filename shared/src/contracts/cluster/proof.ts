@@ -37,5 +37,8 @@ export const consistencyProofSchema = z.object({
 });
 export type ConsistencyProof = z.infer<typeof consistencyProofSchema>;
 
-/** Like a consistency proof, but its path leads to `root`, which the newer log had at the size of the older head, and which is not that head's. */
+/**
+ * Like a consistency proof, but its path leads to `root`, which the newer log had at the size of the older head, and
+ * which is not that head's.
+ */
 export const forkProofSchema = consistencyProofSchema.extend({ root: hashSchema });

@@ -1,4 +1,7 @@
-/** What BFFs and the nodes that relay signals and presence send each other. Bodies and states are JSON texts, which nodes do not parse. */
+/**
+ * What BFFs and the nodes that relay signals and presence send each other. Bodies and states are JSON texts, which
+ * nodes do not parse.
+ */
 import { z } from 'zod';
 import { topicNameSchema } from '../messages/topic-name.ts';
 
@@ -13,13 +16,16 @@ const memberSchema = z.object({ id: z.string(), author: z.string(), state: z.str
 export type RelayedMember = z.output<typeof memberSchema>;
 
 /**
- * A claim that a member is present, or with the state null that it has left. A member can have several, also at different BFFs, for example
- * after it has reconnected. The newest one counts.
+ * A claim that a member is present, or with the state null that it has left. A member can have several, also at
+ * different BFFs, for example after it has reconnected. The newest one counts.
  */
 const claimSchema = memberSchema.extend({ state: z.string().nullable(), madeMs: z.int() });
 export type Claim = z.output<typeof claimSchema>;
 
-/** An entry of a BFF's list. Without a claim, it says that the BFF watches the topic. Entries never change, and keys are not reused. */
+/**
+ * An entry of a BFF's list. Without a claim, it says that the BFF watches the topic. Entries never change, and keys are
+ * not reused.
+ */
 const entrySchema = z.object({ key: z.int(), topic: topicNameSchema, claim: claimSchema.optional() });
 export type ListEntry = z.output<typeof entrySchema>;
 
@@ -49,7 +55,10 @@ export const relayResponseSchema = z.object({ hasCopy: z.boolean() });
 const memberListSchema = z.object({ count: z.int().min(0), members: z.array(memberSchema) });
 export type MemberList = z.output<typeof memberListSchema>;
 
-/** An event about a topic that a BFF watches. It gets the members when it begins to watch or to follow the node, and after changes. */
+/**
+ * An event about a topic that a BFF watches. It gets the members when it begins to watch or to follow the node, and
+ * after changes.
+ */
 export const relayEventSchema = z.discriminatedUnion('type', [
   signalSchema.extend({ type: z.literal('signal'), source: sourceSchema }),
   memberListSchema.extend({ type: z.literal('members'), topic: z.string() }),

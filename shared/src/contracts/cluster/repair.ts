@@ -14,8 +14,8 @@ export const repairRequestSchema = z
     /** Name of the member to fetch healthy copies from; any member if absent. */
     from: nodeNameSchema.optional(),
     /**
-     * Resolves forks between this node and the member with this name. Each forked log is replaced by that member's history, and
-     * this node's own history is saved to a folder. Other logs do not change.
+     * Resolves forks between this node and the member with this name. Each forked log is replaced by that member's
+     * history, and this node's own history is saved to a folder. Other logs do not change.
      */
     adopt: nodeNameSchema.optional(),
     /** Reports what the repair would do, without changing anything. */
@@ -38,7 +38,8 @@ export const maxRangesListed = 16;
  * - `mended`: all damage was repaired.
  * - `damaged`: some damage remains.
  * - `unfinished`: no damage remains so far, but not everything has been checked.
- * - `forked`: another signed history of this log exists. Nothing was changed, because an operator must decide which one stays.
+ * - `forked`: another signed history of this log exists. Nothing was changed, because an operator must decide which one
+ *   stays.
  * - `adopted`: an operator decided, and the other history has replaced this node's.
  */
 const repairStateSchema = z.enum(['sound', 'mended', 'damaged', 'forked', 'adopted', 'unfinished']);

@@ -3,7 +3,10 @@ import { z } from 'zod';
 import { limitParameter, textParameter } from '../input/query-parameters.ts';
 
 export const revocationLimits = {
-  /** Unexpired revocations of tokens and principals. Every node and every worker of a gateway has them in memory, about 250 bytes each. */
+  /**
+   * Unexpired revocations of tokens and principals. Every node and every worker of a gateway has them in memory, about
+   * 250 bytes each.
+   */
   ofOperators: 100_000,
   /** Those of sessions count separately, so that users who sign out cannot prevent a ban. */
   ofSessions: 100_000,
@@ -16,8 +19,8 @@ export const revocationLimits = {
 } as const;
 
 /**
- * Whether a revocation can be dropped. It outlives its tokens by 10 minutes: gateways accept a token for up to 5 minutes after its `exp`,
- * and their clocks differ from those of the nodes.
+ * Whether a revocation can be dropped. It outlives its tokens by 10 minutes: gateways accept a token for up to 5
+ * minutes after its `exp`, and their clocks differ from those of the nodes.
  */
 export function isObsolete({ expiresMs }: Pick<Revocation, 'expiresMs'>, nowMs: number): boolean {
   return nowMs >= expiresMs + 10 * 60_000;

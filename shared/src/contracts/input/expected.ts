@@ -5,7 +5,10 @@ interface RejectedInput {
   readonly input?: unknown;
 }
 
-/** Error message of a schema: what it expected and what it found. Do not use it for secrets, because it repeats the input. */
+/**
+ * Error message of a schema: what it expected and what it found. Do not use it for secrets, because it repeats the
+ * input.
+ */
 export function expected(what: string): { readonly error: (issue: RejectedInput) => string } {
   return { error: ({ input }) => `expected ${what}, found ${shown(input)}` };
 }

@@ -1,7 +1,10 @@
 import { z } from 'zod';
 import { textProblem } from '../../log/entry.ts';
 
-/** A text field of a message, such as its key: well-formed Unicode of `min` to `max` bytes of UTF-8, as the log stores it. */
+/**
+ * A text field of a message, such as its key: well-formed Unicode of `min` to `max` bytes of UTF-8, as the log stores
+ * it.
+ */
 export function fieldText(min: number, max: number) {
   return z
     .string()

@@ -6,10 +6,15 @@ import { issueMessage } from './zod-messages.ts';
 
 /** Number of problems that a message lists; further ones are only counted. */
 const shownProblems = 10;
-/** Longest list of problems, in characters. Without a limit, a request with many unknown fields would get an equally long message. */
+/**
+ * Longest list of problems, in characters. Without a limit, a request with many unknown fields would get an equally
+ * long message.
+ */
 const maxExplanation = 1_000;
 
-/** Decodes untrusted input with `schema`. Throws a `GrapevineError` that lists the invalid fields and what was expected. */
+/**
+ * Decodes untrusted input with `schema`. Throws a `GrapevineError` that lists the invalid fields and what was expected.
+ */
 export function parseInput<Schema extends z.ZodType>(
   schema: Schema,
   input: unknown,

@@ -32,7 +32,10 @@ export const flagParameter = z
 /** Default time for which a request waits for its consistency token, in milliseconds: several rounds of gossip. */
 export const defaultWaitMs = 1_000;
 
-/** A node serves a request with these parameters once it has everything that the token covers, and throws `NOT_YET` after `waitMs`. */
+/**
+ * A node serves a request with these parameters once it has everything that the token covers, and throws `NOT_YET`
+ * after `waitMs`.
+ */
 export const consistentQuery = z.strictObject({
   consistency: textParameter.optional(),
   waitMs: wholeNumber(0, limits.waitMs).default(defaultWaitMs),

@@ -1,7 +1,9 @@
 import { z } from 'zod';
 import { expected } from './expected.ts';
 
-/** A query parameter with a whole number from `min` to `max`. It has at most 15 decimal digits, so it stays below 2^53. */
+/**
+ * A query parameter with a whole number from `min` to `max`. It has at most 15 decimal digits, so it stays below 2^53.
+ */
 export function wholeNumber(min: number, max: number) {
   const words = expected(`a whole number from ${min} to ${max}`);
   return z

@@ -17,7 +17,10 @@ const typeNames: Readonly<Record<string, string>> = {
 /** Units of lengths and sizes. */
 const units: Readonly<Record<string, string>> = { string: ' character', array: ' item', set: ' item' };
 
-/** Returns a message with what was expected and what was found, if the schema defines none; undefined keeps zod's message. */
+/**
+ * Returns a message with what was expected and what was found, if the schema defines none; undefined keeps zod's
+ * message.
+ */
 export function issueMessage(issue: RawIssue): string | undefined {
   switch (issue.code) {
     case 'invalid_type':
@@ -40,8 +43,9 @@ export function issueMessage(issue: RawIssue): string | undefined {
 }
 
 /**
- * Returns the message for a value that matches no alternative of a union. If one alternative has the right type, the message says what is
- * wrong inside it; otherwise it lists what each alternative expects. undefined keeps zod's message.
+ * Returns the message for a value that matches no alternative of a union. If one alternative has the right type, the
+ * message says what is wrong inside it; otherwise it lists what each alternative expects. undefined keeps zod's
+ * message.
  */
 function unionMessage(alternatives: readonly (readonly z.core.$ZodIssue[])[], input: unknown): string | undefined {
   const firsts = alternatives.flatMap(([first]) => first ?? []);

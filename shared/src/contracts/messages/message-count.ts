@@ -11,13 +11,18 @@ export const messageCountSchema = z.object({
 });
 export type MessageCount = z.infer<typeof messageCountSchema>;
 
-/** What the reader has read: everything up to the cursor `after`, or what the token `since` covers. Nothing if both are absent. */
+/**
+ * What the reader has read: everything up to the cursor `after`, or what the token `since` covers. Nothing if both are
+ * absent.
+ */
 export interface ReaderPosition {
   readonly after?: string | undefined;
   readonly since?: string | undefined;
 }
 
-/** Returns `position`. Throws `INVALID_CURSOR` for an invalid cursor or token, and `INVALID_ARGUMENT` if it has both. */
+/**
+ * Returns `position`. Throws `INVALID_CURSOR` for an invalid cursor or token, and `INVALID_ARGUMENT` if it has both.
+ */
 export function requirePosition({ after, since }: ReaderPosition): ReaderPosition {
   if (after !== undefined && since !== undefined) {
     throw new GrapevineError('INVALID_ARGUMENT', 'Expected after or since, found both.');

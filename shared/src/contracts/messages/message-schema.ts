@@ -6,7 +6,10 @@ import { isDeeperThan } from '../input/json-depth.ts';
 import { publishRequestSchema } from './publish.ts';
 import { topicPatternSchema } from './topic-pattern.ts';
 
-/** Limits of one schema. Its record must fit into one entry of the log, and every node keeps the current schemas in memory. */
+/**
+ * Limits of one schema. Its record must fit into one entry of the log, and every node keeps the current schemas in
+ * memory.
+ */
 export const schemaLimits = {
   /** Characters of its JSON text without spaces. */
   length: 64 * 1024,
@@ -40,7 +43,10 @@ export const setSchemaRequestSchema = z.strictObject({
 });
 export type SetSchemaRequest = z.output<typeof setSchemaRequestSchema>;
 
-/** `token` covers the change: messages that a node accepts after it has everything that the token covers match the schema. */
+/**
+ * `token` covers the change: messages that a node accepts after it has everything that the token covers match the
+ * schema.
+ */
 export const setSchemaResponseSchema = z.object({
   version: z.int().min(1),
   heldBy: z.int().min(1),

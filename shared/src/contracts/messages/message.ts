@@ -14,7 +14,8 @@ const textSchema = z.string().refine(wellFormed, 'expected well-formed Unicode, 
 
 const { headers: maxHeaders, headerValue: maxHeaderValue } = entryLimits;
 
-// Limits the number before the schema checks each header: the schema reports every invalid one, and hundreds of thousands overflow its stack.
+// Limits the number before the schema checks each header: the schema reports every invalid one, and hundreds of
+// thousands overflow its stack.
 export const fewHeaders = z.custom<Record<string, unknown>>(
   (value) =>
     typeof value === 'object' &&
@@ -42,7 +43,10 @@ const headersSchema = fewHeaders
     },
   });
 
-/** An object with all members of `Source`, also the optional ones. A conversion that `satisfies` it cannot forget a field. */
+/**
+ * An object with all members of `Source`, also the optional ones. A conversion that `satisfies` it cannot forget a
+ * field.
+ */
 export type EveryField<Source> = Record<keyof Source, unknown> & Record<string, unknown>;
 
 /** What publishers set and all readers see, with the rules for new messages. */

@@ -14,8 +14,9 @@ export const fewDrafts = z.custom<readonly unknown[]>(
 export const defaultTimeoutMs = 5_000;
 
 /**
- * A publish of one caller. The author is the subject of the verified identity. Either all drafts are accepted, in order, or none. Other nodes
- * may receive them in parts. If one is invalid, the problem document contains its index as `message`.
+ * A publish of one caller. The author is the subject of the verified identity. Either all drafts are accepted, in
+ * order, or none. Other nodes may receive them in parts. If one is invalid, the problem document contains its index as
+ * `message`.
  */
 export const publishRequestSchema = z.strictObject({
   messages: fewDrafts.pipe(z.array(draftSchema)),
@@ -36,7 +37,10 @@ const publishResultSchema = z.object({
   /** True if the idempotency key was used before; this is then the first message with the key, not a new one. */
   duplicate: z.boolean(),
   heldBy: z.int().min(1),
-  /** Whether this message may still be replaced on all nodes by another one with the same idempotency key. False without a key. */
+  /**
+   * Whether this message may still be replaced on all nodes by another one with the same idempotency key. False without
+   * a key.
+   */
   idMayChange: z.boolean(),
   /** As it is stored. Present if a schema has changed that of a message in the request. */
   contentType: z.string().optional(),

@@ -24,7 +24,10 @@ export interface Selection {
   readonly filter?: MessageFilter | undefined;
 }
 
-/** Checks what a client sent. Throws `INVALID_TOPIC` for a name or pattern, and `INVALID_ARGUMENT` for their number and for the filter. */
+/**
+ * Checks what a client sent. Throws `INVALID_TOPIC` for a name or pattern, and `INVALID_ARGUMENT` for their number and
+ * for the filter.
+ */
 export function parseSelection(names: readonly string[], filter?: unknown): Selection {
   const topics = [...new Set(names)].map(requireTopicPattern);
   if (topics.length === 0 || topics.length > selectionLimits.topics) {
@@ -53,7 +56,10 @@ export function namedTopics({ topics }: Selection): readonly string[] | undefine
   return topics.some(isPrefixPattern) ? undefined : topics;
 }
 
-/** Returns a selection as parameters of a node's `sync`. Nodes of release 0.2.0 accept only those for named topics or `*`, without a filter. */
+/**
+ * Returns a selection as parameters of a node's `sync`. Nodes of release 0.2.0 accept only those for named topics or
+ * `*`, without a filter.
+ */
 export function syncQueryOf({ topics, filter }: Selection): { topics: string[]; filter: string | undefined } {
   return { topics: topics.includes('*') ? [] : [...topics], filter: filter && JSON.stringify(filter) };
 }

@@ -16,8 +16,8 @@ export function requireTopicName(name: string): string {
 }
 
 /**
- * A topic as one decoded path segment. URL parsers remove the segments `.` and `..`, even if they are percent-encoded, so the
- * topics with these names get a tilde in front, which topic names cannot contain.
+ * A topic as one decoded path segment. URL parsers remove the segments `.` and `..`, even if they are percent-encoded,
+ * so the topics with these names get a tilde in front, which topic names cannot contain.
  */
 export const topicSegmentSchema = z
   .string()

@@ -1,9 +1,12 @@
 /**
- * The keys of end users are stored under their authors' names, as `~AUTHOR~KEY`. Two authors therefore never write the same key, and nodes
- * need not agree on who was first.
+ * The keys of end users are stored under their authors' names, as `~AUTHOR~KEY`. Two authors therefore never write the
+ * same key, and nodes need not agree on who was first.
  */
 
-/** Returns the key that readers see when the end user `author` publishes with `key`. The client library has the same function. */
+/**
+ * Returns the key that readers see when the end user `author` publishes with `key`. The client library has the same
+ * function.
+ */
 export function userKey(author: string, key: string): string {
   return `~${author.replaceAll('%', '%25').replaceAll('~', '%7E')}~${key}`;
 }

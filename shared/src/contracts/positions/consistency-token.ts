@@ -7,9 +7,9 @@ import { limits } from '../limits.ts';
 export type Vector = ReadonlyMap<string, number>;
 
 /**
- * In vectors, a closing of logs is an entry like those of logs, so that every release and every client can combine them: this prefix and the start of its
- * writer's origin, with the sequence number of its record + 1. Origins are hashes, so none of 65,536 starts like this, with a probability of
- * 99.98 %.
+ * In vectors, a closing of logs is an entry like those of logs, so that every release and every client can combine
+ * them: this prefix and the start of its writer's origin, with the sequence number of its record + 1. Origins are
+ * hashes, so none of 65,536 starts like this, with a probability of 99.98 %.
  */
 export const closingPrefix = 'f'.repeat(12);
 
@@ -26,14 +26,17 @@ const originBytes = 16;
 const recordBytes = originBytes + 6;
 
 /**
- * A consistency token is a vector in a compact form, opaque to clients: version u8, count u16, then per origin 16 bytes of
- * origin and a 48-bit size, sorted by origin, in base64url. Equal vectors give equal tokens.
+ * A consistency token is a vector in a compact form, opaque to clients: version u8, count u16, then per origin 16 bytes
+ * of origin and a 48-bit size, sorted by origin, in base64url. Equal vectors give equal tokens.
  */
 export function encodeToken(vector: Vector): string {
   return toBase64Url(bytesOf(vector, originsIn(vector)));
 }
 
-/** The tokens of a reader that gets one entry after another. Encoding each from the start would take longer than reading the entry. */
+/**
+ * The tokens of a reader that gets one entry after another. Encoding each from the start would take longer than reading
+ * the entry.
+ */
 export class GrowingToken {
   readonly #vector: Map<string, number>;
   #origins: readonly string[] = [];
@@ -51,7 +54,10 @@ export class GrowingToken {
     return Reflect.apply(String.fromCharCode, undefined, this.#text);
   }
 
-  /** Returns the characters of the token after the reader has got the first `size` entries of `origin`, at least one. Valid until the next call. */
+  /**
+   * Returns the characters of the token after the reader has got the first `size` entries of `origin`, at least one.
+   * Valid until the next call.
+   */
   advance(origin: string, size: number): Uint8Array {
     this.#vector.set(origin, size);
     const place = this.#origins.indexOf(origin);
@@ -135,8 +141,8 @@ export function decodeToken(token: string): Vector {
 }
 
 /**
- * Returns a token that covers both `token`, which a node issued, and `earlier`, which a client sent. A client can invent any number
- * of origins, so those that exceed the limit are dropped; the node's own origins are always included.
+ * Returns a token that covers both `token`, which a node issued, and `earlier`, which a client sent. A client can
+ * invent any number of origins, so those that exceed the limit are dropped; the node's own origins are always included.
  */
 export function joinTokens(token: string, earlier: Vector | undefined): string {
   if (earlier === undefined || earlier.size === 0) return token;

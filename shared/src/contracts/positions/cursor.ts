@@ -16,7 +16,10 @@ export interface TopicPosition {
 
 const shape = /^([0-9a-f]{16})([0-9a-f]{32})([0-9a-f]{12})$/;
 
-/** Reused for every cursor: a page has one for each message, and allocating an array each time takes three times as long. */
+/**
+ * Reused for every cursor: a page has one for each message, and allocating an array each time takes three times as
+ * long.
+ */
 const bytes = Buffer.alloc(30);
 
 /** Characters of the position at the start of a cursor. Watermarks may follow. */
@@ -24,7 +27,9 @@ const positionLength = 40;
 /** Longest cursor in characters. */
 export const maxCursorLength = positionLength + maxWatermarksLength;
 
-/** Returns the opaque cursor of a position: fixed-width fields in base64url, so that every node returns the same cursor. */
+/**
+ * Returns the opaque cursor of a position: fixed-width fields in base64url, so that every node returns the same cursor.
+ */
 export function encodeCursor({ hlc, origin, seq }: TopicPosition): string {
   bytes.write(hlc + origin, 'hex');
   bytes.writeUIntBE(seq, 24, 6);
@@ -45,8 +50,8 @@ export function splitCursor(cursor: string): { readonly position: string; readon
 }
 
 /**
- * Returns the position and the watermarks with which to request the next page. All messages after that position are unread, also if
- * the watermarks are detached. Throws `INVALID_CURSOR` for invalid watermarks.
+ * Returns the position and the watermarks with which to request the next page. All messages after that position are
+ * unread, also if the watermarks are detached. Throws `INVALID_CURSOR` for invalid watermarks.
  */
 export function readingPlace(cursor: string): { readonly position: string; readonly watermarks: string } {
   const parts = splitCursor(cursor);

@@ -4,7 +4,10 @@ import { messageCursor } from './cursor.ts';
 export interface PageCursors {
   /** Pass it as `before` to read what comes before the page. */
   readonly start: string | undefined;
-  /** Pass it as `after` to read what follows. For an empty page at the end of a topic, the cursor of the request stays valid. */
+  /**
+   * Pass it as `after` to read what follows. For an empty page at the end of a topic, the cursor of the request stays
+   * valid.
+   */
   readonly end: string | undefined;
 }
 

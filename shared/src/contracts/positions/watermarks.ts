@@ -3,25 +3,32 @@ import { ByteReader, ByteWriter, toHex } from '../../encoding/bytes.ts';
 import { DecodeError } from '../../encoding/decode-error.ts';
 
 /**
- * How far a reader has read each log. Clock values increase within a log, so one value is enough: all messages with this value
- * or a lower one have been read.
+ * How far a reader has read each log. Clock values increase within a log, so one value is enough: all messages with
+ * this value or a lower one have been read.
  */
 export interface Watermarks {
   /** By `logKey` of the origin. */
   readonly clocks: ReadonlyMap<string, bigint>;
   /** For the origins that are not in `clocks`. */
   readonly others: bigint;
-  /** True if messages before the cursor's position are unread, or messages after it are read. Then only `clocks` apply, not the position. */
+  /**
+   * True if messages before the cursor's position are unread, or messages after it are read. Then only `clocks` apply,
+   * not the position.
+   */
   readonly detached: boolean;
 }
 
 /**
- * Logs in one cursor, 14 bytes each. A page repeats them for every message, and they must fit into a URL. If there are more logs,
- * those with the lowest clock values are merged: all of them count as read up to the highest value among them.
+ * Logs in one cursor, 14 bytes each. A page repeats them for every message, and they must fit into a URL. If there are
+ * more logs, those with the lowest clock values are merged: all of them count as read up to the highest value among
+ * them.
  */
 export const maxWatermarks = 100;
 
-/** Origins are hashes, so a prefix is enough: a million of them have different prefixes of this length with a probability of 99.8 %. */
+/**
+ * Origins are hashes, so a prefix is enough: a million of them have different prefixes of this length with a
+ * probability of 99.8 %.
+ */
 const keyBytes = 6;
 const headerBytes = 1 + 8;
 const recordBytes = keyBytes + 8;
@@ -38,8 +45,8 @@ export function logKey(origin: string): string {
 }
 
 /**
- * Returns the text that follows the position in a cursor: `kind u8 · others u64 · (origin 6 · clock u64) × logs`, sorted by origin, in
- * base64url. Equal watermarks give equal texts.
+ * Returns the text that follows the position in a cursor: `kind u8 · others u64 · (origin 6 · clock u64) × logs`,
+ * sorted by origin, in base64url. Equal watermarks give equal texts.
  */
 export function encodeWatermarks({ clocks, others, detached }: Watermarks): string {
   const logs = [...clocks];

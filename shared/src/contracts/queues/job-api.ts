@@ -14,11 +14,16 @@ export const jobStatusSchema = z.object({
   state: z.enum(jobStates),
   /** Failed attempts. */
   attempts: z.int().min(0),
-  /** What it waits for, as in `waitingMessageSchema`. `recording`: its state is about to change, or is not certain yet. */
+  /**
+   * What it waits for, as in `waitingMessageSchema`. `recording`: its state is about to change, or is not certain yet.
+   */
   why: z.string().optional(),
   /** When that ends, in milliseconds since 1970. */
   atMs: z.number().optional(),
-  /** Why the last attempt failed, why a job that is done lacks its result, or why an `unknown` message is no job of the group. */
+  /**
+   * Why the last attempt failed, why a job that is done lacks its result, or why an `unknown` message is no job of the
+   * group.
+   */
   reason: z.string().optional(),
   /** What its worker reported last, as JSON. */
   progress: z.string().optional(),

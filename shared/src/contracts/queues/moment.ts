@@ -13,9 +13,9 @@ const dateForms = [
 ];
 
 /**
- * Whether the text names exactly one moment, which `Date.parse` returns: it has a zone, and a date whose year, month and day cannot be
- * mistaken for each other. A date alone in ISO 8601 means midnight in UTC. `Date.parse` by itself skips unknown words, guesses the order of
- * numbers, and takes 30 February for a day in March.
+ * Whether the text names exactly one moment, which `Date.parse` returns: it has a zone, and a date whose year, month
+ * and day cannot be mistaken for each other. A date alone in ISO 8601 means midnight in UTC. `Date.parse` by itself
+ * skips unknown words, guesses the order of numbers, and takes 30 February for a day in March.
  */
 export function isMoment(text: string): boolean {
   if (Number.isNaN(Date.parse(text))) return false;

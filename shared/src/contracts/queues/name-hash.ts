@@ -1,6 +1,6 @@
 /**
- * A hash of 32 bits that never changes, because nodes and stored data have to agree about it: FNV-1a over UTF-16 code units, then the
- * finalizer of MurmurHash3, because similar names must give unrelated hashes.
+ * A hash of 32 bits that never changes, because nodes and stored data have to agree about it: FNV-1a over UTF-16 code
+ * units, then the finalizer of MurmurHash3, because similar names must give unrelated hashes.
  */
 export function nameHash(text: string): number {
   let hash = 0x811c9dc5;

@@ -47,13 +47,18 @@ export const abandonRequestSchema = z.strictObject({ calls: boundedList(leaseCal
 export const jobSchema = z.object({
   message: messageSchema,
   receipt: receiptSchema,
-  /** Increases with every delivery of the group. A resource that remembers the highest one can refuse earlier workers. */
+  /**
+   * Increases with every delivery of the group. A resource that remembers the highest one can refuse earlier workers.
+   */
   fencingToken: z.string(),
   /** The number of this attempt, from 1. */
   attempt: count,
   /** Time until the job is delivered to another worker, unless this one extends the lease. */
   leaseMs: z.number(),
-  /** With which the message was published, if its author chose one. Another message with it can be delivered too, if two nodes accepted it. */
+  /**
+   * With which the message was published, if its author chose one. Another message with it can be delivered too, if two
+   * nodes accepted it.
+   */
   idempotencyKey: z.string().optional(),
   /** Whether the job or its group asks for a result. Others are ignored, and nodes of release 0.2.0 refuse them. */
   keepsResult: z.literal(true).optional(),
@@ -113,9 +118,15 @@ export type RateLimit = z.output<typeof rateLimitSchema>;
 
 /** Settings of a group. Those that are left out stay as they are; a new group has the defaults. */
 export const groupSettingsSchema = z.strictObject({
-  /** Default: the topic with the name of the group. Topics, filter and order cannot change once the group has delivered messages. */
+  /**
+   * Default: the topic with the name of the group. Topics, filter and order cannot change once the group has delivered
+   * messages.
+   */
   topics: boundedList(readableTopicSchema, 1, limits.groupTopics).optional(),
-  /** Other messages of the topics are skipped. It belongs to the topics: with `topics` and without it, the group has none. */
+  /**
+   * Other messages of the topics are skipped. It belongs to the topics: with `topics` and without it, the group has
+   * none.
+   */
   filter: messageFilterSchema.optional(),
   /** Whether messages with the same key are delivered in order, one at a time. Default: no. */
   isOrdered: z.boolean().optional(),
@@ -127,18 +138,26 @@ export const groupSettingsSchema = z.strictObject({
   maxInFlight: z.int().min(1).max(limits.inFlight).optional(),
   /** Every attempt counts. Null: none, which is the default. */
   rateLimit: rateLimitSchema.nullable().optional(),
-  /** With so many unsettled messages, publishes to its topics fail with `QUEUE_FULL`. Null: no limit, which is the default. */
+  /**
+   * With so many unsettled messages, publishes to its topics fail with `QUEUE_FULL`. Null: no limit, which is the
+   * default.
+   */
   maxDepth: z.int().min(1).max(limits.depth).nullable().optional(),
   /** Whether the results of all jobs are kept, also of those that do not ask for it. Default: no. */
   keepResults: z.boolean().optional(),
   /** Whether messages wait until the group continues. Workers keep what they have. Default: no. */
   isPaused: z.boolean().optional(),
-  /** A new group skips messages that were published before this time, in milliseconds since 1970. Other groups ignore it. */
+  /**
+   * A new group skips messages that were published before this time, in milliseconds since 1970. Other groups ignore
+   * it.
+   */
   skipBeforeMs: timeMs.optional(),
 });
 export type GroupSettings = z.output<typeof groupSettingsSchema>;
 
-/** Delivers every message once more that was published since this time. Those that are not settled are delivered anyway. */
+/**
+ * Delivers every message once more that was published since this time. Those that are not settled are delivered anyway.
+ */
 export const replayRequestSchema = z.strictObject({ fromMs: timeMs });
 export type ReplayRequest = z.output<typeof replayRequestSchema>;
 

@@ -24,14 +24,20 @@ export const timeHeaders: readonly string[] = [deliverAtHeader, delayHeader, cro
 /** Work queues add it to repeated jobs: the time of this run in ISO 8601. */
 export const runHeader = 'grapevine-run-at';
 /**
- * The key of a job whose message has none, such as a dead letter that was published once more. With the key itself, the copy would replace newer
- * messages in the state of the topic, and end a repetition.
+ * The key of a job whose message has none, such as a dead letter that was published once more. With the key itself, the
+ * copy would replace newer messages in the state of the topic, and end a repetition.
  */
 export const jobKeyHeader = 'grapevine-job-key';
-/** Who published the original of a dead letter that somebody published once more. Nodes remove it from all other messages. */
+/**
+ * Who published the original of a dead letter that somebody published once more. Nodes remove it from all other
+ * messages.
+ */
 export const jobAuthorHeader = 'grapevine-job-author';
 
-/** With the value `true`, groups keep the result of the job. It lacks the prefix of the others, so that end users may set it. */
+/**
+ * With the value `true`, groups keep the result of the job. It lacks the prefix of the others, so that end users may
+ * set it.
+ */
 export const keepResultHeader = 'keep-result';
 
 const priorities = new Map(Object.entries({ high: 0, normal: 1, low: 2 } as const));
@@ -79,7 +85,10 @@ export function jobAuthorOf({ author, headers }: { readonly author: string; read
   return headers[jobAuthorHeader] ?? author;
 }
 
-/** The only group that delivers a message; undefined for all. A dead letter keeps the headers of its original, and belongs to the groups that read its own topic. */
+/**
+ * The only group that delivers a message; undefined for all. A dead letter keeps the headers of its original, and
+ * belongs to the groups that read its own topic.
+ */
 export function onlyGroupOf(headers: Headers): string | undefined {
   return headers[deadLetterHeaders.group] === undefined ? headers[groupHeader] : undefined;
 }
@@ -129,7 +138,9 @@ function repetitionProblem(headers: Headers): string | undefined {
   }
 }
 
-/** Other names of three letters mean several zones, or a fixed offset that few expect: `Intl` takes BST for Bangladesh. */
+/**
+ * Other names of three letters mean several zones, or a fixed offset that few expect: `Intl` takes BST for Bangladesh.
+ */
 const clearAbbreviations = /^(?:UTC|UCT|GMT|WET|CET|MET|EET|HST|JST|PRC|ROC|ROK)$/i;
 
 function timezoneProblem(input: string): string | undefined {
@@ -143,7 +154,10 @@ function timezoneProblem(input: string): string | undefined {
   }
 }
 
-/** Returns the error message for the first header that says so in a form that no node understands; undefined if there is none. */
+/**
+ * Returns the error message for the first header that says so in a form that no node understands; undefined if there is
+ * none.
+ */
 export function deliveryProblem(headers: Headers): string | undefined {
   for (const [name, { isValid, expects }] of Object.entries(forms)) {
     const input = headers[name];
@@ -173,12 +187,18 @@ export const deadLetterHeaders = {
   reason: 'grapevine-dead-reason',
   attempts: 'grapevine-dead-attempts',
 } as const;
-/** Only in dead letters of the bridge's incoming routes: the place and the position at which the other system has the message. */
+/**
+ * Only in dead letters of the bridge's incoming routes: the place and the position at which the other system has the
+ * message.
+ */
 export const deadOriginHeader = 'grapevine-dead-origin';
 
 const deadLetterSuffix = '.dead';
 
-/** Messages of a group that failed for good are copied to this topic. A hash replaces the end of names that would be too long for a topic. */
+/**
+ * Messages of a group that failed for good are copied to this topic. A hash replaces the end of names that would be too
+ * long for a topic.
+ */
 export function deadLetterTopic(group: string): string {
   if (group.length + deadLetterSuffix.length <= longestTopicName) return group + deadLetterSuffix;
   const end = `-${nameHash(group).toString(16).padStart(8, '0')}${deadLetterSuffix}`;

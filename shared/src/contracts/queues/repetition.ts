@@ -6,13 +6,16 @@ export interface Repetition {
   readonly cron: string;
   /** A name such as `Europe/Berlin`. */
   readonly timezone: string;
-  /** The same for all messages that replace each other, whose runs must not overlap. Absent for a message without a key. */
+  /**
+   * The same for all messages that replace each other, whose runs must not overlap. Absent for a message without a key.
+   */
   readonly series?: string;
 }
 
 /**
- * Returns the first time after `afterMs`, in milliseconds since 1970; infinite if there is none. Throws if it cannot be read. When the clocks
- * change, times of day without `*` or a step come once: a skipped one at the end of the gap. Others follow the clock.
+ * Returns the first time after `afterMs`, in milliseconds since 1970; infinite if there is none. Throws if it cannot be
+ * read. When the clocks change, times of day without `*` or a step come once: a skipped one at the end of the gap.
+ * Others follow the clock.
  */
 export function nextRunMs({ cron, timezone }: Repetition, afterMs: number): number {
   const schedule = new Cron(withoutWrapping(cron), { timezone, fixedTimeRule: 'no-wildcard', sloppyRanges: true });

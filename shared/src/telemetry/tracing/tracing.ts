@@ -13,11 +13,13 @@ export interface Span {
   end(outcome?: { readonly name?: string; readonly failed?: boolean; readonly attributes?: Attributes }): void;
 }
 
-/** Creates spans and sends them to a collector. Spans that cannot be sent are dropped, so tracing never blocks requests. */
+/**
+ * Creates spans and sends them to a collector. Spans that cannot be sent are dropped, so tracing never blocks requests.
+ */
 export interface Tracing extends Stoppable {
   /**
-   * Begins a span as a child of `traceparent`, whose sampled flag decides whether it is recorded. If `traceparent` is missing or invalid,
-   * begins a new trace, which is sampled with the configured ratio.
+   * Begins a span as a child of `traceparent`, whose sampled flag decides whether it is recorded. If `traceparent` is
+   * missing or invalid, begins a new trace, which is sampled with the configured ratio.
    */
   begin(name: string, kind: SpanKind, traceparent: string | undefined, attributes?: Attributes): Span;
 }

@@ -1,4 +1,7 @@
-/** What an audit remembers and reports. Both are JSON. Users of the package compile these types without zod, so none is inferred from a schema. */
+/**
+ * What an audit remembers and reports. Both are JSON. Users of the package compile these types without zod, so none is
+ * inferred from a schema.
+ */
 
 /** The size and root of a log, signed by its origin. Texts are in hex. */
 export interface AuditedHead {
@@ -44,7 +47,10 @@ export interface ForkProof {
   readonly path: readonly string[];
 }
 
-/** One origin has signed two histories. `rewritten`: one of them is the remembered one, and no node shows its head any more. */
+/**
+ * One origin has signed two histories. `rewritten`: one of them is the remembered one, and no node shows its head any
+ * more.
+ */
 export interface Fork {
   readonly kind: 'forked' | 'rewritten';
   readonly origin: string;
@@ -55,7 +61,10 @@ export interface Fork {
   readonly newerAt: readonly string[];
 }
 
-/** No node that responded has all entries of a remembered head. `missing`: a node that did not respond may still have them. */
+/**
+ * No node that responded has all entries of a remembered head. `missing`: a node that did not respond may still have
+ * them.
+ */
 export interface Loss {
   readonly kind: 'lost' | 'missing';
   readonly origin: string;

@@ -120,7 +120,10 @@ function knownLogs(state: AuditState, { accept = [] }: AuditOptions): Map<string
   return new Map(logs.map((log) => [log.head.origin, log]));
 }
 
-/** A node that has just started may not list all members, so those of the audit that saw the entries must have responded too. */
+/**
+ * A node that has just started may not list all members, so those of the audit that saw the entries must have responded
+ * too.
+ */
 function isLost(
   log: KnownLog & { readonly missingSinceMs: number },
   { responding, failures }: AuditedNodes,

@@ -1,6 +1,7 @@
 /**
- * Workers that a test starts and kills: `node main.ts KEY_FILE GROUP WORKERS SEED_URL …`. They call nodes as a BFF does. Prints `run
- * RECEIPT=BODY …` when it gets jobs, and `settled RECEIPT …` when a node has confirmed their settlements.
+ * Workers that a test starts and kills: `node main.ts KEY_FILE GROUP WORKERS SEED_URL …`. They call nodes as a BFF
+ * does. Prints `run RECEIPT=BODY …` when it gets jobs, and `settled RECEIPT …` when a node has confirmed their
+ * settlements.
  */
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -25,7 +26,10 @@ const caller: Caller = { identity: { subject: 'worker', scopes: ['queues:work', 
 /** Some jobs fail, so that they are tried again. */
 const failureRate = 0.01;
 
-/** Resolves when the line is in the pipe. While the pipe is full, lines wait in this process, and a kill would lose them. */
+/**
+ * Resolves when the line is in the pipe. While the pipe is full, lines wait in this process, and a kill would lose
+ * them.
+ */
 async function report(what: string, items: readonly string[]): Promise<void> {
   if (items.length > 0) await new Promise((written) => process.stdout.write(`${what} ${items.join(' ')}\n`, written));
 }

@@ -1,6 +1,6 @@
 /**
- * A worker that a test starts and kills: `node main.ts URL TOKEN GROUP`. Prints `run PLACE` when it starts a job and `settled PLACE` when
- * the server has confirmed its settlement, each after the time in milliseconds.
+ * A worker that a test starts and kills: `node main.ts URL TOKEN GROUP`. Prints `run PLACE` when it starts a job and
+ * `settled PLACE` when the server has confirmed its settlement, each after the time in milliseconds.
  */
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';

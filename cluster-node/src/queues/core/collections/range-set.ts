@@ -1,7 +1,10 @@
 /** Sequence numbers from the first to before the second. */
 export type Range = readonly [from: number, end: number];
 
-/** Sequence numbers of one log, as ranges with gaps between them. It only grows, so the order of additions does not matter. */
+/**
+ * Sequence numbers of one log, as ranges with gaps between them. It only grows, so the order of additions does not
+ * matter.
+ */
 export class RangeSet {
   /** Starts and ends alternate, in ascending order. */
   readonly #bounds: number[] = [];

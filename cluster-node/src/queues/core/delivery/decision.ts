@@ -7,8 +7,8 @@ import type { Failure, GroupRecord, LogRanges } from '../records/records.ts';
 import { maxRetryDelayMs } from '../waiting/retry-delay.ts';
 
 /**
- * Runs of a repeated message that were missed for longer are skipped, except the first. Long enough for a failed worker and the restart of a
- * machine; short enough that a job each second has at most 300 runs to make up for.
+ * Runs of a repeated message that were missed for longer are skipped, except the first. Long enough for a failed worker
+ * and the restart of a machine; short enough that a job each second has at most 300 runs to make up for.
  */
 const catchUpMs = 300_000;
 

@@ -1,7 +1,10 @@
 import { clockTolerance } from '../clock-tolerance.ts';
 import type { GroupState } from '../groups/group-state.ts';
 
-/** A new owner waits out a period up to this length, in milliseconds. A longer break would do more harm than one period with too many jobs. */
+/**
+ * A new owner waits out a period up to this length, in milliseconds. A longer break would do more harm than one period
+ * with too many jobs.
+ */
 const maxAwaitedPeriodMs = 60_000;
 
 /** The recent deliveries of a group. */
@@ -13,8 +16,8 @@ interface Window {
 }
 
 /**
- * Applies the rate limits of the groups in a slot, for as long as one node owns it. A delivery counts for one period, so no stretch of that
- * length has too many. Times are monotonic.
+ * Applies the rate limits of the groups in a slot, for as long as one node owns it. A delivery counts for one period,
+ * so no stretch of that length has too many. Times are monotonic.
  */
 export class DeliveryRates {
   readonly #startedMs: number;

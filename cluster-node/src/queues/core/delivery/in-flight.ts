@@ -16,8 +16,8 @@ import { leaseEndedReason, Suspects } from './suspects.ts';
 export const rewriteMs = 1_000;
 
 /**
- * The messages of a group that workers have, or about which a record is being written. They come from the schedule, and return to it or are
- * settled once a majority of the voters has the record that says so.
+ * The messages of a group that workers have, or about which a record is being written. They come from the schedule, and
+ * return to it or are settled once a majority of the voters has the record that says so.
  */
 export class InFlight {
   readonly leases = new Leases();
@@ -26,7 +26,10 @@ export class InFlight {
   readonly #backlog: Backlog;
   /** Messages in the states `leased` and `deciding`. */
   #size = 0;
-  /** Those of them that no worker has or will get. They do not count for `maxInFlight`, or a steady flow of them would halt the group. */
+  /**
+   * Those of them that no worker has or will get. They do not count for `maxInFlight`, or a steady flow of them would
+   * halt the group.
+   */
   #dropping = 0;
 
   constructor(ports: GroupPorts, backlog: Backlog) {
@@ -146,7 +149,10 @@ export class InFlight {
     });
   }
 
-  /** Writes the records that cancel a message that is waiting or leased. Meanwhile, workers can neither get nor settle it. */
+  /**
+   * Writes the records that cancel a message that is waiting or leased. Meanwhile, workers can neither get nor settle
+   * it.
+   */
   withdraw(message: Message, records: readonly (GroupRecord | JobResult)[], confirmed: Confirmed): void {
     if (message.state === 'leased') this.leases.end(message);
     else {
@@ -161,7 +167,10 @@ export class InFlight {
     });
   }
 
-  /** Returns the record that ends a lease that was written down. The next owner would wait for it, and then count an attempt. */
+  /**
+   * Returns the record that ends a lease that was written down. The next owner would wait for it, and then count an
+   * attempt.
+   */
   #holdEnd(message: Message, now: Now): GroupRecord[] {
     const { state, nextToken } = this.#ports;
     const { lease, position } = message;

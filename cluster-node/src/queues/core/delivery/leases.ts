@@ -4,7 +4,10 @@ import type { Lease, Message } from '../message.ts';
 /** Extensions by less than this many milliseconds change nothing, so that eager workers cannot fill the memory. */
 const minExtensionMs = 1_000;
 
-/** The copies of the bridge are short, and it extends their leases. After it was killed, their keys stand still for this many milliseconds. */
+/**
+ * The copies of the bridge are short, and it extends their leases. After it was killed, their keys stand still for this
+ * many milliseconds.
+ */
 const bridgeLeaseMs = 10_000;
 
 /** Returns how long a lease lasts in a group. `usualMs`: the configured time. */

@@ -8,8 +8,8 @@ export const leaseEndedReason = 'the worker did not settle it in time';
 const usualFailures = 2;
 
 /**
- * Messages that have failed repeatedly, the last time because their worker vanished. One of them may crash it, and the others with it. They are
- * delivered one at a time, so that only this one uses up its attempts.
+ * Messages that have failed repeatedly, the last time because their worker vanished. One of them may crash it, and the
+ * others with it. They are delivered one at a time, so that only this one uses up its attempts.
  */
 export class Suspects {
   readonly #state: GroupState;

@@ -12,7 +12,9 @@ import type { InFlight } from './in-flight.ts';
 import { RecentSettlements } from './recent-settlements.ts';
 import { leaseEndedReason } from './suspects.ts';
 
-/** Handles what workers report about their messages, if their receipts still count: outcomes, extensions and progress. */
+/**
+ * Handles what workers report about their messages, if their receipts still count: outcomes, extensions and progress.
+ */
 export class WorkerReports {
   readonly #ports: GroupPorts;
   readonly #backlog: Backlog;
@@ -89,8 +91,8 @@ export class WorkerReports {
   }
 
   /**
-   * Returns the message if the worker still has it. A delivery of the previous owner counts until this one has delivered the
-   * message itself. Otherwise each change of the owner would repeat all work in progress.
+   * Returns the message if the worker still has it. A delivery of the previous owner counts until this one has
+   * delivered the message itself. Otherwise each change of the owner would repeat all work in progress.
    */
   #held(receipt: Receipt, now: Now): Message | undefined {
     const { state, epoch } = this.#ports;
@@ -102,7 +104,10 @@ export class WorkerReports {
     return message?.lease === undefined ? this.#resume(message, receipt, failures, now) : undefined;
   }
 
-  /** Returns the message if the receipt is for its lease. One that was settled meanwhile, for example because it was erased, frees its key. */
+  /**
+   * Returns the message if the receipt is for its lease. One that was settled meanwhile, for example because it was
+   * erased, frees its key.
+   */
   #stillLeased(message: Message, receipt: Receipt, now: Now): Message | undefined {
     if (!isLeaseOf(message, receipt)) return undefined;
     if (!this.#ports.state.isSettled(message.position)) return message;
@@ -126,7 +131,10 @@ export class WorkerReports {
     return this.#backlog.get(receipt)?.lease?.isCancelled === true ? undefined : this.#held(receipt, now);
   }
 
-  /** Returns a message whose lease has ended, if no other worker has it yet and no replay wants it once more. A success then saves the next attempt. */
+  /**
+   * Returns a message whose lease has ended, if no other worker has it yet and no replay wants it once more. A success
+   * then saves the next attempt.
+   */
   #overdue(receipt: Receipt, now: Now): Message | undefined {
     const { state, epoch, inherited } = this.#ports;
     const failure = state.failure(receipt);
@@ -153,7 +161,10 @@ export class WorkerReports {
     return message;
   }
 
-  /** The result for a message that the worker does not have any more. Undefined while the end of its lease is not confirmed. */
+  /**
+   * The result for a message that the worker does not have any more. Undefined while the end of its lease is not
+   * confirmed.
+   */
   #earlierResult(settlement: Settlement): SettlementResult | undefined {
     if (this.#recent.has(settlement)) return 'settled';
     const message = this.#backlog.get(settlement.receipt);

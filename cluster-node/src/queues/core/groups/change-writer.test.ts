@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { SingleNode } from '../queues.fixture.ts';
 
-/** The owner announces a change and dies. Returns a function that lets the records arrive which only its own disk had. */
+/**
+ * The owner announces a change and dies. Returns a function that lets the records arrive which only its own disk had.
+ */
 function crashDuring(node, change) {
   const late = [];
   const { carryOut } = node;

@@ -25,11 +25,14 @@ const retryMs = 1_000;
 type Ended = (result: 'held' | Refusal) => void;
 
 /**
- * Writes the changes of groups for the owner of a slot, so that none takes effect after the next owner has started without it:
+ * Writes the changes of groups for the owner of a slot, so that none takes effect after the next owner has started
+ * without it:
  *
- * 1. A mark announces the change. Its records follow once a majority of the voters has the mark, and a second mark once it has the records.
+ * 1. A mark announces the change. Its records follow once a majority of the voters has the mark, and a second mark once
+ *    it has the records.
  * 2. An owner that starts without the first mark therefore knows that there are no records.
- * 3. One that finds only the first mark restates the group as it knows it, which overrides records that arrive later. That is a change too.
+ * 3. One that finds only the first mark restates the group as it knows it, which overrides records that arrive later.
+ *    That is a change too.
  */
 export class ChangeWriter {
   readonly #ports: ChangeWriterPorts;
@@ -56,7 +59,10 @@ export class ChangeWriter {
     }
   }
 
-  /** Whether the group may be about to read other messages, or in another order. A settlement under the old rules could cover messages of the new ones. */
+  /**
+   * Whether the group may be about to read other messages, or in another order. A settlement under the old rules could
+   * cover messages of the new ones.
+   */
   isBlocked(group: string): boolean {
     return this.#inDoubt.has(group) || this.#ports.pending.changes(group) === 'reading';
   }
@@ -77,7 +83,9 @@ export class ChangeWriter {
     else this.#announce(group, first.changes, (then) => plan(change, then), respond);
   }
 
-  /** A mark of an earlier owner has arrived after this one started. No majority had it in time, so no records follow it. */
+  /**
+   * A mark of an earlier owner has arrived after this one started. No majority had it in time, so no records follow it.
+   */
   arrivedLate(mark: ChangeMark): void {
     if (!mark.hasEnded && !this.#inDoubt.has(mark.group)) this.#ports.effects.write([{ ...mark, hasEnded: true }]);
   }

@@ -35,7 +35,9 @@ export interface ChangePorts {
 /** The type of the effect that reports a confirmed change. */
 export const responseTo = { define: 'defined', remove: 'removed', replay: 'replayed' } as const;
 
-/** Returns the records for a change, or why it is refused. The state of the group has to include all earlier changes. */
+/**
+ * Returns the records for a change, or why it is refused. The state of the group has to include all earlier changes.
+ */
 export function planChange(change: Change, ports: ChangePorts, now: Now): ChangePlan | Refusal {
   if (change.type === 'define') return planDefinition(change, ports);
   return change.type === 'remove' ? planRemoval(ports) : planReplay(change.fromMs, ports, now);

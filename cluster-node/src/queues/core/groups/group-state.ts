@@ -21,7 +21,10 @@ const usualAttempts = 5;
 const smallMap = 64;
 /** The highest position that a record can name. */
 const endOfLog = 2 ** 48 - 1;
-/** No request has a token with this counter. It marks the definition that restates the usual rules of a group that was never defined. */
+/**
+ * No request has a token with this counter. It marks the definition that restates the usual rules of a group that was
+ * never defined.
+ */
 const undefinedCounter = 0;
 
 /** What a record says about a message. */
@@ -32,8 +35,9 @@ interface Known<Item extends Place> {
 }
 
 /**
- * What the records say about a group. Every node keeps it, because any node may become the owner, and retention depends on
- * it. Each part only moves in one direction, so the order of the records does not matter, and a record can be applied twice.
+ * What the records say about a group. Every node keeps it, because any node may become the owner, and retention depends
+ * on it. Each part only moves in one direction, so the order of the records does not matter, and a record can be
+ * applied twice.
  */
 export class GroupState {
   readonly group: string;
@@ -199,7 +203,10 @@ export class GroupState {
     return this.#replays.includesAfter(place, delivery);
   }
 
-  /** Returns the record that ends all leases that were written down, for the replay with which a removed group starts again. */
+  /**
+   * Returns the record that ends all leases that were written down, for the replay with which a removed group starts
+   * again.
+   */
   holdsEnded(replay: Token): GroupRecord {
     const ended = { token: replay, runMs: 0, attempt: 1, heldMs: 0, leaseMs: 0 };
     const holds = Array.from(this.#holds.values(), ({ item }) => ({ ...item, ...ended }));
@@ -229,8 +236,8 @@ export class GroupState {
   }
 
   /**
-   * Returns the records that make messages unsettled again, to be written in this order. The replay also includes all other settled
-   * messages, and settles these at once: earlier replays are then needed only for what is left of them.
+   * Returns the records that make messages unsettled again, to be written in this order. The replay also includes all
+   * other settled messages, and settles these at once: earlier replays are then needed only for what is left of them.
    */
   replayRecords(token: Token, places: readonly LogRanges[]): GroupRecord[] {
     const { group } = this;
@@ -242,8 +249,8 @@ export class GroupState {
   }
 
   /**
-   * Returns records that keep the group as it is, whatever records with earlier tokens arrive later: a replay of these logs that settles at once
-   * what is settled, and repeats failures and leases. They have to be written in this order.
+   * Returns records that keep the group as it is, whatever records with earlier tokens arrive later: a replay of these
+   * logs that settles at once what is settled, and repeats failures and leases. They have to be written in this order.
    */
   restatement(token: Token, origins: Iterable<string>): GroupRecord[] {
     const { group, rules } = this;

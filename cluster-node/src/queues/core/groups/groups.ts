@@ -57,13 +57,18 @@ export class Groups {
     return this.#byTopic.get(topic) ?? [];
   }
 
-  /** Whether some group still has to process a message. Retention must not erase it, but can send `expire` to the owner. */
+  /**
+   * Whether some group still has to process a message. Retention must not erase it, but can send `expire` to the owner.
+   */
   isNeeded(topic: string, place: Place): boolean {
     // Retention asks this for every message that it erases, and most topics have no groups.
     return this.#byTopic.has(topic) && this.needing(topic, place).length > 0;
   }
 
-  /** Returns the names of the groups that have to process a message. Dead letters are not included: they wait for an operator. */
+  /**
+   * Returns the names of the groups that have to process a message. Dead letters are not included: they wait for an
+   * operator.
+   */
   needing(topic: string, place: Place): string[] {
     return Array.from(this.reading(topic))
       .filter((state) => !isDeadLetterTopic(state.group) && !state.isSettled(place))

@@ -1,11 +1,14 @@
 import type { Change, ChangePlan } from './group-changes.ts';
 
-/** Changes that wait in one group. Each takes a flush on a majority, and more would not be done before their requests end. */
+/**
+ * Changes that wait in one group. Each takes a flush on a majority, and more would not be done before their requests
+ * end.
+ */
 const maxWaiting = 1_000;
 
 /**
- * Lets the changes of a group happen one after another. The records of each are built from the state of the group, which includes an earlier
- * change only after its flush.
+ * Lets the changes of a group happen one after another. The records of each are built from the state of the group,
+ * which includes an earlier change only after its flush.
  */
 export class PendingChanges {
   /** By group, while one of its changes is not confirmed. */

@@ -9,9 +9,15 @@ export interface Replay {
   readonly settled: PlaceSet;
 }
 
-/** The replays of a group. A message that a replay includes is unsettled until a settlement names this replay or a later one. */
+/**
+ * The replays of a group. A message that a replay includes is unsettled until a settlement names this replay or a later
+ * one.
+ */
 export class Replays {
-  /** The latest first. Each has only what later ones do not include, so their number is limited by that of the unsettled messages. */
+  /**
+   * The latest first. Each has only what later ones do not include, so their number is limited by that of the unsettled
+   * messages.
+   */
   #all: Replay[] = [];
   #unsettled: readonly LogRanges[] | undefined;
 

@@ -9,8 +9,8 @@ import type { GroupRecord } from '../records/records.ts';
 import { type JobResult, resultOf } from './job-result.ts';
 
 /**
- * Settles a job as cancelled, with all its further runs. A worker that has it keeps its lease, and so its key, until it reports or the lease
- * ends, but can neither extend it nor change the result.
+ * Settles a job as cancelled, with all its further runs. A worker that has it keeps its lease, and so its key, until it
+ * reports or the lease ends, but can neither extend it nor change the result.
  */
 export function cancelJob(
   { ports, waiting, inFlight }: GroupQueue,

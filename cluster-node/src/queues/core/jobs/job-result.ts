@@ -12,7 +12,10 @@ export interface Ending {
   readonly reason?: string | undefined;
 }
 
-/** The ending of a job in the log. It is written before the job's settlement. Of several, the one with the latest token counts. */
+/**
+ * The ending of a job in the log. It is written before the job's settlement. Of several, the one with the latest token
+ * counts.
+ */
 export interface JobResult extends Place, Ending {
   readonly kind: 'result';
   readonly group: string;
@@ -23,7 +26,8 @@ export interface JobResult extends Place, Ending {
 export interface ResultReader {
   isErased(job: Place): boolean;
   /**
-   * Returns the results of a job, in any order; `damaged` while one of them cannot be read. It may return only the latest of `lastEpoch`, if that has one.
+   * Returns the results of a job, in any order; `damaged` while one of them cannot be read. It may return only the
+   * latest of `lastEpoch`, if that has one.
    */
   resultsOf(group: string, job: Place, lastEpoch?: number): readonly JobResult[] | 'damaged';
   /** Searches for the dead letter of a job. Release 0.2.0 wrote no results. */

@@ -31,8 +31,8 @@ export interface JobStatePorts extends ResultPorts {
 }
 
 /**
- * How long the result of a settled job may take to arrive, in milliseconds. A checkpoint in one log can repeat a settlement of another one, and
- * reach this node first.
+ * How long the result of a settled job may take to arrive, in milliseconds. A checkpoint in one log can repeat a
+ * settlement of another one, and reach this node first.
  */
 const arrivalMs = 10_000;
 /** Jobs for which that time is measured. Readers that give up leave theirs behind. */
@@ -48,9 +48,10 @@ const unrecorded: Ending = {
 /**
  * Tells readers what has become of the jobs in a slot, for as long as this node owns it.
  *
- * Two owners in succession can each write a result for one job, and the first can arrive at any later time. So, as in Paxos, an owner shows only a
- * result that a majority of the voters has under its own epoch. If the latest one is older, it writes that once more. Every later owner starts with
- * this result as the latest, and all readers get the same.
+ * Two owners in succession can each write a result for one job, and the first can arrive at any later time. So, as in
+ * Paxos, an owner shows only a result that a majority of the voters has under its own epoch. If the latest one is
+ * older, it writes that once more. Every later owner starts with this result as the latest, and all readers get the
+ * same.
  */
 export class JobStates {
   /** For each job with results that a majority does not have yet, the last write of one. */
@@ -58,7 +59,10 @@ export class JobStates {
   /** Monotonic time at which a settled job was first found without its result. */
   #awaitedSinceMs = new PlaceMap<number>();
 
-  /** Call this for every write about a group. Returns what has to be called with its confirmation instead of `confirmed`. */
+  /**
+   * Call this for every write about a group. Returns what has to be called with its confirmation instead of
+   * `confirmed`.
+   */
   writing(records: readonly (GroupRecord | JobResult)[], confirmed: Confirmed): Confirmed {
     const results = records.filter((record) => record.kind === 'result');
     if (results.length === 0) return confirmed;
@@ -71,7 +75,10 @@ export class JobStates {
     };
   }
 
-  /** Responds once, after the confirmation of a result that is being written. Jobs whose state is still not certain wait for `recording`. */
+  /**
+   * Responds once, after the confirmation of a result that is being written. Jobs whose state is still not certain wait
+   * for `recording`.
+   */
   read(
     ports: JobStatePorts,
     jobs: readonly JobQuery[],

@@ -3,7 +3,10 @@ import type { Message } from '../message.ts';
 import { compareTokens, noReplay, type Place } from '../records/records.ts';
 import { type Ending, type JobResult, type ResultPorts, resultOf } from './job-result.ts';
 
-/** Returns the results that have to be written before the records of a decision. `done`: the messages that workers have completed. */
+/**
+ * Returns the results that have to be written before the records of a decision. `done`: the messages that workers have
+ * completed.
+ */
 export function newResults(ports: ResultPorts, done: readonly Message[], decision: Decision): JobResult[] {
   const { state } = ports;
   const results: JobResult[] = [];

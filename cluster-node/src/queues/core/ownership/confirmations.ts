@@ -18,8 +18,8 @@ interface Pending {
 }
 
 /**
- * Records that a majority of the voters has to have before a response can rely on them. Any later owner fetches them from
- * one of those voters. Other nodes do not count, however many have the records.
+ * Records that a majority of the voters has to have before a response can rely on them. Any later owner fetches them
+ * from one of those voters. Other nodes do not count, however many have the records.
  */
 export class Confirmations {
   readonly #majority: number;

@@ -7,7 +7,9 @@ export class Inheritance {
   readonly #startedMs: number;
   readonly #unknown: UnknownLeases;
 
-  /** `startedMs`: when this node became the owner. `unknown`: the leases that earlier owners may not have written down. */
+  /**
+   * `startedMs`: when this node became the owner. `unknown`: the leases that earlier owners may not have written down.
+   */
   constructor(startedMs: number, unknown: UnknownLeases = { messages: new Map(), leaseMs: 0 }) {
     this.#startedMs = startedMs;
     this.#unknown = unknown;

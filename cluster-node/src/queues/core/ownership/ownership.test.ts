@@ -34,7 +34,10 @@ function openOwnership(isUsed = true) {
     while (!advance().some(({ type }) => type === 'claim'));
     return nowMs;
   };
-  /** The other voters agree until this node owns the slot, except to the first `late` requests. Returns how long that takes. */
+  /**
+   * The other voters agree until this node owns the slot, except to the first `late` requests. Returns how long that
+   * takes.
+   */
   const win = (late = 0): number => {
     const startedMs = nowMs;
     let asked = 0;
@@ -49,7 +52,10 @@ function openOwnership(isUsed = true) {
     return nowMs - startedMs;
   };
   if (isUsed) takeOver();
-  /** Time passes, in which the other voters report what `sizesAt` says they have of one log. Returns whether this node claims the slot. */
+  /**
+   * Time passes, in which the other voters report what `sizesAt` says they have of one log. Returns whether this node
+   * claims the slot.
+   */
   const claimsWithin = (forMs, sizesAt) => {
     for (const untilMs = nowMs + forMs; nowMs < untilMs; ) {
       for (const [i, size] of sizesAt(nowMs).entries()) {

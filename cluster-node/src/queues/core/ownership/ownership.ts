@@ -62,13 +62,13 @@ interface Tenure {
 /** Voters are asked this many times while an agreement lasts, so that a few lost datagrams do no harm. */
 const requestsPerVote = 5;
 /**
- * Time until voters are asked once more about a new claim, in milliseconds; each further time, it doubles. The claim may reach them just
- * after the first request, and workers of a new group wait for it.
+ * Time until voters are asked once more about a new claim, in milliseconds; each further time, it doubles. The claim
+ * may reach them just after the first request, and workers of a new group wait for it.
  */
 const firstPauseMs = 10;
 /**
- * The time between claims of a slot doubles this many times while they lead to nothing, because each stays in the log: to half a minute on average.
- * More would save little, and a cluster that has healed could wait longer for an owner.
+ * The time between claims of a slot doubles this many times while they lead to nothing, because each stays in the log:
+ * to half a minute on average. More would save little, and a cluster that has healed could wait longer for an owner.
  */
 const maxDoublings = 4;
 
@@ -78,7 +78,8 @@ const maxDoublings = 4;
  * 1. Claims are records in the log, and only the highest counts.
  * 2. A voter agrees only to the highest claim on its disk.
  * 3. After the first majority, a claimant waits until the right of every earlier owner has lapsed, unless the owner
- *    released the slot to it. Then it fetches everything that a majority has, which includes every confirmed settlement.
+ *    released the slot to it. Then it fetches everything that a majority has, which includes every confirmed
+ *    settlement.
  * 4. It delivers only while a majority agreed to requests that it sent within `voteMs`.
  */
 export class Ownership {
@@ -87,14 +88,17 @@ export class Ownership {
   readonly #tenures = new Map<number, Tenure>();
   readonly #nextClaimMs = new Map<number, number>();
   /**
-   * Slots that this node has given up, with the time until which it leaves them to the other node. That one may just have started: a claim
-   * against it would void the release, and the next owner would have to wait as after a crash.
+   * Slots that this node has given up, with the time until which it leaves them to the other node. That one may just
+   * have started: a claim against it would void the release, and the next owner would have to wait as after a crash.
    */
   readonly #yieldedUntilMs = new Map<number, number>();
   /** The voters that can own slots. */
   #available: readonly string[] = [];
   readonly #lag: VoterLag;
-  /** Whether this node lacks much of what a majority has. A claim would then stop the owner long before this node could start. */
+  /**
+   * Whether this node lacks much of what a majority has. A claim would then stop the owner long before this node could
+   * start.
+   */
   #isBehind = false;
   /** For each slot, the claims since this node last owned it. */
   readonly #vainClaims = new Map<number, number>();
@@ -144,8 +148,8 @@ export class Ownership {
   }
 
   /**
-   * This node needs an owner for the slot. Slots that nobody has used have none, so that clusters without queues neither write claims
-   * nor ask for votes.
+   * This node needs an owner for the slot. Slots that nobody has used have none, so that clusters without queues
+   * neither write claims nor ask for votes.
    */
   request(slot: number): void {
     if (this.#hasQuorum && this.#ports.board.highest(slot) === undefined) this.#requested.add(slot);
@@ -166,8 +170,8 @@ export class Ownership {
   }
 
   /**
-   * Whether `advance` has to be called, although neither claims nor available nodes have changed. In a quiet cluster, this is rarely
-   * the case, so ownership adds nothing to the cost of a message.
+   * Whether `advance` has to be called, although neither claims nor available nodes have changed. In a quiet cluster,
+   * this is rarely the case, so ownership adds nothing to the cost of a message.
    */
   isDue(nowMs: number): boolean {
     return this.#isChanging || this.#requested.size > 0 || nowMs >= this.#wakeAtMs;
@@ -250,7 +254,8 @@ export class Ownership {
       tenure.state = 'claiming';
       this.#askNow(nowMs);
     } else if (state === 'writing' && nowMs >= tenure.claimedMs + this.#options.voteMs) {
-      // The disk has refused the claim, or is slow. It stays until the same one can be made again, so that whichever is written first counts.
+      // The disk has refused the claim, or is slow. It stays until the same one can be made again, so that whichever is
+      // written first counts.
       if (nowMs >= this.#claimableMs(claim.slot)) this.#tenures.delete(claim.slot);
     } else if (state === 'claiming' && tenure.majorityMs !== undefined) {
       tenure.state = 'waiting';

@@ -1,7 +1,8 @@
 import { nameHash } from '@grapevine/shared/contracts/queues/name-hash.ts';
 
 /**
- * Groups are divided into this many slots, and nodes own slots. Claims and votes therefore cost the same for 10,000 groups as for
+ * Groups are divided into this many slots, and nodes own slots. Claims and votes therefore cost the same for 10,000
+ * groups as for
  * 10. More slots would spread the load more evenly over many nodes, but make requests for votes longer.
  */
 export const slots = 64;
@@ -11,7 +12,9 @@ export function slotOf(group: string): number {
   return nameHash(group) % slots;
 }
 
-/** Returns the slots that `name` should own while these nodes are available. When a node leaves, only its slots move. */
+/**
+ * Returns the slots that `name` should own while these nodes are available. When a node leaves, only its slots move.
+ */
 export function preferredSlots(name: string, available: readonly string[]): number[] {
   if (!available.includes(name)) return [];
   return Array.from({ length: slots }, (_, slot) => slot).filter((slot) => preferredOwner(slot, available) === name);

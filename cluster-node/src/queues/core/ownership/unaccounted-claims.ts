@@ -1,8 +1,9 @@
 import type { Claim } from '../records/records.ts';
 
 /**
- * Claims under which workers may have messages of an ordered group that no record names. Nodes of release 0.2.0 deliver these without
- * writing them down. Later ones account for each of their claims when they make it, and for those of others once their leases have ended.
+ * Claims under which workers may have messages of an ordered group that no record names. Nodes of release 0.2.0 deliver
+ * these without writing them down. Later ones account for each of their claims when they make it, and for those of
+ * others once their leases have ended.
  */
 export class UnaccountedClaims {
   readonly #claims = new Map<string, Claim>();

@@ -1,6 +1,8 @@
 import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 
-/** A node that lacks what a voter had this many milliseconds earlier is behind it. Voters report at least every second. */
+/**
+ * A node that lacks what a voter had this many milliseconds earlier is behind it. Voters report at least every second.
+ */
 const maxLagMs = 3_000;
 
 interface Reports {
@@ -12,7 +14,10 @@ interface Reports {
   open: { readonly vector: Vector; readonly atMs: number } | undefined;
 }
 
-/** Tells from the vectors in their votes whether this node is far behind other voters. It is measured in time, because entries differ in size. */
+/**
+ * Tells from the vectors in their votes whether this node is far behind other voters. It is measured in time, because
+ * entries differ in size.
+ */
 export class VoterLag {
   readonly #applied: Vector;
   readonly #reports = new Map<string, Reports>();

@@ -73,8 +73,8 @@ export class Voter {
   }
 
   /**
-   * Ends the recovery when this node has everything that a majority of the other voters had, or when the cluster is new: then a majority
-   * has nothing reliable to remember, and this node has everything that any voter had.
+   * Ends the recovery when this node has everything that a majority of the other voters had, or when the cluster is
+   * new: then a majority has nothing reliable to remember, and this node has everything that any voter had.
    */
   review(): void {
     if (this.#required === undefined) return;
@@ -87,8 +87,8 @@ export class Voter {
 }
 
 /**
- * Records what a voter has. The first vector stays, because later ones contain ever more that has to be fetched; unless the
- * voter has lost some of it, which then may exist nowhere.
+ * Records what a voter has. The first vector stays, because later ones contain ever more that has to be fetched; unless
+ * the voter has lost some of it, which then may exist nowhere.
  */
 export function noteVector(vectors: Map<string, Vector>, voter: string, vector: Vector): void {
   const first = vectors.get(voter);

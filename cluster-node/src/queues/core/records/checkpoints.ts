@@ -19,7 +19,9 @@ export class Checkpoints {
   /** For each group, the number of new records at which the next checkpoint is due. */
   readonly #dueAt = new Map<string, number>();
 
-  /** `every`: records of a group between two checkpoints. `applied`: the entries that the state of the groups includes. */
+  /**
+   * `every`: records of a group between two checkpoints. `applied`: the entries that the state of the groups includes.
+   */
   constructor(every: number, applied: Vector) {
     this.#every = every;
     this.#applied = applied;

@@ -13,7 +13,10 @@ export class KnownRecords {
   readonly marks = new ChangeMarks();
   readonly groups = new Groups();
 
-  /** Applies records that are on disk. Those from before the first event come in parts, because there can be too many for one event. */
+  /**
+   * Applies records that are on disk. Those from before the first event come in parts, because there can be too many
+   * for one event.
+   */
   apply(records: readonly PlacedRecord[]): void {
     for (const { record } of records) {
       if (record.kind === 'claim') {
@@ -34,7 +37,10 @@ export class KnownRecords {
     return this.groups.find(record.group)?.isReplaced(place) === true;
   }
 
-  /** Without a release, an earlier owner that does not write its deliveries down may have delivered any message, for `leaseMs`. */
+  /**
+   * Without a release, an earlier owner that does not write its deliveries down may have delivered any message, for
+   * `leaseMs`.
+   */
   unknownLeasesBefore(claim: Claim, leaseMs: number): UnknownLeases | undefined {
     if (this.unaccounted.before(claim).length === 0) return undefined;
     const release = this.board.releaseTo(claim);

@@ -2,7 +2,10 @@ import type { Now } from '../../../replication/core/ports.ts';
 import type { Lease, Message } from '../message.ts';
 import type { GroupRecord, Hold, Token } from './records.ts';
 
-/** Returns the records from which the next owner learns the leases of messages, and the calls that asked for them. `replay`: the last one. */
+/**
+ * Returns the records from which the next owner learns the leases of messages, and the calls that asked for them.
+ * `replay`: the last one.
+ */
 export function leaseRecords(group: string, replay: Token, messages: readonly Message[], now: Now): GroupRecord[] {
   const leases = messages.flatMap((message) =>
     message.lease === undefined ? [] : [{ hold: holdOf(message, message.lease, now), call: message.lease.call }],

@@ -16,9 +16,11 @@
  * 11 call       group · id 8 · u16 × (origin 16 · seq u48 · token)
  *
  * group     u8 length + ASCII                     token    epoch u48 · counter u48
- * rules     flags u8 (1: ordered, 2: paused) · attempts u16 · in flight u16 · topics u16 × (u8 length + ASCII); see stored-rules.ts
+ * rules     flags u8 (1: ordered, 2: paused) · attempts u16 · in flight u16 · topics u16 × (u8 length + ASCII);
+ *           see stored-rules.ts
  * ranges    u16 × (origin 16 · u16 × (from u48 · end u48))
- * failures  u16 × (origin 16 · seq u48 · run in ms since 1970 u48 · attempts u16 · next attempt in ms since 1970 u48 · reason u16 length + UTF-8)
+ * failures  u16 × (origin 16 · seq u48 · run in ms since 1970 u48 · attempts u16
+ *           · next attempt in ms since 1970 u48 · reason u16 length + UTF-8)
  * holds     u16 × (origin 16 · seq u48 · run u48 · token · attempt u16 · held for u48 ms · lease u48 ms)
  * vector    u16 × (origin 16 · size u48)
  * ```
@@ -62,10 +64,16 @@ const kinds = [
 
 const originBytes = 16;
 const callBytes = 8;
-/** Ranges, failures or holds in one entry. With the longest reasons, 256 failures take 150 KB, which fits into any node's segments. */
+/**
+ * Ranges, failures or holds in one entry. With the longest reasons, 256 failures take 150 KB, which fits into any
+ * node's segments.
+ */
 const maxItems = 256;
 
-/** Returns the bodies of one entry or several, which together say the same as the record. They have to be written in this order. */
+/**
+ * Returns the bodies of one entry or several, which together say the same as the record. They have to be written in
+ * this order.
+ */
 export function encodeRecord(record: QueueRecord): Uint8Array[] {
   return partsOf(record).map(encodeOne);
 }

@@ -15,7 +15,9 @@ export interface Claim {
   /** One more than that of the highest claim that its writer knew. */
   readonly epoch: number;
   readonly origin: string;
-  /** The boot epoch of the process. The next process of the same node has to claim again, because leases are in memory. */
+  /**
+   * The boot epoch of the process. The next process of the same node has to claim again, because leases are in memory.
+   */
   readonly boot: number;
 }
 
@@ -63,8 +65,8 @@ export interface Failure extends Place {
 }
 
 /**
- * A lease that the next owner has to respect. It contains durations, because the clocks of two nodes can differ by more than
- * a lease lasts.
+ * A lease that the next owner has to respect. It contains durations, because the clocks of two nodes can differ by more
+ * than a lease lasts.
  */
 export interface Hold extends Place {
   readonly token: Token;
@@ -83,7 +85,9 @@ export interface Delivered extends Place {
   readonly token: Token;
 }
 
-/** An owner is about to change a group, or a majority of the voters has all records of that change. See `ChangeWriter`. */
+/**
+ * An owner is about to change a group, or a majority of the voters has all records of that change. See `ChangeWriter`.
+ */
 export interface ChangeMark {
   readonly kind: 'change';
   readonly group: string;
@@ -99,14 +103,20 @@ export interface UnknownLeases {
   readonly leaseMs: number;
 }
 
-/** The owner has stopped, so `to` need not wait until the owner's right has lapsed. All leases are written down, except `unknown`. */
+/**
+ * The owner has stopped, so `to` need not wait until the owner's right has lapsed. All leases are written down, except
+ * `unknown`.
+ */
 export interface Release {
   readonly kind: 'release';
   readonly to: Claim;
   readonly unknown?: UnknownLeases;
 }
 
-/** Ranges of one log, for example those in which every message of the group is settled. They also cover entries that do not concern the group. */
+/**
+ * Ranges of one log, for example those in which every message of the group is settled. They also cover entries that do
+ * not concern the group.
+ */
 export interface LogRanges {
   readonly origin: string;
   readonly ranges: readonly Range[];
@@ -126,11 +136,20 @@ export type GroupRecord =
     }
   | { readonly kind: 'retry'; readonly group: string; readonly replay: Token; readonly failures: readonly Failure[] }
   | { readonly kind: 'hold'; readonly group: string; readonly replay: Token; readonly holds: readonly Hold[] }
-  /** The call of a BFF that asked for these deliveries, so that the next owner can take them back if the response was lost. */
+  /**
+   * The call of a BFF that asked for these deliveries, so that the next owner can take them back if the response was
+   * lost.
+   */
   | { readonly kind: 'call'; readonly group: string; readonly call: string; readonly deliveries: readonly Delivered[] }
-  /** Everything in `places` has to be settled once more. Only settlements that name this replay or a later one count for it. */
+  /**
+   * Everything in `places` has to be settled once more. Only settlements that name this replay or a later one count for
+   * it.
+   */
   | { readonly kind: 'replay'; readonly group: string; readonly token: Token; readonly places: readonly LogRanges[] }
-  /** A majority of the voters has written down once more what the records before these positions say, so those are obsolete. */
+  /**
+   * A majority of the voters has written down once more what the records before these positions say, so those are
+   * obsolete.
+   */
   | { readonly kind: 'checkpoint'; readonly group: string; readonly replaces: Vector };
 
 /** The entries of the internal topic. Nodes reach the same state in whatever order they receive them. */

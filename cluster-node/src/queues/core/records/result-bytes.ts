@@ -2,7 +2,8 @@
  * The result of a job as the body of an entry:
  *
  * ```
- * 0xff · version u8 = 1 · group u8 length + ASCII · epoch u48 · counter u48 · state u8 (0: done, 1: dead, 2: cancelled) · attempts u16
+ * 0xff · version u8 = 1 · group u8 length + ASCII · epoch u48 · counter u48
+ *      · state u8 (0: done, 1: dead, 2: cancelled) · attempts u16
  *      · reason u16 length + UTF-8 · value in UTF-8, to the end
  * ```
  *

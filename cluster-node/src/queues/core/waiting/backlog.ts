@@ -9,18 +9,18 @@ import { KeyOverflow, type KeyProgress } from './key-overflow.ts';
 import { Schedule } from './schedule.ts';
 
 /**
- * Messages of one lane in memory, besides postponed ones. It is several times the number that can be in flight, because messages also wait for
- * others with their key. At about 300 bytes each, a group takes 5 MB.
+ * Messages of one lane in memory, besides postponed ones. It is several times the number that can be in flight, because
+ * messages also wait for others with their key. At about 300 bytes each, a group takes 5 MB.
  */
 const laneSize = 4_096;
 /**
- * Messages that can wait for a later time without taking the place of others. Every node keeps their failures in memory, and every checkpoint
- * repeats them: about 2 MB for this number.
+ * Messages that can wait for a later time without taking the place of others. Every node keeps their failures in
+ * memory, and every checkpoint repeats them: about 2 MB for this number.
  */
 const maxPostponed = 20_000;
 /**
- * Messages of one key that always stay in memory. Reading more of a key takes a whole read from the disk, which many keys with few messages
- * each would otherwise need for every message.
+ * Messages of one key that always stay in memory. Reading more of a key takes a whole read from the disk, which many
+ * keys with few messages each would otherwise need for every message.
  */
 const minShare = 32;
 /** Messages read at once, so that a long backlog does not block other groups. */
@@ -76,7 +76,10 @@ export class Backlog {
     return position && messageAt(position, laneOf(position, this.#lanes));
   }
 
-  /** Reads a damaged message again. Returns it if it still is, else the one that replaces it, or undefined if it was erased. */
+  /**
+   * Reads a damaged message again. Returns it if it still is, else the one that replaces it, or undefined if it was
+   * erased.
+   */
   reread(damaged: Message): Message | undefined {
     const position = this.#findOnDisk(damaged.position);
     if (position === undefined) return undefined;
@@ -173,12 +176,18 @@ export class Backlog {
     if (progress !== undefined) progress.loaded--;
   }
 
-  /** Wall-clock time at which scheduled messages have to be read again. The current search ends first, or later ones would never be reached. */
+  /**
+   * Wall-clock time at which scheduled messages have to be read again. The current search ends first, or later ones
+   * would never be reached.
+   */
   get #skippedDueMs(): number {
     return this.#scheduledLane?.isAtEnd === true ? this.#skippedFromMs : Number.POSITIVE_INFINITY;
   }
 
-  /** Reads the next messages for the lanes that have reached this place and have room. Lanes that went ahead join them at the end. */
+  /**
+   * Reads the next messages for the lanes that have reached this place and have room. Lanes that went ahead join them
+   * at the end.
+   */
   #read(after: Vector, loaded: Message[]): void {
     const { positions, reached } = this.#readAfter(after);
     const joins = (lane: LaneProgress): boolean =>
@@ -244,8 +253,9 @@ export class Backlog {
   }
 
   /**
-   * Half of the lane at a time, so that a full one is not read message by message. Scheduled messages make room for others, which may be due
-   * earlier, so their lane is full only if thousands are due already. Repeated ones do not count: if workers are too slow for them, they stay due.
+   * Half of the lane at a time, so that a full one is not read message by message. Scheduled messages make room for
+   * others, which may be due earlier, so their lane is full only if thousands are due already. Repeated ones do not
+   * count: if workers are too slow for them, they stay due.
    */
   #hasRoom({ lane, loaded }: LaneProgress): boolean {
     return loaded <= (lane === 'scheduled' ? 2 * laneSize + this.#repeatedCount : laneSize / 2) + this.#extraRoom;
@@ -271,7 +281,10 @@ export class Backlog {
     }
   }
 
-  /** Keys with many messages leave room for others, which could be delivered meanwhile. Their earliest messages stay in memory. */
+  /**
+   * Keys with many messages leave room for others, which could be delivered meanwhile. Their earliest messages stay in
+   * memory.
+   */
   #shareMemory(): void {
     const byKey = Map.groupBy(this.#messages.values(), ({ position }) => position.key);
     const share = Math.max(minShare, Math.floor(laneSize / 4 / byKey.size));

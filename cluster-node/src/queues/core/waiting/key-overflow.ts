@@ -7,7 +7,9 @@ export interface KeyProgress {
   readonly after: Vector;
 }
 
-/** Keys of an ordered group with more messages than fit into memory. The rest is read once those in memory are settled. */
+/**
+ * Keys of an ordered group with more messages than fit into memory. The rest is read once those in memory are settled.
+ */
 export class KeyOverflow {
   readonly #keys = new Map<string, Vector>();
   /** Messages in memory by key. */

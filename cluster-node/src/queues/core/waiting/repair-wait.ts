@@ -4,17 +4,23 @@ import type { Position } from '../message.ts';
 /** Time after which a message that could not be read is tried again, in milliseconds. Repairs take less. */
 export const rereadMs = 5_000;
 /**
- * Longest wait for the repair of one message, in milliseconds. A repair takes seconds, and is tried again every minute if no peer has a copy.
- * Without any copy, the group must not stop for good.
+ * Longest wait for the repair of one message, in milliseconds. A repair takes seconds, and is tried again every minute
+ * if no peer has a copy. Without any copy, the group must not stop for good.
  */
 const maxWaitMs = 120_000;
 
-/** Keeps the order of a group while one of its messages is damaged. Its key is not known, so all messages with a key that are read after it wait. */
+/**
+ * Keeps the order of a group while one of its messages is damaged. Its key is not known, so all messages with a key
+ * that are read after it wait.
+ */
 export class RepairWait {
   readonly #foundMs: PlaceMap<number>;
   #untilMs = 0;
 
-  /** `foundMs`: when the owner first read each damaged message. It lasts while a group is not in memory, or rare workers would wait every time. */
+  /**
+   * `foundMs`: when the owner first read each damaged message. It lasts while a group is not in memory, or rare workers
+   * would wait every time.
+   */
   constructor(foundMs: PlaceMap<number>) {
     this.#foundMs = foundMs;
   }
@@ -31,7 +37,9 @@ export class RepairWait {
     this.#untilMs = Math.max(this.#untilMs, foundMs + maxWaitMs);
   }
 
-  /** The message was repaired or erased. The backlog has to be read again, which finds others that are still damaged. */
+  /**
+   * The message was repaired or erased. The backlog has to be read again, which finds others that are still damaged.
+   */
   end(damaged: Position): void {
     this.#foundMs.delete(damaged);
     this.#untilMs = 0;

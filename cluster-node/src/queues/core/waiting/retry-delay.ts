@@ -10,8 +10,8 @@ export const maxRetryDelayMs = limits.retryDelayMs;
 const maxBackoffMs = 600_000;
 
 /**
- * Exponential backoff: `firstMs` after the first failure, then twice as long each time. A random half of the delay keeps messages that
- * failed together from returning together, which would overload whatever made them fail.
+ * Exponential backoff: `firstMs` after the first failure, then twice as long each time. A random half of the delay
+ * keeps messages that failed together from returning together, which would overload whatever made them fail.
  */
 export function retryDelayMs(failures: number, firstMs: number, random: Random): number {
   return jitteredBackoffMs({ firstMs, maxMs: maxBackoffMs }, failures - 1, random);

@@ -7,8 +7,8 @@ interface Turn {
 }
 
 /**
- * Keeps a repeated message from running while a worker has one that it replaces. Only keys with a run in progress take memory, because any
- * number of messages can be repeated.
+ * Keeps a repeated message from running while a worker has one that it replaces. Only keys with a run in progress take
+ * memory, because any number of messages can be repeated.
  */
 export class Turns {
   readonly #turns = new Map<string, Turn>();

@@ -22,7 +22,10 @@ interface Timed {
   readonly message: Message;
 }
 
-/** The order in which waiting messages are delivered: by priority, then in topic order, in which a scheduled one takes its place when its time has come. */
+/**
+ * The order in which waiting messages are delivered: by priority, then in topic order, in which a scheduled one takes
+ * its place when its time has come.
+ */
 export class Schedule {
   readonly #ready = new Heap<Message>(isMoreUrgent);
   /** By monotonic time. */
@@ -37,7 +40,10 @@ export class Schedule {
     this.#lines = isOrdered ? new Map() : undefined;
   }
 
-  /** About how many messages wait for a later time. Without order, scheduled ones do not count, because they have their own lane. */
+  /**
+   * About how many messages wait for a later time. Without order, scheduled ones do not count, because they have their
+   * own lane.
+   */
   get postponed(): number {
     return this.#retries.size + (this.#lines === undefined ? 0 : this.#scheduled.size);
   }
@@ -62,7 +68,9 @@ export class Schedule {
     this.#lineOf(message)?.current.add(message);
   }
 
-  /** The messages with the key of this one wait until then, because a worker of the previous owner may have one of them. */
+  /**
+   * The messages with the key of this one wait until then, because a worker of the previous owner may have one of them.
+   */
   suspend(message: Message, untilMs: number): void {
     const line = this.#lineOf(message);
     if (line !== undefined) line.heldUntilMs = untilMs;

@@ -10,8 +10,8 @@ import { applyFailure } from './retry-delay.ts';
 import type { WaitingReason } from './waiting-reason.ts';
 
 /**
- * The messages of a group from the disk to their delivery. Schedules them with what the records say about them, and settles those that no
- * worker will get: skipped, erased, replaced and expired ones.
+ * The messages of a group from the disk to their delivery. Schedules them with what the records say about them, and
+ * settles those that no worker will get: skipped, erased, replaced and expired ones.
  */
 export class WaitingMessages {
   readonly #ports: GroupPorts;
@@ -19,7 +19,9 @@ export class WaitingMessages {
   readonly #inFlight: InFlight;
   readonly #repairWait: RepairWait;
   #hasLoaded = false;
-  /** Monotonic time at which messages are read again that no worker will get, because the disk refused their settlement. */
+  /**
+   * Monotonic time at which messages are read again that no worker will get, because the disk refused their settlement.
+   */
   #dropAgainMs = Number.POSITIVE_INFINITY;
 
   constructor(ports: GroupPorts, backlog: Backlog, inFlight: InFlight) {

@@ -3,7 +3,9 @@ import { useGrapevine } from 'grapevine/react';
 import { useEffect, useRef, useSyncExternalStore } from 'react';
 import { readTopic } from '../topics.ts';
 
-/** Time between two saves, in milliseconds. Without it, each message of a room would cause one write for each reader. */
+/**
+ * Time between two saves, in milliseconds. Without it, each message of a room would cause one write for each reader.
+ */
 const saveMs = 2_000;
 
 /** Saves how far the user has read, for the unread counts on all their devices. A hidden tab reads nothing. */

@@ -83,7 +83,10 @@ function lengthOf(headers: Message['headers']): number {
   return Object.entries(headers).reduce((sum, [name, value]) => sum + name.length + value.length, 0);
 }
 
-/** A forged token can be full of invented origins. Drops those that the node has dropped from `next`, so that real ones fit. */
+/**
+ * A forged token can be full of invented origins. Drops those that the node has dropped from `next`, so that real ones
+ * fit.
+ */
 function withRoom(since: Vector, next: string): Vector {
   if (since.size + limits.pageSize <= limits.tokenOrigins) return since;
   const kept = decodeToken(next);

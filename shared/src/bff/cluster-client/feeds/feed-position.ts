@@ -3,14 +3,21 @@ import type { TopicAccess } from '../../../identity/topic-access.ts';
 import type { FeedKind } from './feed-kinds.ts';
 import type { FeedEvent } from './subscription.ts';
 
-/** Topics whose last messages are remembered, about 400 bytes each. If there are more, all are forgotten, which costs reads. */
+/**
+ * Topics whose last messages are remembered, about 400 bytes each. If there are more, all are forgotten, which costs
+ * reads.
+ */
 const maxTopics = 50_000;
-/** Origins that a subscriber's token may name although the feed has not seen them. Each makes every event of that subscriber more expensive. */
+/**
+ * Origins that a subscriber's token may name although the feed has not seen them. Each makes every event of that
+ * subscriber more expensive.
+ */
 export const maxUnknownOrigins = 100;
 
 /**
- * How far a feed has got, and which topics had events on the way. That tells whether a subscriber with an older token has missed anything.
- * The messages themselves are not kept: they may have been erased, replaced or found to be duplicates since, which only nodes know.
+ * How far a feed has got, and which topics had events on the way. That tells whether a subscriber with an older token
+ * has missed anything. The messages themselves are not kept: they may have been erased, replaced or found to be
+ * duplicates since, which only nodes know.
  */
 export class FeedPosition<Event extends FeedEvent> {
   readonly #kind: FeedKind<Event>;
@@ -51,7 +58,10 @@ export class FeedPosition<Event extends FeedEvent> {
     this.#base = this.#vector;
   }
 
-  /** Returns a vector that covers all events of `topics` up to this position. A subscriber that has this much can join the feed. */
+  /**
+   * Returns a vector that covers all events of `topics` up to this position. A subscriber that has this much can join
+   * the feed.
+   */
   required(topics: TopicAccess): Vector {
     if (topics.ranges.some(({ isPrefix }) => isPrefix)) return this.#vector;
     const required = new Map(this.#base);
@@ -63,7 +73,10 @@ export class FeedPosition<Event extends FeedEvent> {
     return required;
   }
 
-  /** Whether `token` names too many origins that the feed has not seen. A node drops those of closed logs; others are probably invented. */
+  /**
+   * Whether `token` names too many origins that the feed has not seen. A node drops those of closed logs; others are
+   * probably invented.
+   */
   isFarBehind(token: string): boolean {
     return [...decodeToken(token).keys()].filter((origin) => !this.#vector.has(origin)).length > maxUnknownOrigins;
   }

@@ -31,7 +31,8 @@ export function clusterSource(calls: ClusterCalls): FeedSource {
     async sync(reader, request, signal) {
       const deadline = calls.clock.monotonicMs() + calls.requestTimeoutMs;
       const options = {
-        // A node waits for entries that the token covers and that it lacks. If they are lost, that must not count as a timeout.
+        // A node waits for entries that the token covers and that it lacks. If they are lost, that must not count as a
+        // timeout.
         waitsMs: stateWaitMs,
         // Consecutive pages share segments, which each node would have to decode.
         affinity: `${reader.subject} ${request.topics}`,
@@ -55,7 +56,10 @@ function isTemporary(error: unknown): boolean {
   return error.code === 'UPSTREAM_FAILED' || error.code === 'UPSTREAM_TIMEOUT' || mayRetryElsewhere(error, true);
 }
 
-/** Runs one request at a time. Callers that arrive during it share the next one, because its result could be older than their call. */
+/**
+ * Runs one request at a time. Callers that arrive during it share the next one, because its result could be older than
+ * their call.
+ */
 function sharedByCallers<Result>(request: () => Promise<Result>): () => Promise<Result> {
   let last: Promise<unknown> = Promise.resolve();
   let next: Promise<Result> | undefined;

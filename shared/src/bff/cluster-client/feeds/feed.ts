@@ -49,8 +49,8 @@ interface Step<Event extends FeedEvent> {
 }
 
 /**
- * Follows all topics at one node, and passes each event to its subscribers. A subscriber that has missed events reads them from a node, page by
- * page, and then joins. The feed never waits for a subscriber and keeps nothing for it.
+ * Follows all topics at one node, and passes each event to its subscribers. A subscriber that has missed events reads
+ * them from a node, page by page, and then joins. The feed never waits for a subscriber and keeps nothing for it.
  */
 export class Feed<Event extends FeedEvent> {
   readonly #kind: FeedKind<Event>;
@@ -152,7 +152,10 @@ export class Feed<Event extends FeedEvent> {
     if (this.#subscribers.values().some(({ failIfExpired }) => failIfExpired)) this.#restart(present);
   }
 
-  /** Starts from what nodes have now. The feed may have passed entries that were lost with a node, and no read can catch up with those. */
+  /**
+   * Starts from what nodes have now. The feed may have passed entries that were lost with a node, and no read can catch
+   * up with those.
+   */
   #restart(from?: string): void {
     for (const subscriber of this.#subscribers) {
       if (subscriber.state !== 'live') continue;
@@ -207,8 +210,8 @@ export class Feed<Event extends FeedEvent> {
   }
 
   /**
-   * A node that lacks some of what the subscriber of a state has could take an older message for the newest of its key. Like nodes, the feed
-   * assumes after `stateWaitMs` that the rest is lost.
+   * A node that lacks some of what the subscriber of a state has could take an older message for the newest of its key.
+   * Like nodes, the feed assumes after `stateWaitMs` that the rest is lost.
    */
   #mayBeOutdated(subscriber: Subscriber<Event>, isReached: boolean): boolean {
     if (this.#kind.name !== 'states' || isReached) {

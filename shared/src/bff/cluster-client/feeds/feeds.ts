@@ -23,11 +23,12 @@ export interface FeedsOptions extends Omit<FeedPorts, 'reads'> {
 }
 
 /**
- * All subscriptions of a process. They share one stream from a node for each kind of event, which is open only while it has subscribers.
+ * All subscriptions of a process. They share one stream from a node for each kind of event, which is open only while it
+ * has subscribers.
  *
- * A subscriber gets every event after its token that it has selected and may read, once and in the order of each log, also when nodes fail.
- * Its subscription fails if no node can be reached for `requestTimeoutMs`. Subscribing throws `INVALID_CURSOR`, `FORBIDDEN`, `RATE_LIMITED`, `OVERLOADED`
- * or, after `stop`, `UNAVAILABLE`.
+ * A subscriber gets every event after its token that it has selected and may read, once and in the order of each log,
+ * also when nodes fail. Its subscription fails if no node can be reached for `requestTimeoutMs`. Subscribing throws
+ * `INVALID_CURSOR`, `FORBIDDEN`, `RATE_LIMITED`, `OVERLOADED` or, after `stop`, `UNAVAILABLE`.
  */
 export class Feeds {
   readonly #messages: Feed<MessageEvent>;

@@ -27,7 +27,10 @@ export class Lead<Event extends FeedEvent> {
     return isReached;
   }
 
-  /** Whether it has closed logs that the feed at `token` may still send. Only nodes know which entries a closing stands for. */
+  /**
+   * Whether it has closed logs that the feed at `token` may still send. Only nodes know which entries a closing stands
+   * for.
+   */
   hasClosingBeyond(token: string): boolean {
     if (this.endsAt(token)) return false;
     return !covers(decodeToken(token), new Map([...this.#vector].filter(([origin]) => isClosing(origin))));

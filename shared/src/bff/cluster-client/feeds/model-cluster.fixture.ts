@@ -1,4 +1,6 @@
-/** A model of nodes for the tests of feeds. Nothing happens until the test calls a method, so a seed determines a run. */
+/**
+ * A model of nodes for the tests of feeds. Nothing happens until the test calls a method, so a seed determines a run.
+ */
 
 import type { Message } from '../../../contracts/messages/message.ts';
 import type { SyncResponse } from '../../../contracts/node-api.ts';
@@ -86,7 +88,10 @@ export class ModelCluster implements FeedSource {
     this.#any(this.#nodes).starts++;
   }
 
-  /** A node loses its disk, and with it the entries that only it had. The rest of its log is closed. Happens at most once. */
+  /**
+   * A node loses its disk, and with it the entries that only it had. The rest of its log is closed. Happens at most
+   * once.
+   */
   replaceNode(): void {
     if (this.#origins > this.#nodes.length) return;
     const node = this.#any(this.#nodes);

@@ -6,8 +6,8 @@ import type { ErasureEvent, MessageEvent, Sink, Subscription } from './subscript
 const end = { done: true, value: undefined } as const;
 
 /**
- * A subscription for consumers that ask for each event. It starts with the first call of `next`, and ends with `return`, even while `next`
- * waits, or when `signal` is aborted. One call of `next` may be pending at a time.
+ * A subscription for consumers that ask for each event. It starts with the first call of `next`, and ends with
+ * `return`, even while `next` waits, or when `signal` is aborted. One call of `next` may be pending at a time.
  */
 export class PulledEvents<Event extends MessageEvent | ErasureEvent>
   implements AsyncIterableIterator<Event, undefined>, Sink<Event>
@@ -29,7 +29,10 @@ export class PulledEvents<Event extends MessageEvent | ErasureEvent>
     this.#signal = signal;
   }
 
-  /** Covers what the consumer has taken and what was skipped since. Undefined before the start, after the end, and while events wait. */
+  /**
+   * Covers what the consumer has taken and what was skipped since. Undefined before the start, after the end, and while
+   * events wait.
+   */
   get token(): string | undefined {
     return this.#deliveries.length === 0 && !this.#isEnded ? this.#subscription?.token : undefined;
   }

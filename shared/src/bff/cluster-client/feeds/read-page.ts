@@ -50,7 +50,10 @@ export async function readPage<Event extends FeedEvent>(
   };
 }
 
-/** Returns an identity that may read only the subscriber's topics. Nodes of every release select by patterns in this way. */
+/**
+ * Returns an identity that may read only the subscriber's topics. Nodes of every release select by patterns in this
+ * way.
+ */
 function limited({ identity, topics }: Subscriber<never>): Identity {
   const scopes = topics.patterns.map((pattern): GrantedScope => `messages:read:${pattern}`);
   return scopes.length === 0 || scopes.join(' ').length > maxScopesLength

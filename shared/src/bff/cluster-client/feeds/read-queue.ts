@@ -1,12 +1,18 @@
 /** Reads of pages that run at the same time. A few keep nodes busy; more would only make publishes wait behind them. */
 const maxRunningPages = 4;
-/** Milliseconds after which a read no longer counts as running. It is waiting for data that its node lacks, which others need not do. */
+/**
+ * Milliseconds after which a read no longer counts as running. It is waiting for data that its node lacks, which others
+ * need not do.
+ */
 const maxTurnMs = 1_000;
 
 /** Never rejects. */
 type Read = () => Promise<void>;
 
-/** Runs the reads of subscribers that are behind, a few at a time. Subjects take turns, so that one with many reads cannot delay the others. */
+/**
+ * Runs the reads of subscribers that are behind, a few at a time. Subjects take turns, so that one with many reads
+ * cannot delay the others.
+ */
 export class ReadQueue {
   /** In the order of their next turns. A subscriber has at most one read here. */
   readonly #bySubject = new Map<string, Set<Read>>();

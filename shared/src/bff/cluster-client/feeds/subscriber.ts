@@ -5,7 +5,10 @@ import type { Identity } from '../../../identity/identity.ts';
 import { type TopicAccess, topicAccess } from '../../../identity/topic-access.ts';
 import type { Sink, SubscriptionRequest } from './subscription.ts';
 
-/** `live`: gets events from the feed. `behind`: waits for a read, or for the feed to start. `paused`: waits for its sink. */
+/**
+ * `live`: gets events from the feed. `behind`: waits for a read, or for the feed to start. `paused`: waits for its
+ * sink.
+ */
 export type SubscriberState = 'live' | 'behind' | 'paused';
 
 /** What a feed knows about one subscription. */
@@ -18,8 +21,8 @@ export interface Subscriber<Event> {
   readonly failIfExpired: boolean;
   state: SubscriberState | 'closed';
   /**
-   * Covers what it has received. A live subscriber also has everything up to the feed's position, and needs this token only while it is ahead
-   * of the feed, because another node gave it more.
+   * Covers what it has received. A live subscriber also has everything up to the feed's position, and needs this token
+   * only while it is ahead of the feed, because another node gave it more.
    */
   token: string;
   isAhead: boolean;

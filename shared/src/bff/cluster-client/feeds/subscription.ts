@@ -28,11 +28,14 @@ export interface SubscriptionRequest extends Selection {
   readonly failIfExpired?: boolean | undefined;
 }
 
-/** Receives the events of a subscription. It is never called from within a method of the subscription, or from the call that starts it. */
+/**
+ * Receives the events of a subscription. It is never called from within a method of the subscription, or from the call
+ * that starts it.
+ */
 export interface Sink<Event> {
   /**
-   * Takes all of `events`, about 1 MiB at most. Returns false to get no more until `resume` is called. Subscribers that are up to date get the
-   * same objects, so an event can be encoded once for all of them.
+   * Takes all of `events`, about 1 MiB at most. Returns false to get no more until `resume` is called. Subscribers that
+   * are up to date get the same objects, so an event can be encoded once for all of them.
    */
   deliver(events: readonly Event[]): boolean;
   /** The subscription has ended with this error. */

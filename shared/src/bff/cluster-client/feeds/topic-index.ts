@@ -1,6 +1,9 @@
 import type { TopicRange } from '../../../identity/topic-access.ts';
 
-/** Finds the items that belong to a topic, by its name or by a prefix of it. The time does not depend on the items of other topics. */
+/**
+ * Finds the items that belong to a topic, by its name or by a prefix of it. The time does not depend on the items of
+ * other topics.
+ */
 export class TopicIndex<Item> {
   readonly #byName = new Map<string, Set<Item>>();
   readonly #byPrefix = new Map<string, Set<Item>>();

@@ -4,9 +4,15 @@ import type { Shares } from '../../shares/shares.ts';
 import type { FeedSource } from './feed-source.ts';
 import type { FeedEvent, Sink, Subscription } from './subscription.ts';
 
-/** A subscription's bytes are counted in steps of this size, because counting every small event would cost more than sending it. */
+/**
+ * A subscription's bytes are counted in steps of this size, because counting every small event would cost more than
+ * sending it.
+ */
 const stepBytes = 16 * 1024;
-/** Deliveries of this size are counted before they are made: one message reaches all subscriptions of a user at the same moment. */
+/**
+ * Deliveries of this size are counted before they are made: one message reaches all subscriptions of a user at the same
+ * moment.
+ */
 const largeBytes = 64 * 1024;
 
 /** Subscribers that are up to date get the same objects. */
@@ -22,8 +28,8 @@ export interface SharedSubscription<Event> {
 }
 
 /**
- * Starts a subscription of an end user. Throws `RATE_LIMITED` if they have too many. It fails with this code when they have received too many
- * bytes; its last token then continues without a gap.
+ * Starts a subscription of an end user. Throws `RATE_LIMITED` if they have too many. It fails with this code when they
+ * have received too many bytes; its last token then continues without a gap.
  */
 export function subscribeWithinShares<Event extends FeedEvent>(
   shares: Shares,
@@ -83,7 +89,10 @@ export function subscribeWithinShares<Event extends FeedEvent>(
   };
 }
 
-/** Lets the reads of each end user take turns. `ReadQueue` stops counting slow reads, so those of large messages would pile up at a node. */
+/**
+ * Lets the reads of each end user take turns. `ReadQueue` stops counting slow reads, so those of large messages would
+ * pile up at a node.
+ */
 export function sourceWithinShares(shares: Shares, source: FeedSource): FeedSource {
   return {
     currentToken: () => source.currentToken(),

@@ -21,13 +21,13 @@ export interface CallOptions {
   /** Calls with the same text go to the same node while it is available. */
   readonly affinity?: string | undefined;
   /**
-   * Publishes of the same group can share a request. They must usually take equally long, because they get their responses together. There may be
-   * only a few groups, because nodes have a queue for each.
+   * Publishes of the same group can share a request. They must usually take equally long, because they get their
+   * responses together. There may be only a few groups, because nodes have a queue for each.
    */
   readonly group?: string;
   /**
-   * The group of a work queue, if the request settles jobs and leases at most one without waiting for it. Such requests of several workers can share
-   * one.
+   * The group of a work queue, if the request settles jobs and leases at most one without waiting for it. Such requests
+   * of several workers can share one.
    */
   readonly workGroup?: string | undefined;
 }
@@ -40,7 +40,10 @@ export interface Call extends EncodedRequest, CallOptions {
   readonly repeatable: boolean;
   /** Milliseconds that the node may wait before it responds, in addition to the timeout of every call. */
   readonly waitsMs: number;
-  /** Whether the node waits for something that may not happen, such as the next job. The duration then says nothing about the node. */
+  /**
+   * Whether the node waits for something that may not happen, such as the next job. The duration then says nothing
+   * about the node.
+   */
   readonly isLongPoll: boolean;
   /** Whether the call ends as soon as its node hangs, if there are others. Repeatable calls that can wait always do. */
   readonly endsIfHung: boolean;

@@ -29,21 +29,26 @@ import {
   refusalOf,
 } from './responses.ts';
 
-/** Attempts for one call. After several failures, further attempts rarely help and put more load on the remaining nodes. */
+/**
+ * Attempts for one call. After several failures, further attempts rarely help and put more load on the remaining nodes.
+ */
 const maxAttempts = 4;
 /**
- * If no node can be reached, the call is retried once after this many milliseconds, ±50 %: a node that is restarting or a busy machine
- * often accepts it then.
+ * If no node can be reached, the call is retried once after this many milliseconds, ±50 %: a node that is restarting or
+ * a busy machine often accepts it then.
  */
 const retryAfterMs = 250;
 /** Timeout for fetching the membership in milliseconds: a slower node should not get calls anyway. */
 const membersTimeoutMs = 1_000;
-/** Shortest time between two log lines about invalid events, in milliseconds: every stream may meet one ten times a second. */
+/**
+ * Shortest time between two log lines about invalid events, in milliseconds: every stream may meet one ten times a
+ * second.
+ */
 const invalidEventsLogMs = 10_000;
 
 /**
- * Receives the outcome of every attempt at a node, except for long polls that succeeded: `failed` is the node's fault, `refused` the
- * request's.
+ * Receives the outcome of every attempt at a node, except for long polls that succeeded: `failed` is the node's fault,
+ * `refused` the request's.
  */
 export type CallObserver = (attempt: {
   readonly node: string;
@@ -76,7 +81,10 @@ export interface CallResponse<Body> {
   readonly body: Body;
 }
 
-/** A timeout counts against a node only if the caller left it this long. Clients choose their deadlines, but all share the nodes. */
+/**
+ * A timeout counts against a node only if the caller left it this long. Clients choose their deadlines, but all share
+ * the nodes.
+ */
 const fairTimeMs = 1_000;
 
 /** The name under which streams count in a node's health, like an operation. */
@@ -111,8 +119,8 @@ export class ClusterCalls {
   }
 
   /**
-   * Calls one node after another until one responds. The body is the node's error if that is `NOT_FOUND`, so that the caller can ask further
-   * nodes. Throws other errors.
+   * Calls one node after another until one responds. The body is the node's error if that is `NOT_FOUND`, so that the
+   * caller can ask further nodes. Throws other errors.
    */
   async call<Name extends OperationName>(
     caller: Caller,
@@ -139,9 +147,9 @@ export class ClusterCalls {
   }
 
   /**
-   * Opens a stream at a node that is not in `avoid`, and adds the node to `avoid`. Does not retry, because readers of streams must be
-   * able to change to another node at any time anyway. Throws `NodeFailure` or the node's error.
-   * With `affinity`, it is the node that calls with the same one go to.
+   * Opens a stream at a node that is not in `avoid`, and adds the node to `avoid`. Does not retry, because readers of
+   * streams must be able to change to another node at any time anyway. Throws `NodeFailure` or the node's error. With
+   * `affinity`, it is the node that calls with the same one go to.
    */
   async open(
     caller: Caller,
@@ -190,7 +198,10 @@ export class ClusterCalls {
     return this.#directory.choose(asked) !== undefined;
   }
 
-  /** Returns the names of the `count` best nodes for `affinity`, live ones first. Processes that know the same nodes get the same ones. */
+  /**
+   * Returns the names of the `count` best nodes for `affinity`, live ones first. Processes that know the same nodes get
+   * the same ones.
+   */
   async ranked(affinity: string, count: number): Promise<readonly string[]> {
     await this.#directory.ready();
     const names: string[] = [];
@@ -245,7 +256,8 @@ export class ClusterCalls {
         // An error that a node returned, such as `NOT_YET`, is more useful to the caller than a connection failure.
         if (!(last instanceof GrapevineError && error instanceof NodeFailure)) last = error;
         if (!mayRetryElsewhere(error, repeatable)) break;
-        // The connection may have been closed while it was idle. The node gets one more attempt if no better one is left.
+        // The connection may have been closed while it was idle. The node gets one more attempt if no better one is
+        // left.
         if (error instanceof NodeFailure && error.kind === 'broken' && !broken.has(channel.url)) {
           broken.add(channel.url);
           avoid.delete(channel.url);
@@ -323,8 +335,9 @@ export class ClusterCalls {
   }
 
   /**
-   * Records `error` in the node's health if the node caused it, and returns whether it did. Aborts by the caller are ignored. A caller may know a
-   * request that fails, so the whole node is blamed only for a failed connection, or for this process's own check, which has no `operation`.
+   * Records `error` in the node's health if the node caused it, and returns whether it did. Aborts by the caller are
+   * ignored. A caller may know a request that fails, so the whole node is blamed only for a failed connection, or for
+   * this process's own check, which has no `operation`.
    */
   #blame(channel: NodeChannel, error: unknown, operation: string | undefined): boolean {
     const { health } = channel;
@@ -369,8 +382,8 @@ export class ClusterCalls {
 }
 
 /**
- * Adds `waitMs` to the path of a read with a consistency token if the node would otherwise wait for more than half of the timeout.
- * Its `NOT_YET` then arrives in time, and the node does not count as hung.
+ * Adds `waitMs` to the path of a read with a consistency token if the node would otherwise wait for more than half of
+ * the timeout. Its `NOT_YET` then arrives in time, and the node does not count as hung.
  */
 function withShorterWait(path: string, timeoutMs: number): string {
   const isShort = timeoutMs < 2 * defaultWaitMs;

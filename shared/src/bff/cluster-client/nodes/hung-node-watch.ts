@@ -18,8 +18,8 @@ export interface WatchedCall extends Disposable {
 }
 
 /**
- * Detects a hung node during calls that may take long, such as publishes that wait for acks. While they run, the node must respond to
- * health checks. One check serves all calls, because thousands of workers may wait for jobs.
+ * Detects a hung node during calls that may take long, such as publishes that wait for acks. While they run, the node
+ * must respond to health checks. One check serves all calls, because thousands of workers may wait for jobs.
  */
 export class HungNodeWatch {
   readonly #channel: WatchedNode;
@@ -50,7 +50,8 @@ export class HungNodeWatch {
 
   async #check(): Promise<void> {
     try {
-      // Either way can be slow at a healthy node: short calls wait for a free connection, and a new one waits behind those of many workers.
+      // Either way can be slow at a healthy node: short calls wait for a free connection, and a new one waits behind
+      // those of many workers.
       const check = { method: 'GET', path: '/healthz', headers: {}, timeoutMs: checkTimeoutMs } as const;
       await Promise.any([false, true].map((isLongPoll) => this.#channel.request({ ...check, isLongPoll })));
     } catch {

@@ -13,19 +13,28 @@ import { HungNodeWatch } from './hung-node-watch.ts';
 import { NodeHealth } from './node-health.ts';
 import { RequestCombiner, works } from './request-combiner.ts';
 
-/** Connections for short calls of each method to one node; further calls wait for a free one. With more connections, they would only wait inside the node. */
+/**
+ * Connections for short calls of each method to one node; further calls wait for a free one. With more connections,
+ * they would only wait inside the node.
+ */
 const maxConnections = 64;
 /** Connections for workers that wait for jobs, one each: as many as several gateways admit at once. */
 const maxLongPolls = 16_384;
 /** Queues for publishes. Clients choose some of what makes a group; a queue that is dropped still sends what it has. */
 const maxPublishGroups = 64;
-/** Timeout for opening a TCP connection: long enough for a busy process to notice the new connection. Calls have their own timeouts. */
+/**
+ * Timeout for opening a TCP connection: long enough for a busy process to notice the new connection. Calls have their
+ * own timeouts.
+ */
 const connectTimeoutMs = 3_000;
 /** A node that has not begun a stream after this time hangs, and another one is tried. */
 const streamHeadMs = 10_000;
 /** A stream without any data for two and a half keep-alive periods is dead, even if its connection seems open. */
 const streamSilenceMs = streamKeepAliveMs * 2.5;
-/** Milliseconds without a response after which a call checks whether the node's host has vanished, and between further checks. */
+/**
+ * Milliseconds without a response after which a call checks whether the node's host has vanished, and between further
+ * checks.
+ */
 const quietCallMs = 250;
 /** The same for streams, which send no data most of the time. */
 const quietStreamMs = 1_000;
@@ -46,7 +55,10 @@ export class NodeChannel {
   state: MemberState = 'alive';
   /** Whether the node is far behind, so that its responses would lack many messages. */
   catchingUp = false;
-  /** Whether the node, by its own last report, reaches no majority of the members. What it stores then has too few copies. */
+  /**
+   * Whether the node, by its own last report, reaches no majority of the members. What it stores then has too few
+   * copies.
+   */
   isCutOff = false;
   /** By group. */
   readonly #publishes: LRUCache<string, RequestCombiner>;
@@ -124,7 +136,10 @@ export class NodeChannel {
     this.host.stop();
   }
 
-  /** Checks every `everyMs` whether the host has vanished, and then calls `listener`. The returned function stops the checks. */
+  /**
+   * Checks every `everyMs` whether the host has vanished, and then calls `listener`. The returned function stops the
+   * checks.
+   */
   #whenVanished(everyMs: number, listener: () => void): () => void {
     const check = (): void => {
       if (this.host.vanished) listener();

@@ -26,7 +26,10 @@ test('calls go to the majority if the node that was asked first is cut off from 
   assert.equal(alone.asked.length, before);
 });
 
-/** A directory of the nodes a, b and c. `aliveFor` returns the members that a node reports as alive; it throws if the node is down. The others are `silent`. */
+/**
+ * A directory of the nodes a, b and c. `aliveFor` returns the members that a node reports as alive; it throws if the
+ * node is down. The others are `silent`.
+ */
 function directoryOf(t, aliveFor, silent = 'dead') {
   const names = ['a', 'b', 'c'];
   const urlOf = (name) => `http://127.0.0.1:${names.indexOf(name) + 1}`;

@@ -12,11 +12,20 @@ import { NodeChannel } from './node-channel.ts';
 const refreshAfterMs = 1_000;
 /** Shortest time between two refreshes after failures. */
 const refreshGapMs = 100;
-/** Members that are used from one response: more than any cluster has. Limits the connections that a faulty response can cause. */
+/**
+ * Members that are used from one response: more than any cluster has. Limits the connections that a faulty response can
+ * cause.
+ */
 const maxMembers = 1_024;
-/** A node that is missing in the membership is removed only after it has failed for this long. By then, a restarted node is listed again. */
+/**
+ * A node that is missing in the membership is removed only after it has failed for this long. By then, a restarted node
+ * is listed again.
+ */
 const forgetAfterMs = 30_000;
-/** Longest time in milliseconds for which publishes stay with one node: a node that is slower than the others must not get them all. */
+/**
+ * Longest time in milliseconds for which publishes stay with one node: a node that is slower than the others must not
+ * get them all.
+ */
 const togetherMs = 100;
 /** Publishes within this time in milliseconds belong together, even if none has been sent yet. */
 const momentMs = 5;
@@ -74,7 +83,10 @@ export class NodeDirectory {
     else if (this.#ageMs() > refreshAfterMs) void this.refresh();
   }
 
-  /** Refreshes the membership, or joins a refresh that is already running. Returns whether a node responded. Never throws. */
+  /**
+   * Refreshes the membership, or joins a refresh that is already running. Returns whether a node responded. Never
+   * throws.
+   */
   refresh(): Promise<boolean> {
     this.#refreshing ??= this.#refresh().finally(() => {
       this.#refreshing = undefined;
@@ -88,19 +100,20 @@ export class NodeDirectory {
   }
 
   /**
-   * Returns the less loaded of two random nodes that are not in `avoid` ("power of two choices": Mitzenmacher, 2001); `undefined` if all are in
-   * `avoid`. Prefers live nodes that did not fail recently, among these the ones that reach a majority, and then the ones that are not catching
-   * up. If there are none, chooses from the others.
+   * Returns the less loaded of two random nodes that are not in `avoid` ("power of two choices": Mitzenmacher, 2001);
+   * `undefined` if all are in `avoid`. Prefers live nodes that did not fail recently, among these the ones that reach a
+   * majority, and then the ones that are not catching up. If there are none, chooses from the others.
    *
-   * With `group`, returns the same node as for the previous publish while that one is in progress, so that they share requests and segments. After
-   * `togetherMs`, it is another node's turn.
+   * With `group`, returns the same node as for the previous publish while that one is in progress, so that they share
+   * requests and segments. After `togetherMs`, it is another node's turn.
    *
    * With `operation`, prefers among the best nodes those at which it has not failed and is not slow.
    *
    * With `prefers`, returns that node if it is one of the best.
    *
-   * With `affinity`, returns the same node for the same text in every process that knows the same nodes. Each text has its own order of nodes
-   * ("rendezvous hashing": Thaler and Ravishankar, 1998), so that the loss of a node only moves the texts that it served.
+   * With `affinity`, returns the same node for the same text in every process that knows the same nodes. Each text has
+   * its own order of nodes ("rendezvous hashing": Thaler and Ravishankar, 1998), so that the loss of a node only moves
+   * the texts that it served.
    */
   choose(avoid: ReadonlySet<string>, { affinity, group, prefers, operation }: Choice = {}): NodeChannel | undefined {
     const allowed = [...this.#channels.values()].filter(({ url, state }) => !avoid.has(url) && state !== 'left');
@@ -186,8 +199,9 @@ export class NodeDirectory {
   }
 
   /**
-   * Only nodes that get calls are asked for the membership, so one that is avoided is asked from time to time. A node that was cut off may have
-   * returned to the majority. And if `report` is that of a minority, the nodes that it finds silent may be the majority.
+   * Only nodes that get calls are asked for the membership, so one that is avoided is asked from time to time. A node
+   * that was cut off may have returned to the majority. And if `report` is that of a minority, the nodes that it finds
+   * silent may be the majority.
    */
   async #askAvoided(report: MembersResponse): Promise<void> {
     const nowMs = this.#options.clock.monotonicMs();
@@ -230,7 +244,8 @@ export class NodeDirectory {
       // The node has another address now, for example because its container was replaced.
       if (!named.has(url) && channel.nodeName !== undefined && names.has(channel.nodeName))
         channel.nodeName = undefined;
-      // A node that has just started does not know all members yet, and it may be the only one that responds while others restart.
+      // A node that has just started does not know all members yet, and it may be the only one that responds while
+      // others restart.
       if (named.has(url) || (!dropped.has(url) && channel.health.failingForMs < forgetAfterMs)) continue;
       this.#channels.delete(url);
       void channel.close();
@@ -239,8 +254,8 @@ export class NodeDirectory {
   }
 
   /**
-   * If no node responds, the cluster may have moved to other addresses; then only the configured seeds can find it again. Or a node that had left
-   * has returned, and no other one can report it.
+   * If no node responds, the cluster may have moved to other addresses; then only the configured seeds can find it
+   * again. Or a node that had left has returned, and no other one can report it.
    */
   #widenSearch(): void {
     if (this.#stopped) return;
@@ -267,7 +282,10 @@ function isSilent({ state }: Pick<Member, 'state'>): boolean {
   return state === 'suspect' || state === 'dead';
 }
 
-/** Whether the node that made the report and the members that respond to it are more than half of those that have not left. */
+/**
+ * Whether the node that made the report and the members that respond to it are more than half of those that have not
+ * left.
+ */
 function reachesMajority(report: MembersResponse): boolean {
   return countAlive(report) > report.members.filter(isSilent).length;
 }

@@ -5,8 +5,8 @@ import { PartBreakers } from '../../../resilience/part-breakers.ts';
 import { WritePace } from './write-pace.ts';
 
 /**
- * Time for which a node gets no calls after a failure. A recovered node gets its first call after `maxMs` at the latest; a hung one causes one
- * slow call per period.
+ * Time for which a node gets no calls after a failure. A recovered node gets its first call after `maxMs` at the
+ * latest; a hung one causes one slow call per period.
  */
 const skips = { firstMs: 100, maxMs: 5_000 };
 /** Weight of the newest latency in the moving average, which covers about the last ten calls. */
@@ -15,7 +15,8 @@ const latencyWeight = 0.2;
 const latencyHalfLifeMs = 2_000;
 
 /**
- * Health of one node: open calls, latency and failures. All callers share its breaker, so a failed call opens only that of its operation.
+ * Health of one node: open calls, latency and failures. All callers share its breaker, so a failed call opens only that
+ * of its operation.
  */
 export class NodeHealth {
   readonly operations: PartBreakers;
@@ -48,13 +49,17 @@ export class NodeHealth {
     this.#inFlightByOperation.set(operation, this.#inFlightOf(operation) - 1);
   }
 
-  /** Records a valid response, even if it was an error. `latencyMs` is omitted if the duration says little about the node. */
+  /**
+   * Records a valid response, even if it was an error. `latencyMs` is omitted if the duration says little about the
+   * node.
+   */
   succeeded(latencyMs?: number): void {
     // A node with an open breaker still gets calls if no other is left.
     if (this.#breaker.state === 'open') this.#breaker.close();
     else this.#breaker.record('succeeded');
     if (latencyMs === undefined) return;
-    // The first call includes the time to connect. If it counted, the node would get few calls that could correct the latency.
+    // The first call includes the time to connect. If it counted, the node would get few calls that could correct the
+    // latency.
     if (!this.#connected) {
       this.#connected = true;
       return;
@@ -64,7 +69,10 @@ export class NodeHealth {
     this.#measuredAtMs = this.#clock.monotonicMs();
   }
 
-  /** Records a failure that no caller can cause: of a connection, or of this process's own check. Those during the pause count as the same one. */
+  /**
+   * Records a failure that no caller can cause: of a connection, or of this process's own check. Those during the pause
+   * count as the same one.
+   */
   failed(): void {
     if (this.#breaker.state === 'closed') this.#failingSinceMs = this.#clock.monotonicMs();
     this.#breaker.record('failed');
@@ -75,12 +83,18 @@ export class NodeHealth {
     return this.#breaker.state === 'closed' ? 0 : this.#clock.monotonicMs() - this.#failingSinceMs;
   }
 
-  /** Whether the node should get calls although others are available. After a pause, it gets one call at a time until one succeeds. */
+  /**
+   * Whether the node should get calls although others are available. After a pause, it gets one call at a time until
+   * one succeeds.
+   */
   get usable(): boolean {
     return admits(this.#breaker.state, this.#inFlight);
   }
 
-  /** Whether the node should get this operation although others are available: it has not failed there, and is no publish at a slow node. */
+  /**
+   * Whether the node should get this operation although others are available: it has not failed there, and is no
+   * publish at a slow node.
+   */
   suits(operation: string): boolean {
     const failing = this.operations.of(operation);
     if (failing !== undefined && !admits(failing.state, this.#inFlightOf(operation))) return false;

@@ -10,20 +10,21 @@ import type { Clock, Timer } from '../../../ports/clock.ts';
 import { parseTraceparent, sampledFlag, traceparentHeader } from '../../../telemetry/tracing/traceparent.ts';
 
 /**
- * Longest time in milliseconds for which a publish waits for others. A request in progress usually takes less, but one that
- * waits for distant nodes must not delay the next.
+ * Longest time in milliseconds for which a publish waits for others. A request in progress usually takes less, but one
+ * that waits for distant nodes must not delay the next.
  */
 const usualWaitMs = 5;
 /**
- * After a larger request, publishes wait up to a millisecond for each one that it had, and this many at most. So the wait grows only
- * above 1,000 publishes a second, where signing and flushing a segment every few milliseconds would keep the nodes busy.
+ * After a larger request, publishes wait up to a millisecond for each one that it had, and this many at most. So the
+ * wait grows only above 1,000 publishes a second, where signing and flushing a segment every few milliseconds would
+ * keep the nodes busy.
  */
 const longestWaitMs = 15;
 /** Milliseconds after which a request counts as slow. On a busy machine, requests often take tens of milliseconds. */
 const slowMs = 50;
 /**
- * Length of one request in characters; a longer publish is sent alone. Each takes up to three bytes, and every node accepts requests of 1 MiB,
- * whatever its settings.
+ * Length of one request in characters; a longer publish is sent alone. Each takes up to three bytes, and every node
+ * accepts requests of 1 MiB, whatever its settings.
  */
 const maxLength = 256 * 1024;
 
@@ -33,7 +34,10 @@ export interface Combination {
   /** The name of the list in the body. */
   readonly list: string;
   readonly maxItems: number;
-  /** Whether the callers of one request often send their next ones together, so that it pays to wait briefly for all of them. */
+  /**
+   * Whether the callers of one request often send their next ones together, so that it pays to wait briefly for all of
+   * them.
+   */
   readonly waitsForGroup: boolean;
 }
 const publishes: Combination = {
@@ -58,8 +62,8 @@ interface Waiting {
 }
 
 /**
- * Sends publishes, or requests of workers, to one node. Those that arrive in the same turn of the event loop, or while earlier ones are in progress,
- * become one batch, because a request costs more than storing a message.
+ * Sends publishes, or requests of workers, to one node. Those that arrive in the same turn of the event loop, or while
+ * earlier ones are in progress, become one batch, because a request costs more than storing a message.
  */
 export class RequestCombiner {
   readonly #send: (request: ChannelRequest) => Promise<ChannelResponse>;
@@ -82,7 +86,10 @@ export class RequestCombiner {
     this.#combination = combination;
   }
 
-  /** Whether the next request will probably be combined with others: some are waiting or in progress, and the node is not slow. */
+  /**
+   * Whether the next request will probably be combined with others: some are waiting or in progress, and the node is
+   * not slow.
+   */
   get isShared(): boolean {
     const [oldest] = this.#underWay;
     if (oldest === undefined) return this.#waiting.length > 0;
@@ -96,7 +103,8 @@ export class RequestCombiner {
     const abort = (): void => reject(signal?.reason);
     signal?.addEventListener('abort', abort, { once: true });
     const expire = (): void => reject(new NodeFailure('timeout', 'a request got no response in time'));
-    // With `unref`, Node keeps its list of such timers when the last one is closed, and need not build another for the next request.
+    // With `unref`, Node keeps its list of such timers when the last one is closed, and need not build another for the
+    // next request.
     const timer = this.#clock.setTimer(expire, timeoutMs).unref();
     // A batch belongs to one trace at most.
     if (isTraced(request)) void this.#deliver([{ request, resolve, reject }]);
@@ -120,8 +128,8 @@ export class RequestCombiner {
   }
 
   /**
-   * Whether the waiting requests should be sent now. The callers of one request get their responses together and often publish again
-   * together, so shortly after a request, the next one waits until it is as large.
+   * Whether the waiting requests should be sent now. The callers of one request get their responses together and often
+   * publish again together, so shortly after a request, the next one waits until it is as large.
    */
   get #isGroupComplete(): boolean {
     if (this.#underWay.size > 0) return false;

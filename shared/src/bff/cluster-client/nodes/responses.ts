@@ -18,7 +18,10 @@ const didNothing: ReadonlySet<ErrorCode> = new Set([
   'DISK_FULL',
   'DISK_FAILED',
 ]);
-/** Errors caused by the node itself; the request may or may not have been executed. All other codes are about the request. */
+/**
+ * Errors caused by the node itself; the request may or may not have been executed. All other codes are about the
+ * request.
+ */
 const nodeErrors: ReadonlySet<ErrorCode> = new Set([
   'INTERNAL',
   'DATA_DAMAGED',
@@ -30,8 +33,8 @@ const nodeErrors: ReadonlySet<ErrorCode> = new Set([
 const retryAfterSeconds = 1;
 
 /**
- * Decodes a response with the schema of its operation. Returns the node's error if that is `NOT_FOUND`, and throws others. Throws `NodeFailure`
- * for an invalid response.
+ * Decodes a response with the schema of its operation. Returns the node's error if that is `NOT_FOUND`, and throws
+ * others. Throws `NodeFailure` for an invalid response.
  */
 export function readResponse(schema: z.ZodType = z.never(), response: ChannelResponse): unknown {
   if (response.status >= 400) {
@@ -72,15 +75,18 @@ export function mayRetryElsewhere(error: NodeFailure | GrapevineError, repeatabl
   return didNothing.has(error.code) || (nodeErrors.has(error.code) && repeatable);
 }
 
-/** Whether the node should get fewer calls for a while after `error`. Nodes that are behind or full recover by themselves, so they do not count. */
+/**
+ * Whether the node should get fewer calls for a while after `error`. Nodes that are behind or full recover by
+ * themselves, so they do not count.
+ */
 export function isNodesFault(error: unknown): boolean {
   if (error instanceof GrapevineError) return nodeErrors.has(error.code) || error.code === 'UNAVAILABLE';
   return error instanceof NodeFailure;
 }
 
 /**
- * Returns the error for the client after the last attempt failed. It never contains internal addresses; the cause is only logged. `whom`
- * completes the sentence "Could not reach …".
+ * Returns the error for the client after the last attempt failed. It never contains internal addresses; the cause is
+ * only logged. `whom` completes the sentence "Could not reach …".
  */
 export function failureAsError(failure: NodeFailure | undefined, repeatable: boolean, whom: string): GrapevineError {
   if (failure instanceof NotAccepted) return notAcceptedError(failure);

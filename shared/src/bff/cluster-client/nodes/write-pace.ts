@@ -9,7 +9,10 @@ const lastingMs = 2_000;
 /** Time until a slow node gets one publish as a trial. It is long, because each trial may be slow for its caller. */
 const pauses = { firstMs: 30_000, maxMs: 300_000 };
 
-/** Whether a node's publishes are slow, as with a failing disk. One quick publish ends that, so no caller can cause it while others publish. */
+/**
+ * Whether a node's publishes are slow, as with a failing disk. One quick publish ends that, so no caller can cause it
+ * while others publish.
+ */
 export class WritePace {
   readonly #clock: Clock;
   readonly #breaker: Breaker;

@@ -1,6 +1,6 @@
 /**
- * The calls of auditors, for callers with one of `auditScopes`. Those that name a node go to no other one, and throw `NOT_FOUND` if there is no such
- * node or it lacks the entries.
+ * The calls of auditors, for callers with one of `auditScopes`. Those that name a node go to no other one, and throw
+ * `NOT_FOUND` if there is no such node or it lacks the entries.
  */
 import {
   type AuditNode,
@@ -69,7 +69,10 @@ export function statementOf(cluster: Calls, caller: Caller, { node, nonce }: Sta
   return callAt(cluster, caller, node, 'statement', { nonce });
 }
 
-/** Errors name the node. Otherwise an auditor's requests to a node that is down would open the gateway's breaker for the whole API. */
+/**
+ * Errors name the node. Otherwise an auditor's requests to a node that is down would open the gateway's breaker for the
+ * whole API.
+ */
 async function callAt<Name extends OperationName>(
   cluster: Calls,
   caller: Caller,
@@ -85,7 +88,9 @@ async function callAt<Name extends OperationName>(
   }
 }
 
-/** Nodes require `cluster:read`, which shows more than auditors may see. So the functions above choose what they return. */
+/**
+ * Nodes require `cluster:read`, which shows more than auditors may see. So the functions above choose what they return.
+ */
 function asReader(caller: Caller): Caller {
   return { ...caller, identity: { subject: caller.identity.subject, scopes: ['cluster:read'] } };
 }

@@ -7,8 +7,8 @@ import type { Caller } from '../caller.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 
 /**
- * The worst state of all nodes and pairs: `forked` needs an operator, `unreachable` leaves the state unknown, and `behind` is a lag that
- * gossip repairs.
+ * The worst state of all nodes and pairs: `forked` needs an operator, `unreachable` leaves the state unknown, and
+ * `behind` is a lag that gossip repairs.
  */
 export type ConsistencyVerdict = 'equal' | 'behind' | 'forked' | 'unreachable';
 export type PairState = Comparison['verdict'] | 'unreachable';
@@ -76,12 +76,15 @@ export type ReportSource = Pick<ClusterClient, 'call' | 'callAt' | 'member' | 'r
 const maxNodes = limits.acks;
 /** Limit for reasons in characters, because they can contain text from other machines. */
 const maxReasonLength = 300;
-/** Default timeout of the report in milliseconds: a hung node is reported as unreachable instead of delaying the whole report. */
+/**
+ * Default timeout of the report in milliseconds: a hung node is reported as unreachable instead of delaying the whole
+ * report.
+ */
 const defaultTimeoutMs = 3_000;
 
 /**
- * Checks whether all members have the same messages: fetches the heads of each member and compares every pair at the smaller of their two
- * sizes. Ignores members that have left. Throws if no node returns the list of members.
+ * Checks whether all members have the same messages: fetches the heads of each member and compares every pair at the
+ * smaller of their two sizes. Ignores members that have left. Throws if no node returns the list of members.
  */
 export async function consistencyReport(
   cluster: ReportSource,
@@ -116,8 +119,8 @@ export async function consistencyReport(
 }
 
 /**
- * Returns the worst state of all nodes and pairs: forked, then unreachable, behind and equal. An open fork counts even while the other
- * node cannot be reached.
+ * Returns the worst state of all nodes and pairs: forked, then unreachable, behind and equal. An open fork counts even
+ * while the other node cannot be reached.
  */
 export function verdictOf(nodes: readonly NodeReport[], pairs: readonly PairReport[]): ConsistencyVerdict {
   const hasForks = nodes.some(({ forks }) => forks !== null && forks > 0);
@@ -144,7 +147,10 @@ async function unlessUnreachable<Response>(
   }
 }
 
-/** Returns the message of the root cause, such as `certificate has expired`. The outer errors only say that there was no response. */
+/**
+ * Returns the message of the root cause, such as `certificate has expired`. The outer errors only say that there was no
+ * response.
+ */
 function innermost(error: unknown): string {
   let found = error;
   while (found instanceof Error && found.cause instanceof Error) found = found.cause;
@@ -210,7 +216,10 @@ async function comparePair(
   }
 }
 
-/** Returns undefined for errors of an unreachable node, which become part of the report. Throws all others: missing permissions and bugs. */
+/**
+ * Returns undefined for errors of an unreachable node, which become part of the report. Throws all others: missing
+ * permissions and bugs.
+ */
 function asUnreachable(error: unknown): undefined {
   const timedOut = error instanceof DOMException && error.name === 'TimeoutError';
   if (timedOut || (error instanceof GrapevineError && error.code !== 'FORBIDDEN')) return undefined;

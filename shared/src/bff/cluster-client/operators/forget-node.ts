@@ -26,8 +26,8 @@ const timeoutMs = 2_000;
 
 /**
  * Removes a node that is gone for good from the member lists of all nodes. Its messages stay. Asks every other node, so
- * that all of them forget it immediately, and to find out what only the lost node had. Throws `NODE_ALIVE` if it is still
- * running.
+ * that all of them forget it immediately, and to find out what only the lost node had. Throws `NODE_ALIVE` if it is
+ * still running.
  */
 export async function forgetNode(
   cluster: ForgetCalls,
@@ -77,8 +77,8 @@ async function requireSilent(cluster: ForgetCalls, caller: Caller, { name, state
 }
 
 /**
- * Returns the responses by node, without those of nodes that do not respond or do not know the member. Throws if none is
- * left.
+ * Returns the responses by node, without those of nodes that do not respond or do not know the member. Throws if none
+ * is left.
  */
 async function askAll(
   lost: string,
@@ -97,7 +97,10 @@ async function askAll(
   throw new GrapevineError('UNAVAILABLE', reason, { retryAfterSeconds: 1 });
 }
 
-/** Each node knows other reports of the lost one, and has other entries. Compares the largest report with the longest log. */
+/**
+ * Each node knows other reports of the lost one, and has other entries. Compares the largest report with the longest
+ * log.
+ */
 async function missingEverywhere(
   cluster: ForgetCalls,
   caller: Caller,

@@ -3,7 +3,10 @@ import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import type { Caller } from '../caller.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 
-/** Cancels a job unless it has ended, and returns its final status. Throws `NOT_FOUND` if the caller may not see it, and `FORBIDDEN`. */
+/**
+ * Cancels a job unless it has ended, and returns its final status. Throws `NOT_FOUND` if the caller may not see it, and
+ * `FORBIDDEN`.
+ */
 export async function cancelJob(
   cluster: Pick<ClusterClient, 'call' | 'jobs'>,
   caller: Caller,

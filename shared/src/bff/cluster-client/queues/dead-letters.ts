@@ -53,7 +53,10 @@ export interface Redrive {
   readonly remaining: number;
 }
 
-/** Longest time for which a refused letter lets later ones pass. An operator who has corrected the cause has to wait as long. */
+/**
+ * Longest time for which a refused letter lets later ones pass. An operator who has corrected the cause has to wait as
+ * long.
+ */
 const maxRefusedMs = 10_000;
 
 type Cluster = Pick<ClusterClient, 'call' | 'messagesByIds' | 'publish'>;
@@ -77,9 +80,10 @@ export async function listDeadLetters(
 }
 
 /**
- * Publishes the oldest dead letters of a group to their topics once more, for this group only, at most `limits.leasedJobs`. Call it again until
- * none are left. After an interruption, the same caller publishes none of them twice. Throws `FORBIDDEN` if the caller may not publish or
- * work on the group and its dead letters, and `NO_GROUP` if it was removed.
+ * Publishes the oldest dead letters of a group to their topics once more, for this group only, at most
+ * `limits.leasedJobs`. Call it again until none are left. After an interruption, the same caller publishes none of them
+ * twice. Throws `FORBIDDEN` if the caller may not publish or work on the group and its dead letters, and `NO_GROUP` if
+ * it was removed.
  */
 export async function redrive(cluster: Cluster, caller: Caller, group: string): Promise<Redrive> {
   requireScope(caller.identity, 'messages:write');
@@ -108,8 +112,8 @@ export async function redrive(cluster: Cluster, caller: Caller, group: string): 
 }
 
 /**
- * Like `redrive`, for the dead letter with this id. Returns the id of the new job. Throws the errors of `takeDeadLetter`, and those of the
- * publish, after which the letter stays.
+ * Like `redrive`, for the dead letter with this id. Returns the id of the new job. Throws the errors of
+ * `takeDeadLetter`, and those of the publish, after which the letter stays.
  */
 export async function redriveOne(cluster: Cluster, caller: Caller, group: string, id: string): Promise<string> {
   requireScope(caller.identity, 'messages:write');
@@ -126,13 +130,19 @@ export async function redriveOne(cluster: Cluster, caller: Caller, group: string
   return results[0]?.id ?? '';
 }
 
-/** Takes a dead letter off the list without redriving it. Its message stays in the topic. Throws the errors of `takeDeadLetter`. */
+/**
+ * Takes a dead letter off the list without redriving it. Its message stays in the topic. Throws the errors of
+ * `takeDeadLetter`.
+ */
 export async function discardDeadLetter(cluster: Cluster, caller: Caller, group: string, id: string): Promise<void> {
   const { receipt } = await takeDeadLetter(cluster, caller, group, id);
   await cluster.call(caller, 'settle', { group: deadLetterTopic(group), settlements: [{ outcome: 'done', receipt }] });
 }
 
-/** Leases a dead letter, so that no other request redrives it meanwhile. Throws `NOT_FOUND` if it is not on the list, and `DEAD_LETTER_IN_USE`. */
+/**
+ * Leases a dead letter, so that no other request redrives it meanwhile. Throws `NOT_FOUND` if it is not on the list,
+ * and `DEAD_LETTER_IN_USE`.
+ */
 async function takeDeadLetter(cluster: Cluster, caller: Caller, group: string, id: string): Promise<Job> {
   const dead = deadLetterTopic(group);
   const { maxAttempts, depth } = await cluster.call(caller, 'inspectGroup', { group: dead, limit: 1 });

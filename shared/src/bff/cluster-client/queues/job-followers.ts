@@ -14,7 +14,10 @@ export interface JobListener {
 
 /** Groups that one process follows. Each takes a connection to its owner. */
 const maxGroups = 1_000;
-/** Of these, the groups in which one principal waits. Otherwise, an end user with a pattern of topics could take them all. */
+/**
+ * Of these, the groups in which one principal waits. Otherwise, an end user with a pattern of topics could take them
+ * all.
+ */
 const maxGroupsOfPrincipal = 100;
 /** How long the owner waits for a change before it responds, in milliseconds. */
 const waitMs = 20_000;
@@ -43,8 +46,8 @@ export class JobFollowers {
   }
 
   /**
-   * Reports all its jobs once, because they may have changed just before. Returns a function that removes the listener. Throws `RATE_LIMITED` and
-   * `OVERLOADED`.
+   * Reports all its jobs once, because they may have changed just before. Returns a function that removes the listener.
+   * Throws `RATE_LIMITED` and `OVERLOADED`.
    */
   add(principal: string, group: string, listener: JobListener): () => void {
     const own = this.#waiting.get(principal);

@@ -5,19 +5,34 @@ import type { Caller } from '../caller.ts';
 import { ReadQueue } from '../feeds/read-queue.ts';
 import { JobFollowers, type JobListener, type OwnerCalls } from './job-followers.ts';
 
-/** Time after which a job is read again although no change was reported, in milliseconds. Owners do not report that it waits for another reason. */
+/**
+ * Time after which a job is read again although no change was reported, in milliseconds. Owners do not report that it
+ * waits for another reason.
+ */
 const rereadMs = 30_000;
 /** The same for a job whose state is not certain yet. */
 const soonMs = 100;
-/** How long a job may take from the node that accepted it to the owner of its group, in milliseconds. It is `unknown` after that. */
+/**
+ * How long a job may take from the node that accepted it to the owner of its group, in milliseconds. It is `unknown`
+ * after that.
+ */
 const arrivalMs = 2_000;
-/** How long a single read waits for a certain state, in milliseconds. Owners wait 10 s for a missing result, and the gateway 30 s for the response. */
+/**
+ * How long a single read waits for a certain state, in milliseconds. Owners wait 10 s for a missing result, and the
+ * gateway 30 s for the response.
+ */
 const certainMs = 15_000;
 
-/** Requests for states at the same time. After a change of the owner, all clients ask at once, and would otherwise all run into their timeouts. */
+/**
+ * Requests for states at the same time. After a change of the owner, all clients ask at once, and would otherwise all
+ * run into their timeouts.
+ */
 const maxReads = 8;
 
-/** Reads and follows the states of jobs. A client that waits costs no requests to the nodes while its jobs do not change. */
+/**
+ * Reads and follows the states of jobs. A client that waits costs no requests to the nodes while its jobs do not
+ * change.
+ */
 export class JobWatches {
   readonly #calls: OwnerCalls;
   readonly #clock: Clock;
@@ -66,8 +81,8 @@ export class JobWatches {
   }
 
   /**
-   * Yields the status of each job, and then those that change. States that last only briefly can be left out. Ends when all jobs have ended, or
-   * `caller.signal` is aborted. Throws like `ClusterClient.call`.
+   * Yields the status of each job, and then those that change. States that last only briefly can be left out. Ends when
+   * all jobs have ended, or `caller.signal` is aborted. Throws like `ClusterClient.call`.
    */
   watch(caller: Caller, group: string, ids: readonly string[]): AsyncGenerator<JobStatus, void, undefined> {
     const returned = new AbortController();

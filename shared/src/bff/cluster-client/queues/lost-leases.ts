@@ -7,7 +7,10 @@ import type { Caller } from '../caller.ts';
 const retryMs = 500;
 /** Attempts for one report. By then, a lease of the usual length has ended anyway. */
 const maxAttempts = 60;
-/** Calls of one group that wait for their report: as many as it can have jobs in flight. The jobs of others return when their leases end. */
+/**
+ * Calls of one group that wait for their report: as many as it can have jobs in flight. The jobs of others return when
+ * their leases end.
+ */
 const maxWaiting = limits.inFlight;
 /** Groups with a report in progress, each of which takes a request. */
 const maxGroups = 1_000;
@@ -15,7 +18,10 @@ const maxGroups = 1_000;
 /** Tells the owner of a group to take back the jobs of these calls. */
 export type Abandon = (caller: Caller, group: string, calls: readonly string[]) => Promise<unknown>;
 
-/** Reports calls for jobs that got no response. The node may have served them, or may still do so, and their jobs would reach no worker. */
+/**
+ * Reports calls for jobs that got no response. The node may have served them, or may still do so, and their jobs would
+ * reach no worker.
+ */
 export class LostLeases {
   readonly #abandon: Abandon;
   readonly #reports = new Map<string, { readonly calls: string[]; readonly done: Promise<void> }>();

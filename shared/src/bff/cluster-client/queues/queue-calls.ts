@@ -17,10 +17,15 @@ import { LostLeases } from './lost-leases.ts';
 const maxOwners = 10_000;
 /** Time between two attempts to find the new owner after the last one has stopped, in milliseconds. */
 const searchMs = 250;
-/** How long a cancelled request for jobs waits until the owner knows of that, in milliseconds. This process may be about to end. */
+/**
+ * How long a cancelled request for jobs waits until the owner knows of that, in milliseconds. This process may be about
+ * to end.
+ */
 const reportMs = 1_000;
 
-/** The members of requests for a group that decide how they are sent. Only requests for jobs have `count` and `waitMs`. */
+/**
+ * The members of requests for a group that decide how they are sent. Only requests for jobs have `count` and `waitMs`.
+ */
 interface GroupRequest {
   readonly group: string;
   readonly count?: number | undefined;
@@ -29,8 +34,9 @@ interface GroupRequest {
 }
 
 /**
- * Calls the owners of work queues. Any node names the owner of a group. While a group changes its owner, calls wait for the new one within
- * their timeout. Errors are those of `ClusterClient`, and `NO_QUORUM` if the nodes that can be reached may not deliver.
+ * Calls the owners of work queues. Any node names the owner of a group. While a group changes its owner, calls wait for
+ * the new one within their timeout. Errors are those of `ClusterClient`, and `NO_QUORUM` if the nodes that can be
+ * reached may not deliver.
  */
 export class QueueCalls {
   readonly #calls: ClusterCalls;

@@ -11,20 +11,23 @@ export interface ServerSentEvent {
 }
 
 /**
- * Limit for one incomplete event in characters. It fits a message with the largest possible body (1 MiB, with six characters for each byte
- * that JSON escapes), and limits the memory for a stream without line ends.
+ * Limit for one incomplete event in characters. It fits a message with the largest possible body (1 MiB, with six
+ * characters for each byte that JSON escapes), and limits the memory for a stream without line ends.
  */
 const maxPending = 8 * 1024 * 1024;
 
 /**
- * Returns the events of a stream as they are completed. Skips comments and `retry`. Drops an incomplete event at the end of the stream, as the
- * standard requires. Throws `RangeError` for an event that is too long.
+ * Returns the events of a stream as they are completed. Skips comments and `retry`. Drops an incomplete event at the
+ * end of the stream, as the standard requires. Throws `RangeError` for an event that is too long.
  */
 export async function* parseEventStream(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<ServerSentEvent, void> {
   for await (const events of eventBatches(chunks)) yield* events;
 }
 
-/** Like `parseEventStream`, but returns the events of each chunk together: waiting for each one would take longer than reading it. */
+/**
+ * Like `parseEventStream`, but returns the events of each chunk together: waiting for each one would take longer than
+ * reading it.
+ */
 export async function* eventBatches(
   chunks: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<readonly ServerSentEvent[], void> {

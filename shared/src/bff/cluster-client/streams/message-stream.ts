@@ -29,9 +29,10 @@ export interface EventFormat<Event> {
 export const reconnects: Backoff = { firstMs: 100, maxMs: 2_000 };
 
 /**
- * Returns the events of all topics after `from`, those that arrived together in one list. If a node's stream ends, breaks or sends no more data,
- * continues from the last token at another node, without gaps or duplicates. Ends and closes the connection when `caller.signal` is aborted.
- * Throws `GrapevineError` if no stream can be opened for `requestTimeoutMs`, or if a node rejects the request itself.
+ * Returns the events of all topics after `from`, those that arrived together in one list. If a node's stream ends,
+ * breaks or sends no more data, continues from the last token at another node, without gaps or duplicates. Ends and
+ * closes the connection when `caller.signal` is aborted. Throws `GrapevineError` if no stream can be opened for
+ * `requestTimeoutMs`, or if a node rejects the request itself.
  */
 export async function* followEvents<Event extends { readonly token: string }>(
   calls: ClusterCalls,
@@ -61,7 +62,10 @@ export async function* followEvents<Event extends { readonly token: string }>(
   }
 }
 
-/** Opens a stream at any node. Retries all nodes, with increasing pauses, until one succeeds or `requestTimeoutMs` is over. */
+/**
+ * Opens a stream at any node. Retries all nodes, with increasing pauses, until one succeeds or `requestTimeoutMs` is
+ * over.
+ */
 export async function openSomewhere(
   calls: ClusterCalls,
   caller: Caller,
@@ -87,7 +91,10 @@ export async function openSomewhere(
   }
 }
 
-/** Returns the events of one connection. Ends if the connection breaks or an event is invalid, so that the caller opens the next one. */
+/**
+ * Returns the events of one connection. Ends if the connection breaks or an event is invalid, so that the caller opens
+ * the next one.
+ */
 export async function* eventsIn<Event>(
   calls: ClusterCalls,
   body: Readable,

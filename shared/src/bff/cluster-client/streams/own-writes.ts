@@ -28,7 +28,10 @@ export class OwnWrites {
     return this.#latest?.number ?? 0;
   }
 
-  /** Call this when a write has ended, also if it failed: nodes may have accepted it nevertheless. Without `topics`, these are not known. */
+  /**
+   * Call this when a write has ended, also if it failed: nodes may have accepted it nevertheless. Without `topics`,
+   * these are not known.
+   */
   add(end: WriteEnd, topics?: Iterable<string>): void {
     this.#latest = { ...end, number: this.count + 1 };
     for (const topic of topics ?? []) this.#last.set(topic, this.#latest);

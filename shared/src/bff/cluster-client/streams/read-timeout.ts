@@ -13,9 +13,10 @@ export interface TimedItems<Item> extends AsyncIterableIterator<Item, undefined>
 }
 
 /**
- * Returns items one by one, as fast as the client reads them. Further ones stay in the cluster's logs, so a slow client takes little memory.
- * If the client takes longer than `readTimeoutMs` for one item, the source is closed, and the next read throws `SLOW_READER`; the client can
- * resume with its token. If it does not read this error within the same time, its connection is closed.
+ * Returns items one by one, as fast as the client reads them. Further ones stay in the cluster's logs, so a slow client
+ * takes little memory. If the client takes longer than `readTimeoutMs` for one item, the source is closed, and the next
+ * read throws `SLOW_READER`; the client can resume with its token. If it does not read this error within the same time,
+ * its connection is closed.
  */
 export function withReadTimeout<Item>(
   items: AsyncIterable<Item>,

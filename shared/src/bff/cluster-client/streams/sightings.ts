@@ -19,8 +19,9 @@ const retryMs = 500;
 const maxWaiting = 1_024;
 
 /**
- * Reports the messages of a topic as soon as each of `nodes` shows them. Retries unreachable nodes until `caller.signal` is aborted or the
- * consumer returns; messages that a node received in the meantime are reported afterwards.
+ * Reports the messages of a topic as soon as each of `nodes` shows them. Retries unreachable nodes until
+ * `caller.signal` is aborted or the consumer returns; messages that a node received in the meantime are reported
+ * afterwards.
  */
 export function sightings(
   calls: ClusterCalls,

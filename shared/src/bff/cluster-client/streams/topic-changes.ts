@@ -11,7 +11,10 @@ import { parseEventStream } from './event-stream.ts';
 import { openSomewhere } from './message-stream.ts';
 import type { OwnWrites } from './own-writes.ts';
 
-/** Topics whose digests are tracked, about 200 bytes each. If there are more, all are dropped, which invalidates cached responses. */
+/**
+ * Topics whose digests are tracked, about 200 bytes each. If there are more, all are dropped, which invalidates cached
+ * responses.
+ */
 const maxTopics = 20_000;
 /** Milliseconds before the next attempt to open a stream. */
 const retryMs = 250;
@@ -29,11 +32,12 @@ export interface TopicState {
 }
 
 /**
- * Follows the changes of one node, so that responses about a topic can be cached exactly until the topic changes. While no node is followed,
- * every cached response is invalid. After a change of node, the current state of the new node decides.
+ * Follows the changes of one node, so that responses about a topic can be cached exactly until the topic changes. While
+ * no node is followed, every cached response is invalid. After a change of node, the current state of the new node
+ * decides.
  *
- * Follows no node while there are no questions about cached responses: under load, nodes send up to 200 events per second, and a
- * service that only publishes needs none of them.
+ * Follows no node while there are no questions about cached responses: under load, nodes send up to 200 events per
+ * second, and a service that only publishes needs none of them.
  */
 export class TopicChanges implements Stoppable {
   readonly name = 'topic changes';
@@ -73,7 +77,10 @@ export class TopicChanges implements Stoppable {
     this.#begin();
   }
 
-  /** Whether the topic has not changed, according to the events of the followed node, and to this service's own writes, which it may not have yet. */
+  /**
+   * Whether the topic has not changed, according to the events of the followed node, and to this service's own writes,
+   * which it may not have yet.
+   */
   stands({ topic, digest, vector, writes }: TopicState): boolean {
     this.need();
     if (this.#floor === undefined || this.#writes.hasSince(topic, writes)) return false;
