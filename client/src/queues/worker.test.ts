@@ -23,7 +23,8 @@ function workerWith(t, respond, handle, token = 'token', concurrency = 1) {
   const calls = { Lease: 0, Extend: 0, Settle: 0 };
   const fetch = (url, { signal }) => {
     const method = url.replace(/^.*\//, '');
-    const body = method === 'WaitForCancellations' ? stalls : respond(method, ++calls[method]);
+    // The client also waits for cancellations, and probes the connection at random times during an outage.
+    const body = ['WaitForCancellations', 'graphql'].includes(method) ? stalls : respond(method, ++calls[method]);
     if (body !== stalls)
       return Promise.resolve(body).then((json) => Response.json(json, { status: json.status ?? 200 }));
     return new Promise((_resolve, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
