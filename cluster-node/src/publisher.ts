@@ -9,10 +9,10 @@ import type { EntryDraft } from './replication/core/entry-draft.ts';
 import type { PublishOrder, ReplicaEffect, ReplicaEvent } from './replication/core/events.ts';
 import type { Views } from './storage/views/views.ts';
 
-type Outcome = Extract<ReplicaEffect, { type: 'settled' | 'rejected' }>;
+type WriteEffect = Extract<ReplicaEffect, { type: 'settled' | 'rejected' }>;
 
 /** The result of a publish of new messages. */
-type SettledOutcome = Omit<Extract<Outcome, { type: 'settled' }>, 'type' | 'ticket'>;
+type SettledOutcome = Omit<Extract<WriteEffect, { type: 'settled' }>, 'type' | 'ticket'>;
 
 type KnownMessage = Pick<PublishResult, 'id' | 'origin' | 'seq' | 'hlc'>;
 
@@ -118,7 +118,7 @@ export class Publisher {
   }
 
   /** Processes the replica's result for a ticket. */
-  finish(outcome: Outcome): void {
+  finish(outcome: WriteEffect): void {
     const waiting = this.#open.get(outcome.ticket);
     this.#open.delete(outcome.ticket);
     if (outcome.type === 'settled') waiting?.resolve(outcome);
@@ -361,7 +361,7 @@ function tokenOf(results: readonly Result[]): string {
   return encodeToken(vector);
 }
 
-function rejection({ why, reason }: Extract<Outcome, { type: 'rejected' }>): GrapevineError {
+function rejection({ why, reason }: Extract<WriteEffect, { type: 'rejected' }>): GrapevineError {
   const retry = { retryAfterSeconds: 1 };
   switch (why) {
     case 'queue-full':

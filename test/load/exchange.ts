@@ -14,7 +14,7 @@ export interface Exchange {
 }
 
 /** The outcome of one request. */
-export interface Outcome {
+export interface ExchangeOutcome {
   readonly name: string;
   /** Since the request was due (open loop) or sent (closed loop), in milliseconds. */
   readonly latencyMs: number;
@@ -30,7 +30,7 @@ export interface Outcome {
  */
 export type Generator = (
   next: () => Exchange,
-  onOutcome: (outcome: Outcome) => void,
+  onOutcome: (outcome: ExchangeOutcome) => void,
   signal: AbortSignal,
 ) => Promise<void>;
 

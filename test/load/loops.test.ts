@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { checkMessages } from './check-cluster.ts';
 import { closedLoop } from './closed-loop.ts';
-import type { Exchange, Outcome } from './exchange.ts';
+import type { Exchange, ExchangeOutcome } from './exchange.ts';
 import { openLoop } from './open-loop.ts';
 import { Published } from './published.ts';
 
@@ -45,7 +45,7 @@ test('an open loop sends requests on time without responses, and its latencies i
     releasedMs ||= performance.now();
     for (const release of held) release();
   });
-  const outcomes: Outcome[] = [];
+  const outcomes: ExchangeOutcome[] = [];
   const loop = openLoop({
     url: server.url,
     rate: 200,
@@ -73,7 +73,7 @@ test('a closed loop sends the next request after each response, and reports erro
     else response.end('ok');
   });
   const stop = new AbortController();
-  const outcomes: Outcome[] = [];
+  const outcomes: ExchangeOutcome[] = [];
   const loop = closedLoop({ url: server.url, connections: 2, seconds: 60 });
   await loop(
     () => exchange,
@@ -88,8 +88,8 @@ test('a closed loop sends the next request after each response, and reports erro
 });
 
 test('invalid responses and unreachable servers are failures', async () => {
-  const outcomes: Outcome[] = [];
-  const keep = (outcome: Outcome) => void outcomes.push(outcome);
+  const outcomes: ExchangeOutcome[] = [];
+  const keep = (outcome: ExchangeOutcome) => void outcomes.push(outcome);
   const short = { rate: 50, seconds: 0.1, random: new SeededRandom(2), onLateness: () => {} };
   const unreadable = { ...exchange, judge: () => JSON.parse('{') };
   let url: string;
@@ -106,7 +106,7 @@ test('invalid responses and unreachable servers are failures', async () => {
 
 test('a hanging target does not delay the end, and requests without a response count as failed', async () => {
   await using server = await serve(() => {});
-  const outcomes: Outcome[] = [];
+  const outcomes: ExchangeOutcome[] = [];
   // More requests than connections, so that some have to wait for one.
   const options = { rate: 5_000, seconds: 0.2, drainMs: 1, random: new SeededRandom(3), onLateness: () => {} };
   const loop = openLoop({ url: server.url, ...options });

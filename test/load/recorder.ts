@@ -1,5 +1,5 @@
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
-import type { Outcome } from './exchange.ts';
+import type { ExchangeOutcome } from './exchange.ts';
 
 /** Latencies of successful requests, in milliseconds. */
 export interface Latencies {
@@ -41,7 +41,7 @@ class Tally {
     this.#latencies = createHistogram({ lowest: 1, highest: highestMicroseconds, figures });
   }
 
-  add({ latencyMs, failure }: Outcome): void {
+  add({ latencyMs, failure }: ExchangeOutcome): void {
     if (failure !== undefined) {
       this.failures[failure] = (this.failures[failure] ?? 0) + 1;
       return;
@@ -76,7 +76,7 @@ export class Recorder {
     this.sliceSeconds = Math.max(1, Math.ceil(seconds / maxSlices));
   }
 
-  add(outcome: Outcome): void {
+  add(outcome: ExchangeOutcome): void {
     this.#all.add(outcome);
     const kind = this.#kinds.get(outcome.name) ?? new Tally(3);
     this.#kinds.set(outcome.name, kind);

@@ -3,7 +3,7 @@ import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster
 import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
 import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
-import { topicOfSegment, topicSegmentSchema } from '@grapevine/shared/contracts/messages/topic-name.ts';
+import { topicOfSegment, topicPathSegmentSchema } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import {
   type Group,
@@ -28,7 +28,7 @@ const groupErrors: readonly ErrorCode[] = [...queueErrors, 'INVALID_TOPIC', 'NO_
 export const groupParameter: Parameter = {
   name: 'group',
   in: 'path',
-  schema: topicSegmentSchema,
+  schema: topicPathSegmentSchema,
   description:
     'The name of the group, written like a topic. A group that is not defined reads the topic with its own name.',
 };

@@ -2,7 +2,7 @@ import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { messageFilterSchema } from '@grapevine/shared/contracts/messages/message-filter.ts';
-import { topicOfSegment, topicSegmentSchema } from '@grapevine/shared/contracts/messages/topic-name.ts';
+import { topicOfSegment, topicPathSegmentSchema } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
@@ -25,7 +25,7 @@ const endOfTopic = 'end';
 export const topicParameter: Parameter = {
   name: 'topic',
   in: 'path',
-  schema: topicSegmentSchema,
+  schema: topicPathSegmentSchema,
   description:
     'The topic name as one path segment: write a slash in it as %2F. URLs cannot contain the topics . and ..; send them as ~. and ~..',
 };

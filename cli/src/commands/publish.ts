@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { requireTopicName, topicSegment } from '@grapevine/shared/contracts/messages/topic-name.ts';
+import { requireTopicName, topicPathSegment } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import type { ShownMessage } from '@grapevine/shared/verifier/shown-message.ts';
 import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
 import { type Command, InvalidArgumentError, Option } from 'commander';
@@ -72,7 +72,7 @@ Examples:
     const { contentType, key, header, idempotencyKey } = options;
     const published = await client.call(publishedSchema, {
       method: 'POST',
-      path: `/mobile/v1/topics/${topicSegment(topic)}/messages${queryOf(options)}`,
+      path: `/mobile/v1/topics/${topicPathSegment(topic)}/messages${queryOf(options)}`,
       headers: idempotencyKey === undefined ? {} : { 'idempotency-key': headerValueOf(idempotencyKey) },
       body: { body, contentType, key, headers: header },
     });

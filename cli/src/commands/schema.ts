@@ -1,5 +1,5 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { topicSegment } from '@grapevine/shared/contracts/messages/topic-name.ts';
+import { topicPathSegment } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { gatewayFor } from '../calls/gateway-client.ts';
@@ -141,5 +141,5 @@ Example:
 }
 
 function pathOf(pattern: string): string {
-  return `/mobile/v1/schemas/${topicSegment(pattern)}`;
+  return `/mobile/v1/schemas/${topicPathSegment(pattern)}`;
 }

@@ -7,7 +7,7 @@ export interface Candidate {
 }
 
 /** The position of the cursor in a command line. */
-export interface Position {
+export interface CursorPosition {
   readonly command: Command;
   /** The option whose value is being typed. */
   readonly option: Option | undefined;
@@ -19,7 +19,7 @@ export interface Position {
  * Returns the position of the last of `words`, which can be empty or incomplete. `words` starts after the program's
  * name.
  */
-export function positionIn(program: Command, words: readonly string[]): Position {
+export function positionIn(program: Command, words: readonly string[]): CursorPosition {
   let command = program;
   let option: Option | undefined;
   let argumentsBefore = 0;
@@ -44,7 +44,7 @@ export function positionIn(program: Command, words: readonly string[]): Position
  * Returns the commands, options and values that can follow here and begin with `start`. Returns none for files and free
  * text.
  */
-export function candidatesAt({ command, option }: Position, start: string): Candidate[] {
+export function candidatesAt({ command, option }: CursorPosition, start: string): Candidate[] {
   const all =
     option !== undefined
       ? (option.argChoices ?? []).map((word) => ({ word, description: '' }))

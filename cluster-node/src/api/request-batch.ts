@@ -28,7 +28,7 @@ type BatchResponse = PublishBatchResponse['responses'][number];
 export type Run<Decoded> = readonly [Decoded, ...Decoded[]];
 
 /** The response to a request, or what was thrown for it. */
-export type Outcome = { readonly status: number; readonly body: object } | { readonly thrown: unknown };
+export type RequestOutcome = { readonly status: number; readonly body: object } | { readonly thrown: unknown };
 
 /** How a kind of request is served. */
 export interface BatchRoute<Request, Decoded> {
@@ -39,7 +39,7 @@ export interface BatchRoute<Request, Decoded> {
   /** Whether the next request of the same caller can join a run. Default: each is served by itself. */
   canJoin?(run: Run<Decoded>, next: Decoded): boolean;
   /** Resolves with the outcome of each request. A rejection applies to all. */
-  serve(identity: Identity, run: Run<Decoded>): Promise<readonly Outcome[]>;
+  serve(identity: Identity, run: Run<Decoded>): Promise<readonly RequestOutcome[]>;
 }
 
 interface PlacedRun<Decoded> {
@@ -59,7 +59,7 @@ export async function respondToEach<Request extends BatchedRequest, Decoded>(
   requests: readonly Request[],
 ): Promise<BatchResponse[]> {
   const startedMs = clock.monotonicMs();
-  const outcomes: Outcome[] = [];
+  const outcomes: RequestOutcome[] = [];
   const runs: PlacedRun<Decoded>[] = [];
   requests.forEach((request, i) => {
     try {

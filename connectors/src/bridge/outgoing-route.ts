@@ -19,7 +19,7 @@ import { reshapeJob } from '../expressions/reshape-job.ts';
 import { routeBackoff } from './backoff.ts';
 import { clusterName } from './cluster-name.ts';
 import { placeOfTopic, placesIn } from './path.ts';
-import type { Outcome, RouteMetrics } from './route-metrics.ts';
+import type { CopyOutcome, RouteMetrics } from './route-metrics.ts';
 import { RouteRun } from './route-run.ts';
 import { failing, type Health, type RouteState } from './route-state.ts';
 import { type Target, UnsupportedMessage } from './target.ts';
@@ -148,7 +148,7 @@ export class OutgoingRoute implements Stoppable {
     }
   }
 
-  async #copyOnce(job: Job, path: readonly string[], target: Target, signal: AbortSignal): Promise<Outcome> {
+  async #copyOnce(job: Job, path: readonly string[], target: Target, signal: AbortSignal): Promise<CopyOutcome> {
     const { evaluate } = this.#ports;
     if (await target.isAmong(path)) return 'returned';
     const copy = evaluate === undefined ? job : await reshapeJob(job, evaluate, signal);

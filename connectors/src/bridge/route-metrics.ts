@@ -1,6 +1,6 @@
 import { Counter, Gauge, type Registry } from 'prom-client';
 
-export type Outcome = 'copied' | 'rejected' | 'returned' | 'filtered';
+export type CopyOutcome = 'copied' | 'rejected' | 'returned' | 'filtered';
 
 /** What `/metrics` says about routes. */
 export class RouteMetrics {
@@ -31,7 +31,7 @@ export class RouteMetrics {
     });
   }
 
-  count(name: string, outcome: Outcome, messages = 1): void {
+  count(name: string, outcome: CopyOutcome, messages = 1): void {
     this.#messages.inc({ route: routeOf(name), outcome }, messages);
   }
 

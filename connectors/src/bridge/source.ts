@@ -1,7 +1,7 @@
 import type { Grapevine, Publication } from '@grapevine/client/connect.ts';
 
 /** Where a message is in its stream. */
-export interface Position {
+export interface SourcePosition {
   /** Such as a sequence number. A stream that has lost messages can give it to another one. */
   readonly position: string;
   /**
@@ -14,7 +14,7 @@ export interface Position {
 }
 
 /** A message as another system has it. */
-export interface SourceMessage extends Position {
+export interface SourceMessage extends SourcePosition {
   readonly mark: string;
   /** Names the message wherever and however often it is read, if the system has such names. At most 64 characters. */
   readonly id?: string;
@@ -30,7 +30,7 @@ export interface SourceMessage extends Position {
 }
 
 /** Everything up to this position was copied, from a stream whose name was `place` at that time. */
-export interface Copied extends Position {
+export interface Copied extends SourcePosition {
   readonly place: string;
 }
 
@@ -61,7 +61,7 @@ export interface Source {
   /** A name that no other stream has. */
   readonly place: string;
   /** The position before the first message. */
-  readonly start: Position;
+  readonly start: SourcePosition;
   /**
    * Whether the stream has lost what was copied from it, so that new messages can have the positions of copied ones.
    * All messages after `start` then count as new.
@@ -81,7 +81,7 @@ export interface Source {
    */
   readonly receiptOf?: (start: number, end: number) => Publication;
   /** Says that everything up to a position is in the cluster, so that the system need not keep it. */
-  acknowledge?(copied: Position): void;
+  acknowledge?(copied: SourcePosition): void;
   /** Ends a `next` that waits. */
   close(): Promise<void>;
 }

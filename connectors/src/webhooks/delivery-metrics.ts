@@ -1,5 +1,5 @@
 import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
-import type { Outcome } from './receiver.ts';
+import type { WebhookOutcome } from './receiver.ts';
 
 /** From a fast receiver in the same network to the longest timeout, in seconds. */
 const buckets = [0.01, 0.05, 0.1, 0.5, 1, 5, 10, 30, 60];
@@ -39,7 +39,7 @@ export class DeliveryMetrics {
     });
   }
 
-  record(endpoint: string, outcome: Outcome['kind'], durationMs: number): void {
+  record(endpoint: string, outcome: WebhookOutcome['kind'], durationMs: number): void {
     this.#attempts.inc({ endpoint, outcome });
     this.#seconds.observe({ endpoint }, durationMs / 1_000);
     this.setFailing(endpoint, outcome !== 'delivered');

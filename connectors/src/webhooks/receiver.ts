@@ -19,7 +19,7 @@ export interface Webhook {
   readonly contentType: string;
 }
 
-export type Outcome =
+export type WebhookOutcome =
   | { readonly kind: 'delivered' }
   /** The receiver wants no more webhooks. */
   | { readonly kind: 'gone' }
@@ -57,7 +57,7 @@ export class Receiver {
   }
 
   /** Sends a webhook once. Never throws; `signal` ends the request. */
-  async send(webhook: Webhook, nowMs: number, signal: AbortSignal): Promise<Outcome> {
+  async send(webhook: Webhook, nowMs: number, signal: AbortSignal): Promise<WebhookOutcome> {
     const { url, secrets, timeoutMs } = this.#config;
     const { id, topic, text, contentType } = webhook;
     const timeout = AbortSignal.timeout(timeoutMs);
@@ -99,7 +99,7 @@ export class Receiver {
   }
 }
 
-function outcomeOf({ status, headers }: StreamedResponse, nowMs: number, url: string): Outcome {
+function outcomeOf({ status, headers }: StreamedResponse, nowMs: number, url: string): WebhookOutcome {
   if (status >= 200 && status < 300) return { kind: 'delivered' };
   if (status === 410) return { kind: 'gone' };
   const { location } = headers;

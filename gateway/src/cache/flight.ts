@@ -2,7 +2,7 @@ import type { StoredResponse } from './stored-response.ts';
 import { type HeaderReader, type Selection, selects } from './vary.ts';
 
 /** The result for the requests that wait: a response, or the reason why each must send its own request. */
-export type Outcome = StoredResponse | 'unshared' | 'failed';
+export type FlightOutcome = StoredResponse | 'unshared' | 'failed';
 
 /** One request to an upstream, whose response is shared with identical requests that arrive meanwhile. */
 export class Flight {
@@ -15,9 +15,9 @@ export class Flight {
    * Whether the resource has changed since the request was sent. The response was correct then, but must not be stored.
    */
   invalidated = false;
-  readonly outcome: Promise<Outcome>;
+  readonly outcome: Promise<FlightOutcome>;
   readonly #timeoutMs: number;
-  #settle: (outcome: Outcome) => void = () => {};
+  #settle: (outcome: FlightOutcome) => void = () => {};
   #timeout: Promise<'late'> | undefined = undefined;
   #timer: NodeJS.Timeout | undefined = undefined;
   #waiting = 0;
@@ -64,7 +64,7 @@ export class Flight {
   }
 
   /** Resolves to the outcome, or to `late` after the timeout. */
-  wait(): Promise<Outcome | 'late'> {
+  wait(): Promise<FlightOutcome | 'late'> {
     // All waiting requests share one timer: the first of them has waited longest.
     this.#timeout ??= new Promise((resolve) => {
       this.#timer = setTimeout(() => resolve('late'), this.#timeoutMs);
@@ -72,7 +72,7 @@ export class Flight {
     return Promise.race([this.outcome, this.#timeout]);
   }
 
-  settle(outcome: Outcome): void {
+  settle(outcome: FlightOutcome): void {
     clearTimeout(this.#timer);
     this.#settle(outcome);
   }

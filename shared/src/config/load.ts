@@ -3,7 +3,7 @@ import { isMap, isNode, isScalar, isSeq } from 'yaml';
 import type { z } from 'zod';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { decodeText } from '../files/decode-text.ts';
-import { type Position, parseYaml } from '../files/parse-yaml.ts';
+import { parseYaml, type TextPosition } from '../files/parse-yaml.ts';
 import { type ExpressionProblem, expressionProblems } from './expression-problems.ts';
 import { parseWritten } from './parse-written.ts';
 import { type Config, configSchema } from './schema.ts';
@@ -78,7 +78,7 @@ export interface CheckedConfig {
 export function checkConfig(sources: ConfigSources): CheckedConfig {
   const text = sources.text ?? readSource(sources.file);
   const yaml = parseYaml(text, idOptions);
-  const inFile = ({ line, column }: Position): string => `${sources.file}:${line}:${column}`;
+  const inFile = ({ line, column }: TextPosition): string => `${sources.file}:${line}:${column}`;
   const at = (offset: number): string => inFile(yaml.positionOf(offset));
   if (yaml.problems.length > 0) {
     return { text, problems: yaml.problems.map((problem) => ({ place: inFile(problem), message: problem.message })) };

@@ -10,12 +10,12 @@ import {
   type YAMLError,
 } from 'yaml';
 
-export interface Position {
+export interface TextPosition {
   readonly line: number;
   readonly column: number;
 }
 
-export interface YamlProblem extends Position {
+export interface YamlProblem extends TextPosition {
   readonly message: string;
 }
 
@@ -24,7 +24,7 @@ export interface ParsedYaml {
   readonly value: unknown;
   readonly problems: readonly YamlProblem[];
   readonly document: Document;
-  positionOf(offset: number): Position;
+  positionOf(offset: number): TextPosition;
 }
 
 interface Mistake {
@@ -54,7 +54,7 @@ export function parseYaml(text: string, textKeys: readonly string[] = []): Parse
     resolveKnownTags: false,
   } as const;
   const document = parseDocument(text, { ...options, lineCounter });
-  const positionOf = (offset: number): Position => {
+  const positionOf = (offset: number): TextPosition => {
     const { line, col } = lineCounter.linePos(offset);
     return { line, column: col };
   };

@@ -1,6 +1,6 @@
 import { ApolloClient, ApolloLink, CombinedGraphQLErrors, gql, HttpLink, InMemoryCache } from '@apollo/client';
 import { GraphQLWsLink } from '@apollo/client/link/subscriptions';
-import { codesOf, type LibrarySetup, type Outcome } from './library.ts';
+import { codesOf, type LibrarySetup, type OperationOutcome } from './library.ts';
 import { webSocketClient } from './web-socket.ts';
 
 /** Version 4. Queries and mutations by HTTP, subscriptions over one WebSocket. */
@@ -14,7 +14,7 @@ export const apolloClient: LibrarySetup = (cluster) => {
     cache: new InMemoryCache(),
     link: ApolloLink.split(({ operationType }) => operationType === 'subscription', new GraphQLWsLink(socket), http),
   });
-  const outcome = ({ data, error }: { data?: unknown; error?: unknown }): Outcome => {
+  const outcome = ({ data, error }: { data?: unknown; error?: unknown }): OperationOutcome => {
     if (error !== undefined && !CombinedGraphQLErrors.is(error)) throw error;
     return { data, codes: codesOf(error?.errors) };
   };

@@ -3,14 +3,14 @@ import type { Cluster } from '../cluster.ts';
 export type Variables = Record<string, string | undefined>;
 
 /** The result of an operation, as every library reports it. */
-export interface Outcome {
+export interface OperationOutcome {
   readonly data: unknown;
   /** The error codes that an application sees. */
   readonly codes: readonly unknown[];
 }
 
 export interface Observer {
-  readonly next: (outcome: Outcome) => void;
+  readonly next: (outcome: OperationOutcome) => void;
   /** Called when the subscription ends: it is complete, or its connection is lost. */
   readonly ended: () => void;
 }
@@ -19,7 +19,7 @@ export interface Observer {
 export interface Library {
   readonly name: string;
   /** Runs a query or mutation. */
-  run(kind: 'query' | 'mutation', document: string, variables: Variables): Promise<Outcome>;
+  run(kind: 'query' | 'mutation', document: string, variables: Variables): Promise<OperationOutcome>;
   /** Returns a function that unsubscribes. */
   subscribe(document: string, variables: Variables, observer: Observer): () => void;
   dispose(): void;
@@ -31,7 +31,7 @@ interface ErrorLike {
   readonly extensions?: Readonly<Record<string, unknown>> | undefined;
 }
 
-export function outcomeOf(result: { data?: unknown; errors?: readonly ErrorLike[] | undefined }): Outcome {
+export function outcomeOf(result: { data?: unknown; errors?: readonly ErrorLike[] | undefined }): OperationOutcome {
   return { data: result.data, codes: codesOf(result.errors) };
 }
 

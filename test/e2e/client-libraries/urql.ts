@@ -1,5 +1,5 @@
 import { type AnyVariables, Client, cacheExchange, fetchExchange, type OperationResult } from '@urql/core';
-import { codesOf, type LibrarySetup, type Outcome } from './library.ts';
+import { codesOf, type LibrarySetup, type OperationOutcome } from './library.ts';
 
 /** Receives subscriptions as event streams with `fetch`. */
 export const urql: LibrarySetup = ({ gateway, tokens }) => {
@@ -11,7 +11,7 @@ export const urql: LibrarySetup = ({ gateway, tokens }) => {
     preferGetMethod: false,
     requestPolicy: 'network-only',
   });
-  const outcome = ({ data, error }: OperationResult<unknown, AnyVariables>): Outcome => {
+  const outcome = ({ data, error }: OperationResult<unknown, AnyVariables>): OperationOutcome => {
     if (error?.networkError !== undefined) throw error.networkError;
     return { data, codes: codesOf(error?.graphQLErrors) };
   };

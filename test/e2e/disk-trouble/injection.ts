@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 /**
  * The injected result of a system call, in the syntax of `strace --inject`: `error=EIO`, or a delay in microseconds.
  */
-export type Outcome = 'error=EIO' | `delay_enter=${number}`;
+export type InjectedResult = 'error=EIO' | `delay_enter=${number}`;
 
 /** Injects results into a running process's system calls until it is disposed of. */
 export class Injection implements AsyncDisposable {
@@ -19,7 +19,7 @@ export class Injection implements AsyncDisposable {
   static async begin(
     pid: number,
     calls: readonly string[],
-    outcome: Outcome,
+    outcome: InjectedResult,
     paths: readonly string[] = [],
   ): Promise<Injection> {
     const list = calls.join();

@@ -1,6 +1,6 @@
 import type {
   Delivery,
-  Outcome,
+  DeliveryOutcome,
   QueueEffect,
   QueueEvent,
   Settlement,
@@ -132,7 +132,7 @@ export class QueueWorkers {
     });
   }
 
-  #finish(group: SimGroup, node: QueueNode, delivery: Delivery, outcome: Outcome, attempts = 20): void {
+  #finish(group: SimGroup, node: QueueNode, delivery: Delivery, outcome: DeliveryOutcome, attempts = 20): void {
     this.#stopped(group, delivery);
     // Each run of a job returns something else.
     const result = JSON.stringify(delivery.token);
@@ -152,7 +152,7 @@ export class QueueWorkers {
     this.#world.changeCheckers.get(name)?.stopped(delivery);
   }
 
-  #outcome(): Outcome {
+  #outcome(): DeliveryOutcome {
     const chance = this.#random.float();
     if (chance < 0.08 && !this.#world.isCalm)
       return { kind: 'retry', reason: 'failed', delayMs: this.#random.below(500), isPostponed: chance < 0.03 };

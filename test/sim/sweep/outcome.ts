@@ -4,7 +4,7 @@ import type { Plan } from '../plan/plan.ts';
 import { runPlan } from '../run-plan.ts';
 
 /** The result of one run, as plain data that can be sent between threads. */
-export interface Outcome {
+export interface RunOutcome {
   /** Undefined when every guarantee was kept. */
   readonly failure: Failure | undefined;
   /** How often each situation was reached. */
@@ -23,7 +23,7 @@ export interface Failure {
 }
 
 /** Runs a plan to its end or to the first broken guarantee. Never throws. */
-export async function outcomeOf(plan: Plan): Promise<Outcome> {
+export async function outcomeOf(plan: Plan): Promise<RunOutcome> {
   const { world, convergenceMs, messages, error } = await runPlan(plan);
   return {
     failure: error === undefined ? undefined : failureOf(error),

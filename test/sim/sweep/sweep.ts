@@ -2,7 +2,7 @@ import { Worker } from 'node:worker_threads';
 import type { SetFullCounts } from '../check/set-full.ts';
 import { situations } from '../check/situations.ts';
 import type { PlanOverrides } from '../plan/draw-plan.ts';
-import type { Failure, Outcome } from './outcome.ts';
+import type { Failure, RunOutcome } from './outcome.ts';
 
 /** A message to a worker. */
 export interface SeedTask {
@@ -13,7 +13,7 @@ export interface SeedTask {
 /** A message from a worker. */
 export interface SeedOutcome {
   readonly seed: number;
-  readonly outcome: Outcome;
+  readonly outcome: RunOutcome;
 }
 
 export interface SweepOptions {
@@ -96,7 +96,7 @@ class Tally implements SweepSummary {
     this.count = count;
   }
 
-  add(seed: number, outcome: Outcome): void {
+  add(seed: number, outcome: RunOutcome): void {
     this.done++;
     this.acknowledged += outcome.acknowledged;
     if (outcome.messages !== undefined) this.messages = added(this.messages, outcome.messages);

@@ -7,12 +7,12 @@ import { useMay } from '../api/permissions.ts';
 import { cancelSchema, type JobStatus, jobSchema } from '../api/queues.ts';
 import { usePolledQuery, useQuery } from '../api/use-query.ts';
 import { count, dateAndTime, printable } from '../format.ts';
+import { ActionOutcome } from '../parts/action-outcome.tsx';
 import { Badge } from '../parts/badge.tsx';
 import { Body } from '../parts/body.tsx';
 import { ConfirmedAction } from '../parts/confirmed-action.tsx';
 import { type Fact, Facts } from '../parts/facts.tsx';
 import { IfReadable } from '../parts/if-readable.tsx';
-import { Outcome } from '../parts/outcome.tsx';
 import { Problem } from '../parts/problem.tsx';
 import { DeadJob } from '../parts/queues/dead-job.tsx';
 import { WaitingReason } from '../parts/queues/waiting-reason.tsx';
@@ -52,7 +52,7 @@ export function JobPage({ group, id }: JobPageProps) {
           {job !== undefined && <Badge tone={tones[job.state] ?? 'waiting'} words={job.state} />}
         </h1>
         <Problem problem={problem ?? (job?.state === 'erased' ? undefined : stored.problem)} />
-        <Outcome text={outcome} />
+        <ActionOutcome text={outcome} />
         {job === undefined && problem === undefined && <p class="note">Loading…</p>}
         {job !== undefined && <Facts facts={factsOf(group, job, message)} />}
         {(job?.state === 'waiting' || job?.state === 'running') && may('queues:work', group) && (

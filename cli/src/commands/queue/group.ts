@@ -1,5 +1,5 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { topicSegment } from '@grapevine/shared/contracts/messages/topic-name.ts';
+import { topicPathSegment } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { z } from 'zod';
 import type { GatewayClient } from '../../calls/gateway-client.ts';
 import { CommandError } from '../../command-error.ts';
@@ -32,7 +32,7 @@ export type Group = z.infer<typeof groupSchema>;
 const listSchema = z.object({ items: z.array(groupSchema), next: z.string().nullable() });
 
 export function pathOf(group: string): string {
-  return `/mobile/v1/queues/${topicSegment(group)}`;
+  return `/mobile/v1/queues/${topicPathSegment(group)}`;
 }
 
 /** How a group delivers, in one line. */

@@ -1,6 +1,6 @@
 import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
-import { requireTopicName, topicSegment } from '@grapevine/shared/contracts/messages/topic-name.ts';
+import { requireTopicName, topicPathSegment } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { keepResultHeader } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
@@ -62,7 +62,7 @@ Example:
     const body = text === '-' ? await readBody('-', context) : text;
     const client = await gatewayFor(context, options);
     const message = { body, key, contentType, headers: { [keepResultHeader]: 'true' } };
-    const path = `/mobile/v1/topics/${topicSegment(topic)}/messages`;
+    const path = `/mobile/v1/topics/${topicPathSegment(topic)}/messages`;
     const { id } = await client.post(z.object({ id: z.string() }), path, message);
     if (options.wait !== true) return void context.stdout.write(`${id}\n`);
     // With the id, the user can continue to wait after a failure.

@@ -5,7 +5,13 @@ import { groupNameSchema, type SettleRequest } from '@grapevine/shared/contracts
 import { type Identity, requireScope } from '@grapevine/shared/identity/identity.ts';
 import { z } from 'zod';
 import type { QueueService } from '../../queues/driver/queue-service.ts';
-import { type BatchRoute, type Outcome, type RequestBatchOptions, type Run, respondToEach } from '../request-batch.ts';
+import {
+  type BatchRoute,
+  type RequestBatchOptions,
+  type RequestOutcome,
+  type Run,
+  respondToEach,
+} from '../request-batch.ts';
 import { type Sender, workFor } from './leasing.ts';
 import { requireGroupAccess } from './queue-access.ts';
 
@@ -50,7 +56,7 @@ async function workForAll(
   identity: Identity,
   run: Run<SingleWork>,
   sender: Sender,
-): Promise<Outcome[]> {
+): Promise<RequestOutcome[]> {
   const [{ group }] = run;
   requireGroupAccess(identity, group, await queues.topicsOf(group));
   const settlements = run.flatMap((work) => work.settlements);

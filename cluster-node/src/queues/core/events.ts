@@ -17,7 +17,7 @@ export interface Delivery extends Place {
 export type Receipt = Pick<Delivery, 'origin' | 'seq' | 'token' | 'attempt' | 'runMs'>;
 
 /** What a worker reports about a delivery. */
-export type Outcome =
+export type DeliveryOutcome =
   /** `result` is JSON. */
   | { readonly kind: 'done'; readonly result?: string | undefined }
   /** `delayMs` replaces the usual delay. With `isPostponed`, this attempt does not count. */
@@ -41,7 +41,7 @@ export type Outcome =
 
 export interface Settlement {
   readonly receipt: Receipt;
-  readonly outcome: Outcome;
+  readonly outcome: DeliveryOutcome;
 }
 
 /**

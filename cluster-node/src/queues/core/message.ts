@@ -7,7 +7,7 @@ import type { Place, Token } from './records/records.ts';
 export type Priority = 0 | 1 | 2;
 
 /** What the queue needs to know of a stored message. Its body stays on disk. */
-export interface Position extends Place {
+export interface MessagePosition extends Place {
   /** Its place in topic order. */
   readonly hlc: bigint;
   readonly key: string | undefined;
@@ -52,13 +52,13 @@ export interface MessageReader {
     limit: number,
     settledUntil: (place: Place) => number,
     filter?: MessageFilter,
-  ): { readonly positions: readonly Position[]; readonly reached: Vector };
+  ): { readonly positions: readonly MessagePosition[]; readonly reached: Vector };
   /** The first time of a repetition after a wall-clock time; infinite if there is none. */
   nextRunMs(repetition: Repetition, afterMs: number): number;
   /** For each log, the number of first entries that were written before a wall-clock time. */
   before(wallMs: number): Vector;
   /** Returns the message at a position, if there is one of these topics. A damaged one may be of any topic. */
-  find(topics: readonly string[], place: Place, filter?: MessageFilter): Position | undefined;
+  find(topics: readonly string[], place: Place, filter?: MessageFilter): MessagePosition | undefined;
 }
 
 export interface Lease {
@@ -90,7 +90,7 @@ export type MessageState = 'waiting' | 'leased' | 'deciding' | 'gone';
 
 /** An unsettled message in the owner's memory. */
 export interface Message {
-  readonly position: Position;
+  readonly position: MessagePosition;
   readonly lane: Lane;
   state: MessageState;
   /** Wall-clock time before which it is not delivered. It identifies one run of a repeated message. */

@@ -3,7 +3,7 @@ import type { Vector } from '@grapevine/shared/contracts/positions/consistency-t
 import { nextRunMs, type Repetition } from '@grapevine/shared/contracts/queues/repetition.ts';
 import { isSkippedBy } from './groups/job-filter.ts';
 import type { JobResult, ResultReader } from './jobs/job-result.ts';
-import type { MessageReader, Position, Priority } from './message.ts';
+import type { MessagePosition, MessageReader, Priority } from './message.ts';
 import type { Place, PlacedRecord, QueueRecord } from './records/records.ts';
 
 export interface SimMessage {
@@ -94,7 +94,7 @@ export class QueueDisk implements MessageReader, ResultReader {
   }
 
   read(...[topics, after, limit, , filter]: Parameters<MessageReader['read']>): ReturnType<MessageReader['read']> {
-    const unread: Position[] = [];
+    const unread: MessagePosition[] = [];
     for (const [origin, log] of this.#logs) {
       for (let seq = after.get(origin) ?? 0; seq < log.length; seq++) {
         const position = this.find(topics, { origin, seq }, filter);
@@ -128,7 +128,7 @@ export class QueueDisk implements MessageReader, ResultReader {
     return new Map(Array.from(this.#logs, ([origin, log]) => [origin, log.findLastIndex(isEarlier) + 1]));
   }
 
-  find(topics: readonly string[], { origin, seq }: Place, filter?: MessageFilter): Position | undefined {
+  find(topics: readonly string[], { origin, seq }: Place, filter?: MessageFilter): MessagePosition | undefined {
     const log = this.#logs.get(origin) ?? [];
     const isOurs = (entry: SimEntry | undefined): entry is SimMessage =>
       entry?.kind === 'message' && topics.includes(entry.topic);

@@ -1,6 +1,6 @@
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import type { Now } from '../../replication/core/ports.ts';
-import type { DeadLetter, Delivery, Outcome, QueueEffect, QueueEvent, SettlementResult } from './events.ts';
+import type { DeadLetter, Delivery, DeliveryOutcome, QueueEffect, QueueEvent, SettlementResult } from './events.ts';
 import { entryOf, QueueDisk, type SimEntry, type SimMessage } from './queue-disk.fixture.ts';
 import { Queues } from './queues.ts';
 import type { GroupRules } from './records/records.ts';
@@ -88,7 +88,7 @@ export class SingleNode {
     return deliveries.length === 0 ? [] : [...deliveries, ...this.leaseAll(group)];
   }
 
-  settle(receipt: Delivery, outcome: Outcome = { kind: 'done' }, group = 'jobs'): SettlementResult | undefined {
+  settle(receipt: Delivery, outcome: DeliveryOutcome = { kind: 'done' }, group = 'jobs'): SettlementResult | undefined {
     const ticket = this.nextTicket();
     const response = this.request({ type: 'settle', ticket, group, settlements: [{ receipt, outcome }] });
     return response?.type === 'settled' ? response.results[0] : undefined;

@@ -4,7 +4,7 @@ import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { seqKey } from '../../storage/store/keys.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
-import type { Position } from '../core/message.ts';
+import type { MessagePosition } from '../core/message.ts';
 import { MessagePositions } from './message-positions.ts';
 import { RecentMessages } from './recent-messages.ts';
 
@@ -21,7 +21,7 @@ await store.log.commit([b.segment([other, jobs, other]), b.segment([other, jobs]
 await store.log.commit([a.segment([other, { ...jobs, key: 'k' }], startHlc + 2_000n)]);
 
 /** The range of its log that each message covers. */
-function rangesOf(positions: readonly Position[]): string[] {
+function rangesOf(positions: readonly MessagePosition[]): string[] {
   return positions.map(({ origin, from, seq }) => `${origin === a.id ? 'a' : 'b'} ${from}-${seq}`);
 }
 
@@ -49,7 +49,7 @@ describe('the messages of a group', () => {
 
   it('are the same when they are read in parts', () => {
     const all = messages.read(['jobs', 'more'], new Map(), 100, ({ seq }) => seq).positions;
-    const parts: Position[] = [];
+    const parts: MessagePosition[] = [];
     let after: ReadonlyMap<string, number> = new Map();
     for (let read = 0; read < 5; read++) {
       const part = messages.read(['jobs', 'more'], after, 2, ({ seq }) => seq);

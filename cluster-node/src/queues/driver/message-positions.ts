@@ -18,7 +18,7 @@ import { segmentAt } from '../../storage/store/stored-log.ts';
 import { isHidden } from '../../storage/views/duplicates.ts';
 import { compareMessages, type PostedMessage, type TopicPlace, walkBackward } from '../../storage/views/postings.ts';
 import { isSkippedBy } from '../core/groups/job-filter.ts';
-import type { MessageReader, Position } from '../core/message.ts';
+import type { MessagePosition, MessageReader } from '../core/message.ts';
 import type { Place } from '../core/records/records.ts';
 import type { RecentMessages } from './recent-messages.ts';
 import { entriesBefore, startAfter, topicAmong, walkUnsettled } from './topic-walk.ts';
@@ -28,7 +28,7 @@ export type EntryReader = (origin: string, firstSeq: number, seq: number) => Loc
 
 /**
  * Messages to look at, backwards, for the one before in the same log. Further back it would cost more than the range
- * that it saves: see `Position.from`.
+ * that it saves: see `MessagePosition.from`.
  */
 const maxLookBack = 4_096;
 
@@ -62,7 +62,7 @@ export class MessagePositions implements MessageReader {
     const sizes = new Map(readHeads(this.#reader).map(({ head }) => [head.origin, head.size]));
     const isUnread = ({ origin, seq }: Place): boolean => seq >= (after.get(origin) ?? 0);
     const start = startAfter(this.#reader, after);
-    const positions: Position[] = [];
+    const positions: MessagePosition[] = [];
     if (start === undefined) return { positions, reached: after };
     /** For each log, the entry after the last message of the topics. */
     const next = new Map<string, number>();
@@ -91,7 +91,7 @@ export class MessagePositions implements MessageReader {
     return new Map(heads.map(({ origin, size }) => [origin, entriesBefore(this.#reader, origin, size, hlc) ?? 0]));
   }
 
-  find(topics: readonly string[], { origin, seq }: Place, filter?: MessageFilter): Position | undefined {
+  find(topics: readonly string[], { origin, seq }: Place, filter?: MessageFilter): MessagePosition | undefined {
     const segment = this.#orDamaged(() => segmentAt(this.#reader, origin, seq));
     if (segment === 'damaged') return damagedAt({ origin, seq, hlc: 0n }, seq);
     if (segment === undefined) return undefined;
@@ -109,7 +109,7 @@ export class MessagePositions implements MessageReader {
     const recent = this.#recent.since(topics, after);
     if (recent === undefined) return undefined;
     const { messages, reached, next } = recent;
-    const positions: Position[] = [];
+    const positions: MessagePosition[] = [];
     for (const entry of messages.map((message) => message.entry).sort(compareMessages)) {
       const { origin, seq, idempotencyKey } = entry;
       // The read from the disk may have found messages that were reported only after it.
@@ -133,7 +133,7 @@ export class MessagePositions implements MessageReader {
     message: PostedMessage,
     from: number | undefined,
     filter: MessageFilter | undefined,
-  ): Position | undefined {
+  ): MessagePosition | undefined {
     const { origin, seq, firstSeq } = message;
     const entry = this.#orDamaged(() => this.#entry(origin, firstSeq, seq));
     if (entry === undefined) return undefined;
@@ -151,7 +151,7 @@ export class MessagePositions implements MessageReader {
     }
   }
 
-  #describe(entry: LocalEntry, from: number, filter: MessageFilter | undefined): Position {
+  #describe(entry: LocalEntry, from: number, filter: MessageFilter | undefined): MessagePosition {
     const { origin, seq, hlc, headers } = entry;
     const isSkipped = isSkippedBy(filter, entry);
     if (Object.keys(headers).length === 0) {
@@ -189,7 +189,7 @@ export class MessagePositions implements MessageReader {
   }
 
   /** Covers every message before `next`, the first one that was not returned. It may leave out some of the entries. */
-  #reached(after: Vector, positions: readonly Position[], { hlc }: PostedMessage): Vector {
+  #reached(after: Vector, positions: readonly MessagePosition[], { hlc }: PostedMessage): Vector {
     const reached = new Map(after);
     const advance = (origin: string, size: number): void => {
       if (size > (reached.get(origin) ?? 0)) reached.set(origin, size);
@@ -222,6 +222,6 @@ export class MessagePositions implements MessageReader {
   }
 }
 
-function damagedAt({ origin, seq, hlc }: TopicPlace, from: number): Position {
+function damagedAt({ origin, seq, hlc }: TopicPlace, from: number): MessagePosition {
   return { origin, seq, hlc, key: undefined, priority: 1, deliverAtMs: 0, from, isDamaged: true };
 }

@@ -25,7 +25,7 @@ import type { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { messageJson } from '../../storage/views/message-json.ts';
 import type { CompleteEntry } from '../../storage/views/stored-entry.ts';
-import type { Delivery, Outcome } from '../core/events.ts';
+import type { Delivery, DeliveryOutcome } from '../core/events.ts';
 import { keyInGroup } from '../core/groups/key-in-group.ts';
 import type { JobQuery, JobState } from '../core/jobs/job-states.ts';
 import type { GroupRules } from '../core/records/records.ts';
@@ -244,7 +244,7 @@ export class WorkerRequests implements QueueService {
       stored === undefined ||
       (stored !== 'damaged' && runMs !== undefined && isGone(this.#parts, group, delivery, runMs));
     if (hasEnded || stored === 'damaged') {
-      const outcome: Outcome = { kind: hasEnded ? 'gone' : 'unreadable' };
+      const outcome: DeliveryOutcome = { kind: hasEnded ? 'gone' : 'unreadable' };
       void this.#parts.driver.request({ type: 'settle', group, settlements: [{ receipt: delivery, outcome }] });
       return undefined;
     }
@@ -266,7 +266,7 @@ function jobMessage(stored: CompleteEntry, rules: GroupRules | undefined, runMs:
   return { ...message, key, headers: { ...message.headers, [runHeader]: new Date(runMs).toISOString() } };
 }
 
-function outcomeOf(settlement: SettleRequest['settlements'][number]): Outcome {
+function outcomeOf(settlement: SettleRequest['settlements'][number]): DeliveryOutcome {
   if (settlement.outcome === 'done') return { kind: 'done', result: settlement.result };
   if (settlement.outcome === 'release') return { kind: 'release' };
   const { outcome: kind, reason } = settlement;

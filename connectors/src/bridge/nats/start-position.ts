@@ -1,5 +1,5 @@
 import type { StreamInfo } from '@nats-io/jetstream';
-import type { Copied, Position, Source, Start } from '../source.ts';
+import type { Copied, Source, SourcePosition, Start } from '../source.ts';
 import { type NatsStream, nanosOf, placeOf, placePrefix } from './nats-stream.ts';
 
 type Beginning = Pick<Source, 'start' | 'isRenumbered'>;
@@ -31,7 +31,7 @@ async function resume({ place, position, mark }: Copied, stream: NatsStream, inf
   return { start: { ...start, mark: start.mark ?? mark }, isRenumbered: seq < copied };
 }
 
-async function positionAt(seq: number, stream: NatsStream): Promise<Position> {
+async function positionAt(seq: number, stream: NatsStream): Promise<SourcePosition> {
   const message = await stream.messageAt(seq);
   return { position: String(seq), mark: message && String(nanosOf(message.timestamp)) };
 }

@@ -3,7 +3,7 @@ import type { Publication } from '@grapevine/client/connect.ts';
 import type { OutboxConfig } from '@grapevine/shared/config/outbox-schema.ts';
 import { pause } from '@grapevine/shared/resilience/pause.ts';
 import pg from 'pg';
-import type { Delay, Position, ReceiptTopic, Source, SourceMessage, Start } from '../source.ts';
+import type { Delay, ReceiptTopic, Source, SourceMessage, SourcePosition, Start } from '../source.ts';
 import { type Anchors, anchorOf, anchorsSchema, furthest, nextAnchor } from './anchors.ts';
 import { findPublished, type Known } from './find-published.ts';
 import { messageOf, type OutboxRow } from './outbox-row.ts';
@@ -38,7 +38,7 @@ const pooledPollMs = 500;
 const compareMs = 1_000;
 
 /** The position before all rows. Positions are `TURN:ID`. */
-const beginning: Position = { position: '0:0', anchors: [] };
+const beginning: SourcePosition = { position: '0:0', anchors: [] };
 
 /** Reads the rows of an outbox table that have no receipt, in order. */
 export class OutboxSource implements Source {
@@ -115,7 +115,7 @@ export class OutboxSource implements Source {
     return this.#receipts.draft(this.#count - this.#batch.length + end, part[0]?.before ?? [], rows);
   };
 
-  acknowledge({ anchors }: Position): void {
+  acknowledge({ anchors }: SourcePosition): void {
     this.#copied = anchorsSchema.parse(anchors);
   }
 

@@ -2,7 +2,7 @@
  * Release 0.3.0 saves only `TURN:ID` and a mark of that row. It reads the rows of other servers first, in the order of
  * their ids, with the turn 0.
  */
-import type { Position } from '../source.ts';
+import type { SourcePosition } from '../source.ts';
 import { type Anchor, bigintText, hashOfRow } from './anchors.ts';
 import type { Known } from './find-published.ts';
 import type { PostgresConnection } from './postgres-connection.ts';
@@ -21,7 +21,7 @@ const maxDistance = 10_000;
 export async function anchorsAt(
   connection: PostgresConnection,
   table: string,
-  { position, mark }: Position,
+  { position, mark }: SourcePosition,
 ): Promise<Known> {
   const [turn, id] = position.split(':').map((part) => bigintText.parse(part));
   if (position === '0:0') return { anchors: [] };

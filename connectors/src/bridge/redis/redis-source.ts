@@ -1,5 +1,5 @@
 import type { RedisStreamConfig } from '@grapevine/shared/config/schema.ts';
-import { maxBatch, type Position, type Source, type SourceMessage, type Start } from '../source.ts';
+import { maxBatch, type Source, type SourceMessage, type SourcePosition, type Start } from '../source.ts';
 import { contentOf } from './fields.ts';
 import { RedisConnection } from './redis-connection.ts';
 import { beginning, entriesAfter, idBefore, idsOf, markAt, orderOf } from './stream-entries.ts';
@@ -17,11 +17,11 @@ type Beginning = Pick<Source, 'start' | 'isRenumbered'>;
 /** Reads a stream of Redis in order. */
 export class RedisSource implements Source {
   readonly place: string;
-  readonly start: Position;
+  readonly start: SourcePosition;
   readonly isRenumbered: boolean;
   readonly #connection: RedisConnection;
   readonly #waitMs: number;
-  #last: Position;
+  #last: SourcePosition;
 
   private constructor(connection: RedisConnection, waitMs: number, place: string, { start, isRenumbered }: Beginning) {
     this.place = place;
@@ -91,7 +91,7 @@ async function beginningOf(connection: RedisConnection, place: string, start: St
  * Whether the stream no longer continues from a position. Trimming it or deleting single entries changes nothing about
  * that.
  */
-async function hasLost(connection: RedisConnection, { position, mark }: Position): Promise<boolean> {
+async function hasLost(connection: RedisConnection, { position, mark }: SourcePosition): Promise<boolean> {
   if (position === beginning) return false;
   const found = await markAt(connection, position);
   if (found !== undefined) return mark !== undefined && found !== mark;

@@ -1,12 +1,12 @@
 /** Reads the entries of a stream, with commands that a user who may only read has. */
 import { createHash } from 'node:crypto';
-import type { Position } from '../source.ts';
+import type { SourcePosition } from '../source.ts';
 import type { RedisConnection } from './redis-connection.ts';
 
 /** The id before all entries. */
 export const beginning = '0-0';
 
-export interface Entry extends Position {
+export interface Entry extends SourcePosition {
   readonly mark: string;
   /** Names and values alternate. */
   readonly fields: readonly Buffer[];

@@ -19,12 +19,12 @@ export function requireTopicName(name: string): string {
  * A topic as one decoded path segment. URL parsers remove the segments `.` and `..`, even if they are percent-encoded,
  * so the topics with these names get a tilde in front, which topic names cannot contain.
  */
-export const topicSegmentSchema = z
+export const topicPathSegmentSchema = z
   .string()
   .regex(topicNameOr('dots'), expected(`${topicRule}, or ~. and ~.. for the topics . and ..`));
 
 /** Returns the percent-encoded path segment of a topic or pattern. */
-export function topicSegment(name: string): string {
+export function topicPathSegment(name: string): string {
   return name === '.' || name === '..' ? `~${name}` : encodeURIComponent(name);
 }
 

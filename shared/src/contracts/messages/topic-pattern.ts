@@ -8,7 +8,7 @@ const topicPattern = topicNameOr('prefix');
 /** Selects topics: a topic name, or a prefix followed by `*`. `*` alone matches every topic. */
 export const topicPatternSchema = z.string().regex(topicPattern, expected('a topic name, or a prefix followed by *'));
 
-/** A pattern as one decoded path segment; see `topicSegmentSchema`. */
+/** A pattern as one decoded path segment; see `topicPathSegmentSchema`. */
 export const patternSegmentSchema = z.string().regex(topicNameOr('prefix', 'dots'));
 
 /** Returns `text` if it is a topic name or a pattern. Throws `INVALID_TOPIC` otherwise. */

@@ -63,13 +63,13 @@ export function RepairDialog({ onClose, ...chosen }: RepairDialogProps) {
       </p>
       <Problem problem={problem} />
       {plan === undefined && problem === undefined && <p class="note">Checking what {node} would change…</p>}
-      {plan !== undefined && report === undefined && <Outcome report={plan} />}
+      {plan !== undefined && report === undefined && <RepairOutcome report={plan} />}
       {report !== undefined && (
         <div role="status">
           <p class="outcome" data-tone={adopted ? 'equal' : 'unreachable'}>
             {adopted ? `Done: ${node} has the history of ${keep} now.` : `${node} has kept its own history.`}
           </p>
-          <Outcome report={report} />
+          <RepairOutcome report={report} />
         </div>
       )}
       <div class="actions">
@@ -87,7 +87,7 @@ export function RepairDialog({ onClose, ...chosen }: RepairDialogProps) {
 }
 
 /** Lists the replaced entries, and the remaining damage with its reason. */
-function Outcome({ report }: { readonly report: RepairReport }) {
+function RepairOutcome({ report }: { readonly report: RepairReport }) {
   return (
     <ul class="set-aside">
       {report.origins.flatMap(({ origin, left }) =>

@@ -5,7 +5,7 @@ import { type Message, pageSchema } from '../../api/messages.ts';
 import { jobSchema } from '../../api/queues.ts';
 import { usePolledQuery } from '../../api/use-query.ts';
 import { links } from '../../route.ts';
-import { Outcome } from '../outcome.tsx';
+import { ActionOutcome } from '../action-outcome.tsx';
 import { Problem } from '../problem.tsx';
 import { LetterActions } from './letter-actions.tsx';
 
@@ -50,7 +50,7 @@ function Letter({ group, id, letter }: DeadJobProps & { readonly letter: Message
   return (
     <>
       <Problem problem={problem} />
-      <Outcome text={outcome} />
+      <ActionOutcome text={outcome} />
       {data !== undefined && (
         <p>
           Its <a href={links.message(letter.id)}>dead letter</a>{' '}

@@ -13,9 +13,9 @@ import { usePages } from '../../api/use-pages.ts';
 import { usePolledQuery } from '../../api/use-query.ts';
 import { count, counted, dateAndTime, excerpt, printable, shortId } from '../../format.ts';
 import { links } from '../../route.ts';
+import { ActionOutcome } from '../action-outcome.tsx';
 import { ConfirmDialog } from '../confirm-dialog.tsx';
 import { type Column, DataTable } from '../data-table.tsx';
-import { Outcome } from '../outcome.tsx';
 import { Pager } from '../pager.tsx';
 import { Problem } from '../problem.tsx';
 import { JobLink } from './job-link.tsx';
@@ -51,7 +51,7 @@ export function DeadLetters({ group: { name: group, topics, deadLetters: total }
   return (
     <>
       <Problem problem={problem} />
-      <Outcome text={outcome} />
+      <ActionOutcome text={outcome} />
       {data !== undefined && total === 0 && letters.length === 0 && <p class="note">No job has failed for good.</p>}
       {total > 0 && data !== undefined && letters.length === 0 && (
         <p class="note">This page has no dead letters left.</p>

@@ -1,6 +1,6 @@
 import type { Now } from '../../../replication/core/ports.ts';
 import { RangeSet } from '../collections/range-set.ts';
-import type { DeadLetter, Outcome } from '../events.ts';
+import type { DeadLetter, DeliveryOutcome } from '../events.ts';
 import type { GroupPorts } from '../group-ports.ts';
 import type { Message } from '../message.ts';
 import type { Failure, GroupRecord, LogRanges } from '../records/records.ts';
@@ -32,7 +32,10 @@ export interface FailedMessage {
 }
 
 /** Returns a failure as its worker wants it. */
-export function asReported(failure: FailedMessage, outcome: Extract<Outcome, { reason: string }>): FailedMessage {
+export function asReported(
+  failure: FailedMessage,
+  outcome: Extract<DeliveryOutcome, { reason: string }>,
+): FailedMessage {
   if (outcome.kind === 'reject') return { ...failure, isFinal: true };
   const { delayMs = failure.delayMs, isPostponed = false } = outcome;
   return { ...failure, delayMs, isPostponed, attempts: isPostponed ? failure.message.failures : failure.attempts };

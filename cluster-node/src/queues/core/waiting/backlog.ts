@@ -3,7 +3,7 @@ import type { Now } from '../../../replication/core/ports.ts';
 import { PlaceMap } from '../collections/place-map.ts';
 import type { GroupState } from '../groups/group-state.ts';
 import { keyInGroup } from '../groups/key-in-group.ts';
-import { isEarlier, type Lane, type Message, type MessageReader, type Position } from '../message.ts';
+import { isEarlier, type Lane, type Message, type MessagePosition, type MessageReader } from '../message.ts';
 import type { Place } from '../records/records.ts';
 import { KeyOverflow, type KeyProgress } from './key-overflow.ts';
 import { Schedule } from './schedule.ts';
@@ -217,19 +217,19 @@ export class Backlog {
     return { ...read, positions: read.positions.map((position) => this.#withGroupKey(position)) };
   }
 
-  #findOnDisk(place: Place): Position | undefined {
+  #findOnDisk(place: Place): MessagePosition | undefined {
     const { topics, filter } = this.#state.rules;
     const position = this.#reader.find(topics, place, filter);
     return position && this.#withGroupKey(position);
   }
 
-  #withGroupKey(position: Position): Position {
+  #withGroupKey(position: MessagePosition): MessagePosition {
     const key = keyInGroup(this.#state.rules, position.key);
     return key === position.key ? position : { ...position, key };
   }
 
   /** Returns whether the message is new and not settled. */
-  #take(position: Position, loaded: Message[]): boolean {
+  #take(position: MessagePosition, loaded: Message[]): boolean {
     if (this.#messages.has(position) || this.#state.isSettled(position)) return false;
     const message = messageAt(position, laneOf(position, this.#lanes));
     this.#add(message);
@@ -307,7 +307,7 @@ export class Backlog {
   }
 }
 
-function messageAt(position: Position, lane: Lane): Message {
+function messageAt(position: MessagePosition, lane: Lane): Message {
   return {
     position,
     lane,
@@ -319,7 +319,7 @@ function messageAt(position: Position, lane: Lane): Message {
   };
 }
 
-function laneOf({ priority, deliverAtMs }: Position, lanes: readonly LaneProgress[]): Lane {
+function laneOf({ priority, deliverAtMs }: MessagePosition, lanes: readonly LaneProgress[]): Lane {
   if (lanes.length === 1) return 'all';
   return deliverAtMs > 0 ? 'scheduled' : priority;
 }

@@ -1,5 +1,5 @@
 import type { PlaceMap } from '../collections/place-map.ts';
-import type { Position } from '../message.ts';
+import type { MessagePosition } from '../message.ts';
 
 /** Time after which a message that could not be read is tried again, in milliseconds. Repairs take less. */
 export const rereadMs = 5_000;
@@ -26,12 +26,12 @@ export class RepairWait {
   }
 
   /** Monotonic time until which a message that is read now has to wait. */
-  untilMs({ key }: Position): number {
+  untilMs({ key }: MessagePosition): number {
     return key === undefined ? 0 : this.#untilMs;
   }
 
   /** A message was read, and is damaged. */
-  begin(damaged: Position, nowMs: number): void {
+  begin(damaged: MessagePosition, nowMs: number): void {
     const foundMs = this.#foundMs.get(damaged) ?? nowMs;
     this.#foundMs.set(damaged, foundMs);
     this.#untilMs = Math.max(this.#untilMs, foundMs + maxWaitMs);
@@ -40,7 +40,7 @@ export class RepairWait {
   /**
    * The message was repaired or erased. The backlog has to be read again, which finds others that are still damaged.
    */
-  end(damaged: Position): void {
+  end(damaged: MessagePosition): void {
     this.#foundMs.delete(damaged);
     this.#untilMs = 0;
   }

@@ -1,7 +1,7 @@
 import { useEffect, useRef } from 'preact/hooks';
 
 /** Says what an action has done, and takes the focus, because its button may be gone. Shows nothing without a text. */
-export function Outcome({ text }: { readonly text: string }) {
+export function ActionOutcome({ text }: { readonly text: string }) {
   const status = useRef<HTMLParagraphElement>(null);
   useEffect(() => status.current?.focus(), [text]);
   if (text === '') return null;
