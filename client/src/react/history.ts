@@ -3,12 +3,14 @@ import { type ListedMessage, listOf, nameOf } from './message-list.ts';
 import { RecentIds } from './recent-ids.ts';
 
 /**
- * Each time so many versions have arrived, all but so many listed messages are dropped. A tab that stays open therefore
- * has up to twice as many, which React still renders quickly, and a page that was just loaded stays for a while.
+ * After every 500 live versions, the history is cut back to its newest 500 listed messages. A tab that stays open
+ * therefore has up to 1,000, which React still renders quickly. Loading a page restarts the count, so that page stays
+ * for a while.
  */
 const keptMessages = 500;
 /**
- * Replaced versions that are kept, because one is shown again if a later one is erased. Above this, most are dropped.
+ * The most versions that are kept although an edit has replaced them. They are needed because an earlier version is
+ * shown again if a later one is erased. Above this number, `#thin` drops most of them.
  */
 const maxReplaced = 1_000;
 /** Versions of all kinds that are kept. Only a topic that mostly has ended keys or edits of old messages reaches it. */

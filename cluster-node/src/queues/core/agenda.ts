@@ -24,7 +24,7 @@ export class Agenda {
   /** Queues that wait for this node's right to deliver. */
   readonly #stalled = new Set<GroupQueue>();
   readonly #timers = new Timers<GroupQueue>();
-  /** When queues without workers were first seen so. */
+  /** For each idle queue, the monotonic time at which it was first found idle. */
   readonly #idleSinceMs = new Map<GroupQueue, number>();
   #size = 0;
 
@@ -36,7 +36,7 @@ export class Agenda {
     return this.#size >= maxQueues;
   }
 
-  /** Whether the remaining room is kept for groups with workers. */
+  /** Whether half of `maxQueues` is in memory. The other half is kept for groups with workers. */
   get isHalfFull(): boolean {
     return this.#size >= maxQueues / 2;
   }
@@ -63,7 +63,7 @@ export class Agenda {
     this.#touched.add(queue);
   }
 
-  /** This node may have got its right to deliver. */
+  /** Lets the stalled queues advance, because this node may have got its right to deliver. */
   touchStalled(): void {
     for (const queue of this.#stalled) this.#touched.add(queue);
   }

@@ -73,7 +73,10 @@ export type QueueEvent =
       readonly records: readonly PlacedRecord[];
       /** Topics of the new messages. */
       readonly topics: readonly string[];
-      /** `write` effects that are among the new entries, and the size of this node's log that includes them. */
+      /**
+       * The `write` effects whose records are among the new entries, each with the size of this node's log that
+       * includes them.
+       */
       readonly written: readonly { readonly writeId: number; readonly size: number }[];
     }
   /** Another branch has replaced the end of a forked log, which may be shorter now. */
@@ -98,7 +101,10 @@ export type QueueEvent =
       /** An id of 16 hexadecimal digits, to which `abandon` can refer. */
       readonly call?: string | undefined;
     }
-  /** The responses to these `lease` events have reached no worker, and never will. Its result is `settled`. */
+  /**
+   * The responses to the `lease` events with these call ids have reached no worker, and never will, so their messages
+   * are released. The result is a `settled` effect.
+   */
   | { readonly type: 'abandon'; readonly ticket: number; readonly group: string; readonly calls: readonly string[] }
   /** The worker of a `lease` event does not wait any more. */
   | { readonly type: 'cancel'; readonly ticket: number; readonly group: string }
@@ -116,7 +122,7 @@ export type QueueEvent =
       readonly group: string;
       readonly reports: readonly { readonly receipt: Receipt; readonly progress: string }[];
     }
-  /** Its result is `jobs`. */
+  /** Asks for the states of jobs. The result is a `jobs` effect. */
   | { readonly type: 'read-jobs'; readonly ticket: number; readonly group: string; readonly jobs: readonly JobQuery[] }
   /** Ends a job for good, whether it waits or a worker has it. */
   | { readonly type: 'cancel-job'; readonly ticket: number; readonly group: string; readonly place: Place }
@@ -200,8 +206,8 @@ export type QueueEffect =
   | { readonly type: 'noted'; readonly ticket: number }
   | { readonly type: 'jobs'; readonly ticket: number; readonly states: readonly JobState[] }
   /**
-   * The job of a `cancel-job` event is settled, by this event or before. With `token`, a worker may still have it,
-   * under an earlier one.
+   * The job of a `cancel-job` event is settled, by this event or before. `token` is set if a worker may still be
+   * running the job, and is later than the token of that worker's delivery.
    */
   | { readonly type: 'job-cancelled'; readonly ticket: number; readonly token: Token | undefined }
   | { readonly type: 'defined'; readonly ticket: number }

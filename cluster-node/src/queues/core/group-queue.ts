@@ -26,8 +26,8 @@ const maxWants = 1_000;
  * Delivers the messages of a group to the workers that wait for them. A message is read into the `backlog`, is
  * `waiting` until its turn, and is then `inFlight` until its worker `reports` or its lease ends.
  *
- * Only ordered groups write their deliveries down. If the owner of another one dies, the next repeats them, except
- * those that were settled, have failed or were extended.
+ * Only ordered groups write their deliveries down. If the owner of an unordered group dies, the next owner delivers the
+ * messages in flight again, except those that were settled, have failed or had their leases extended.
  */
 export class GroupQueue {
   readonly ports: GroupPorts;
@@ -125,7 +125,7 @@ export class GroupQueue {
     if (!mayDeliver || this.#isHalted || this.inFlight.isFull) return atMs;
     const limitedUntilMs = this.ports.rates.waitsUntilMs(this.state, now.monotonicMs);
     if (limitedUntilMs !== undefined) return Math.min(atMs, limitedUntilMs);
-    // The confirmation of the promised messages comes first.
+    // If promised messages use up the rate limit, no timer is needed: their confirmation advances the queue.
     return this.#rateRoom(now) <= 0 ? atMs : Math.min(atMs, this.backlog.nextDueMs(now));
   }
 
@@ -135,7 +135,7 @@ export class GroupQueue {
     this.#promise(ticket, [this.inFlight.reserve(message, call, now)], now);
   }
 
-  /** The current leases, for the next owner. `replay`: the last one that it knows with them. */
+  /** Returns records of the current leases, for the next owner. `replay`: the last replay, which the records name. */
   leaseRecords(replay: Token, now: Now): GroupRecord[] {
     const messages = [...this.inFlight.leased(), ...[...this.#promised.values()].flat()];
     return leaseRecords(this.state.group, replay, messages, now);
@@ -162,8 +162,10 @@ export class GroupQueue {
   }
 
   /**
-   * Workers still wait while the removal of their group is being confirmed, but could not settle a job. A replay would
-   * make the leases void that an ordered group writes down meanwhile.
+   * Whether the group must deliver nothing now, because:
+   * - it is paused;
+   * - it is removed: workers still wait until the removal is confirmed, but could not settle a job;
+   * - it is ordered and a replay is being written, which would void the leases that are written down meanwhile.
    */
   get #isHalted(): boolean {
     const { rules, isRemoved } = this.state;
@@ -194,7 +196,8 @@ export class GroupQueue {
   }
 
   /**
-   * Writes the leases down first. The next owner then knows which keys workers have, and need not wait with the others.
+   * Writes the leases down before the worker gets the messages. The next owner then knows which keys workers have, and
+   * can deliver messages with other keys at once.
    */
   #promise(ticket: number, messages: readonly Message[], now: Now): void {
     const { state, effects, write } = this.ports;

@@ -23,8 +23,9 @@ export interface MessagePosition extends Place {
   /** The message is delivered again at these times, each time until it is settled. `deliverAtMs` is the first one. */
   readonly repetition?: Repetition | undefined;
   /**
-   * The first entry after the previous message of the group in the same log. Settling the message also covers the
-   * entries in between, which do not concern the group, so that settled messages form few ranges. They must not include
+   * The first entry after the group's previous message in the same log. Settling this message also settles the entries
+   * from there on, which do not concern the group, so that settled messages form few ranges. For example, if the
+   * group's messages are entries 4 and 9, the second has `from` 5 and settles 5 to 9. The range must not include
    * settled messages, which a replay may want once more.
    */
   readonly from: number;

@@ -78,7 +78,8 @@ export class OwnedSlot {
   }
 
   /**
-   * Refuses requests about a group that was removed. Those during a change of its topics or order have to be repeated.
+   * Handles a request about a group of this slot. Only changes are accepted for a removed group. While the group's
+   * topics or order are changing, other requests are refused with `no-owner`, so that their senders repeat them.
    */
   serve(request: GroupRequest, now: Now): void {
     const { type, ticket, group } = request;
@@ -86,7 +87,8 @@ export class OwnedSlot {
     const queue = this.#load(group);
     if (type === 'define' || type === 'remove' || type === 'replay') this.#changes.change(request, now);
     else if (this.#changes.isBlocked(group)) effects.refuse(ticket, 'no-owner');
-    // `no-group` ends workers, and the next owner may not know a removal that is not confirmed.
+    // `no-group` makes workers stop, so it is sent only once the removal is confirmed. Until then, the next owner may
+    // not know of the removal.
     else if (queue.state.isRemoved) effects.refuse(ticket, pending.has(group) ? 'no-owner' : 'no-group');
     else this.#pass(request, queue, now);
     agenda.touch(queue);
@@ -108,8 +110,8 @@ export class OwnedSlot {
   }
 
   /**
-   * Records that an earlier owner could not confirm can arrive at any time. Changes among them count only if it ran
-   * release 0.2.0.
+   * Handles a record of an earlier owner that arrives after this node took over, as unconfirmed records can at any
+   * time. A late definition or replay takes effect only if its writer ran release 0.2.0: see `ChangeWriter`.
    */
   arrivedLate(record: Extract<QueueRecord, { kind: 'change' | 'define' | 'replay' }>, now: Now): void {
     if (record.kind === 'change') {
@@ -186,7 +188,7 @@ export class OwnedSlot {
         break;
       case 'cancel-job':
       case 'lease-job':
-        // The records would name the replay before the pending one, which makes them void.
+        // During a replay, the records of these requests would still name the previous replay, and so be void.
         if (pending.isReplaying(group)) effects.refuse(ticket, 'no-owner');
         else if (!mayDeliver(group, now.monotonicMs)) effects.refuse(ticket, 'no-quorum');
         else if (request.type === 'cancel-job') cancelJob(queue, request, now);
@@ -196,8 +198,9 @@ export class OwnedSlot {
 
   #readJobs(queue: GroupQueue, ticket: number, jobs: readonly JobQuery[], now: Now): void {
     const { state, exists } = queue;
-    // Loading settles the messages for other groups. That record would start this one, and retention would then wait
-    // for it.
+    // Only a group that exists is loaded. Loading writes a settlement for messages that are meant for other groups.
+    // That record would create the group that the reader has merely named, and retention would then keep the topic's
+    // messages for a group without workers.
     if (exists) queue.waiting.load(now);
     const ports: JobStatePorts = {
       ...queue.ports,
@@ -232,9 +235,9 @@ export class OwnedSlot {
   }
 
   #changed(group: string, changes: ChangePlan['changes'], confirmation: Confirmation, now: Now): void {
-    // What was read so far followed other rules, or lacks the erasures of the meantime.
+    // The messages in memory were read under other rules, or were erased while the change blocked the group.
     if (changes === 'reading' && confirmation !== 'lost') this.#unload(group);
-    // Workers that wait ask once more, and learn of it.
+    // Unloading makes the waiting workers ask again, and so learn that the group was removed.
     if (changes === 'existence' && confirmation === 'held') this.#unload(group);
     if (changes === 'progress' && confirmation === 'held') this.#queues.get(group)?.backlog.readAgain(now);
     this.grew(group);
@@ -293,13 +296,19 @@ export class OwnedSlot {
     this.#ports.known.groups.forget(queue.state);
   }
 
-  /** An idle queue ends with a checkpoint, also if no worker ever comes. Its records could not be erased otherwise. */
+  /**
+   * Loads a group that needs a checkpoint, even if no worker ever comes: `retire` writes the checkpoint when the idle
+   * queue leaves memory. Without one, the group's records could never be erased.
+   */
   #awaitCheckpoint(state: GroupState): void {
     if (this.#ports.agenda.isHalfFull || !this.#checkpoints.isDue(state, true)) return;
     if (slotOf(state.group) === this.claim.slot) this.#use(state.group);
   }
 
-  /** Writes records about a group, and a checkpoint if one is due. Without records, the group is idle. */
+  /**
+   * Writes records about a group, and a checkpoint if one is due. Empty `records` mean that the group is idle, which
+   * makes a checkpoint due sooner.
+   */
   #write(
     state: GroupState,
     records: readonly (GroupRecord | JobResult)[],

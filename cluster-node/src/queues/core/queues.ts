@@ -224,7 +224,7 @@ export class Queues {
     return records.some(({ record }) => record.kind === 'claim' || record.kind === 'release');
   }
 
-  /** Other messages are in the places of those that were read. */
+  /** Reads all backlogs again, because the places of the replaced log may now contain other messages. */
   #logReplaced({ origin, size }: Extract<QueueEvent, { type: 'log-replaced' }>, now: Now): void {
     this.known.applied.set(origin, size);
     for (const queue of this.#loadedQueues()) {
@@ -233,7 +233,10 @@ export class Queues {
     }
   }
 
-  /** This node may be cut off. Its workers would then wait here while another node delivers. */
+  /**
+   * Refuses all waiting workers when too few nodes are available. This node may be cut off, and its workers would then
+   * wait here while another node delivers.
+   */
   #endWaits(now: Now): void {
     for (const queue of this.#loadedQueues()) {
       for (const ticket of queue.tickets) {
@@ -251,13 +254,13 @@ export class Queues {
     this.#agenda.touch(queue);
   }
 
-  /** Passes a request to its slot, if this node owns that and has room for the group. */
+  /** Passes a request to its slot, if this node owns the slot and has room for the group. */
   #route(request: GroupRequest, now: Now): void {
     const { type, ticket, group } = request;
     const slot = slotOf(group);
     const owned = this.#slots.get(slot);
     const needsRoom = owned?.queues.has(group) !== true;
-    // The records would name the replay before the pending one, which makes them void.
+    // During a replay, the records of an extension would still name the previous replay, and so be void.
     if (type === 'extend' && request.receipts.length > 0 && this.#pending.isReplaying(group))
       this.#effects.refuse(ticket, 'no-owner');
     // End users can read, and must not take the room that the groups of workers need.
@@ -268,7 +271,8 @@ export class Queues {
   }
 
   /**
-   * An owner that is cut off learns of its successor only from the receipts of that one, and must not call them late.
+   * Whether another node has taken over the slot. An owner that is cut off does not see the new claim, only receipts
+   * with a higher epoch. It must refuse those instead of calling them `late`, because the new owner may accept them.
    */
   #hasSuccessor(claim: Claim, request: GroupRequest, { monotonicMs }: Now): boolean {
     if (!this.known.board.isHighest(claim)) return true;
@@ -317,7 +321,10 @@ export class Queues {
   }
 }
 
-/** A node that has the claim also knows that its owner writes deliveries down. */
+/**
+ * Returns the records for a new claim. `accounted` comes first, so every node that has the claim also knows that the
+ * claimant writes its deliveries down.
+ */
 function claimRecords(claim: Claim): QueueRecord[] {
   return [
     { kind: 'accounted', claim },

@@ -1,16 +1,16 @@
 import { z } from 'zod';
 
 /**
- * Compiling a schema takes some milliseconds: as long as it saves for a few thousand messages, of which one use can
- * have 100. Most schemas are hardly used.
+ * Compiling a schema takes some milliseconds, and the faster checks win that time back only after a few thousand
+ * messages. One use can check 100 messages, so 100 uses can be enough. Most schemas are used too rarely to be worth it.
  */
 const usesBeforeCompiling = 100;
 
 const known = new WeakMap<z.ZodType, { uses: number; schema: z.ZodType }>();
 
 /**
- * Returns `schema` for one use, or a compiled copy once it has been used often. That has the same results and errors,
- * in half the time or less.
+ * Returns `schema` for one use, or a compiled copy once it has been used often. The copy gives the same results and
+ * errors, in half the time or less.
  */
 export function compiledIfBusy<Schema extends z.ZodType>(schema: Schema): Schema {
   const entry = known.getOrInsertComputed(schema, firstEntry);

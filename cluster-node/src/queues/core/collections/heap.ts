@@ -29,7 +29,7 @@ export class Heap<Item> {
     items[at] = item;
   }
 
-  /** Removes all other items. */
+  /** Removes the items for which `isKept` is false. */
   keep(isKept: (item: Item) => boolean): void {
     for (const item of this.#items.splice(0)) if (isKept(item)) this.push(item);
   }

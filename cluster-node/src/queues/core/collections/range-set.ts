@@ -1,4 +1,4 @@
-/** Sequence numbers from the first to before the second. */
+/** The sequence numbers from `from` up to, but not including, `end`: `[3, 5]` is 3 and 4. */
 export type Range = readonly [from: number, end: number];
 
 /**

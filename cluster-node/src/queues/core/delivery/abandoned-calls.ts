@@ -1,7 +1,10 @@
 /** Enough for the requests that can wait in the sockets of a node while it is stalled. */
 const most = 10_000;
 
-/** The last calls for messages that their senders have given up. Such a call can arrive after the news of its end. */
+/**
+ * The ids of the latest `lease` calls that their senders have given up. They are remembered because such a call can
+ * arrive after the `abandon` event that names it, and must then get no messages.
+ */
 export class AbandonedCalls {
   readonly #calls = new Set<string>();
 

@@ -7,12 +7,16 @@ import type { Failure, GroupRecord, LogRanges } from '../records/records.ts';
 import { maxRetryDelayMs } from '../waiting/retry-delay.ts';
 
 /**
- * Runs of a repeated message that were missed for longer are skipped, except the first. Long enough for a failed worker
- * and the restart of a machine; short enough that a job each second has at most 300 runs to make up for.
+ * When a repeated message has fallen behind, its oldest missed run is delivered, and then only the runs of the last
+ * five minutes. That is long enough for a failed worker and the restart of a machine, and short enough that a job that
+ * runs each second has at most 300 runs to make up for.
  */
 const catchUpMs = 300_000;
 
-/** Messages that workers do not have any more. Those that are `gone` are not even repeated. */
+/**
+ * Messages that workers do not have any more, by how they ended. A repeated message that is `done` gets its next run;
+ * one that is `gone` does not.
+ */
 export type Ended = Readonly<{ gone: readonly Message[]; done: readonly Message[]; failed: readonly FailedMessage[] }>;
 
 /** A message that was not processed. */
@@ -31,7 +35,10 @@ export interface FailedMessage {
   readonly delayMs: number;
 }
 
-/** Returns a failure as its worker wants it. */
+/**
+ * Applies the worker's report to a failure: `reject` makes it final, and `retry` can set the delay or postpone the
+ * message without counting the attempt.
+ */
 export function asReported(
   failure: FailedMessage,
   outcome: Extract<DeliveryOutcome, { reason: string }>,
@@ -55,7 +62,7 @@ export function decide(ports: GroupPorts, { gone, done, failed }: Ended, now: No
   const settled = [...gone];
   const retried: { message: Message; failure: Failure }[] = [];
   const deadLetters: DeadLetter[] = [];
-  /** This run has ended. */
+  /** Ends the current run of a message: schedules the next run if there is one, and otherwise settles the message. */
   const end = (message: Message): void => {
     const { origin, seq } = message.position;
     const runMs = nextRunMs(ports, message, now);

@@ -2,7 +2,8 @@ import { clockTolerance } from '../clock-tolerance.ts';
 import type { GroupState } from '../groups/group-state.ts';
 
 /**
- * A new owner waits out a period up to this length, in milliseconds. A longer break would do more harm than one period
+ * A new owner does not know how much of a rate limit the previous owner has used, so it delivers nothing for one
+ * period, unless the period is longer than this many milliseconds. A longer break would do more harm than one period
  * with too many jobs.
  */
 const maxAwaitedPeriodMs = 60_000;
@@ -11,7 +12,7 @@ const maxAwaitedPeriodMs = 60_000;
 interface Window {
   /** Monotonic time of each delivery, oldest first. */
   times: number[];
-  /** The index of the first one that still counts. */
+  /** The index in `times` of the oldest delivery that still counts for the limit. */
   first: number;
 }
 

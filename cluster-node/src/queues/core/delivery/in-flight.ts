@@ -27,8 +27,8 @@ export class InFlight {
   /** Messages in the states `leased` and `deciding`. */
   #size = 0;
   /**
-   * Those of them that no worker has or will get. They do not count for `maxInFlight`, or a steady flow of them would
-   * halt the group.
+   * How many of those messages are being settled without a worker, by `drop`. They do not count for `maxInFlight`, or a
+   * steady flow of skipped messages would halt the group.
    */
   #dropping = 0;
 
@@ -129,7 +129,7 @@ export class InFlight {
       if (confirmation === 'held') {
         for (const message of settled) this.remove(message, then);
         for (const { message, failure } of retried) this.#retry(message, failure, then);
-        // The records do not count for messages that were replayed meanwhile.
+        // If a replay came during the write, the records do not count for the replayed messages, which are due again.
         if (compareTokens(state.replay, replay) !== 0) this.#backlog.readAgain(then);
       } else if (confirmation === 'failed') {
         for (const message of settled) this.#restore(message, then);
@@ -168,8 +168,8 @@ export class InFlight {
   }
 
   /**
-   * Returns the record that ends a lease that was written down. The next owner would wait for it, and then count an
-   * attempt.
+   * If the message's lease was written down, returns the record that ends it. Without that record, the next owner would
+   * wait for the end of the lease, and then count a failed attempt.
    */
   #holdEnd(message: Message, now: Now): GroupRecord[] {
     const { state, nextToken } = this.#ports;

@@ -5,8 +5,9 @@ import type { Lease, Message } from '../message.ts';
 const minExtensionMs = 1_000;
 
 /**
- * The copies of the bridge are short, and it extends their leases. After it was killed, their keys stand still for this
- * many milliseconds.
+ * The longest lease in the groups of the bridge, in milliseconds. When a bridge is killed, the keys of its jobs wait
+ * until the leases end, so these are short. That is enough: copying a message is quick, and the bridge extends its
+ * leases.
  */
 const bridgeLeaseMs = 10_000;
 
@@ -71,7 +72,7 @@ export class Leases {
     others?.delete(message);
     if (others?.size !== 0) return;
     this.#byEnd.delete(endMs);
-    // Otherwise the node would wake up for each lease that has ended in time.
+    // Removes the ends that no lease has any more, or the node would wake up for leases that were settled in time.
     while (this.#ends.top !== undefined && !this.#byEnd.has(this.#ends.top)) this.#ends.pop();
   }
 }

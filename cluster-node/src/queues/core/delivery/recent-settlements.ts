@@ -4,7 +4,10 @@ import { compareTokens } from '../records/records.ts';
 /** Enough for the responses that can be lost when a connection breaks. */
 const most = 1_000;
 
-/** The last confirmed settlements. A worker that did not get the response settles once more, and is not late. */
+/**
+ * The last confirmed settlements. A worker that did not get the response sends its settlement again, and then has to
+ * get the result `settled`, not `late`.
+ */
 export class RecentSettlements {
   /** A ring. Every job is added and hardly any is looked for, so a map would cost more than it saves. */
   readonly #settled: Settlement[] = [];

@@ -4,12 +4,16 @@ import type { Message } from '../message.ts';
 /** The reason of a failed attempt whose worker has reported nothing. */
 export const leaseEndedReason = 'the worker did not settle it in time';
 
-/** Workers also die for other reasons, so the first failure is not suspicious if the group has attempts to spare. */
+/**
+ * Failed attempts from which on a message is a suspect. Workers also die for other reasons, so one failure is not
+ * suspicious, unless the group allows too few attempts to wait for a second.
+ */
 const usualFailures = 2;
 
 /**
- * Messages that have failed repeatedly, the last time because their worker vanished. One of them may crash it, and the
- * others with it. They are delivered one at a time, so that only this one uses up its attempts.
+ * Messages that have failed repeatedly, the last time because their worker vanished. One such message may crash its
+ * worker, so that all other messages of that worker fail too. Suspects are delivered one at a time, so that only the
+ * harmful message uses up its attempts.
  */
 export class Suspects {
   readonly #state: GroupState;
@@ -20,7 +24,10 @@ export class Suspects {
     this.#state = state;
   }
 
-  /** Keeps a message that is due if it has to wait for another suspect. Returns whether it does. */
+  /**
+   * Keeps back a message that is due, if it is a suspect and another suspect is in flight. Returns whether the message
+   * was kept back.
+   */
   detain(message: Message): boolean {
     if (!this.#isBusy || !this.#isSuspect(message)) return false;
     this.#waiting.add(message);
@@ -31,7 +38,7 @@ export class Suspects {
     return this.#isBusy && this.#waiting.has(message);
   }
 
-  /** Takes the next message that was kept, if it is its turn. */
+  /** Takes the next message that `detain` kept back, unless a suspect is in flight. */
   take(): Message | undefined {
     if (this.#isBusy) return undefined;
     for (const message of this.#waiting) {

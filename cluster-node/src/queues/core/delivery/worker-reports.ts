@@ -77,7 +77,7 @@ export class WorkerReports {
     });
     const respond: Confirmed = (confirmation, { monotonicMs }) => {
       if (confirmation === 'failed') effects.refuse(ticket, 'store-failed');
-      // The next owner can still extend them.
+      // This node has lost the slot. The worker can still extend its leases at the next owner.
       else if (confirmation === 'lost') effects.refuse(ticket, 'no-owner');
       else effects.emit({ type: 'extended', ticket, leaseMs: untilMs.map((atMs) => Math.max(0, atMs - monotonicMs)) });
     };
@@ -91,7 +91,7 @@ export class WorkerReports {
   }
 
   /**
-   * Returns the message if the worker still has it. A delivery of the previous owner counts until this one has
+   * Returns the message if the worker still has it. A receipt from the previous owner counts until this node has
    * delivered the message itself. Otherwise each change of the owner would repeat all work in progress.
    */
   #held(receipt: Receipt, now: Now): Message | undefined {
@@ -105,8 +105,8 @@ export class WorkerReports {
   }
 
   /**
-   * Returns the message if the receipt is for its lease. One that was settled meanwhile, for example because it was
-   * erased, frees its key.
+   * Returns the message if the receipt is for its current lease. If the message was settled meanwhile, for example
+   * because it was erased, ends the lease instead, so that the next message with its key can be delivered.
    */
   #stillLeased(message: Message, receipt: Receipt, now: Now): Message | undefined {
     if (!isLeaseOf(message, receipt)) return undefined;
@@ -132,8 +132,8 @@ export class WorkerReports {
   }
 
   /**
-   * Returns a message whose lease has ended, if no other worker has it yet and no replay wants it once more. A success
-   * then saves the next attempt.
+   * For a worker that reports success after its lease has ended: returns the message, if no other worker has it yet and
+   * no replay wants it once more. Accepting the late success saves another attempt.
    */
   #overdue(receipt: Receipt, now: Now): Message | undefined {
     const { state, epoch, inherited } = this.#ports;
@@ -145,7 +145,7 @@ export class WorkerReports {
     return this.#resume(this.#backlog.find(receipt), receipt, failure.attempts, now);
   }
 
-  /** Gives a waiting message to the worker with the receipt, if that is for its current run. */
+  /** Gives a waiting message to the worker with the receipt, unless the receipt is for another run of the message. */
   #resume(message: Message | undefined, receipt: Receipt, failures: number, now: Now): Message | undefined {
     // A damaged message may be a repeated one, and would then be settled for good.
     if (message?.state !== 'waiting' || message.position.isDamaged === true) return undefined;

@@ -25,14 +25,14 @@ const retryMs = 1_000;
 type Ended = (result: 'held' | Refusal) => void;
 
 /**
- * Writes the changes of groups for the owner of a slot, so that none takes effect after the next owner has started
+ * Writes the changes of groups for the owner of a slot, so that no change takes effect after the next owner has started
  * without it:
  *
- * 1. A mark announces the change. Its records follow once a majority of the voters has the mark, and a second mark once
- *    it has the records.
- * 2. An owner that starts without the first mark therefore knows that there are no records.
- * 3. One that finds only the first mark restates the group as it knows it, which overrides records that arrive later.
- *    That is a change too.
+ * 1. A first mark announces the change. Once a majority of the voters has that mark, the records of the change are
+ *    written. Once a majority has the records, a second mark ends the change.
+ * 2. A new owner that does not find the first mark therefore knows that no records were written.
+ * 3. A new owner that finds only the first mark restates the group: it writes down the state that it knows, which
+ *    overrides records that arrive later. A restatement is itself a change, with both marks.
  */
 export class ChangeWriter {
   readonly #ports: ChangeWriterPorts;

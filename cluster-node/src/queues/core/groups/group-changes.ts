@@ -43,7 +43,10 @@ export function planChange(change: Change, ports: ChangePorts, now: Now): Change
   return change.type === 'remove' ? planRemoval(ports) : planReplay(change.fromMs, ports, now);
 }
 
-/** Returns the records that keep a change of an earlier owner from taking effect if this one does not know it. */
+/**
+ * Returns records that restate the group as this node knows it. An unfinished change of an earlier owner then has no
+ * effect if its records arrive later.
+ */
 export function planRestatement({ queue: { state }, applied, nextToken }: ChangePorts): ChangePlan {
   return { records: state.restatement(nextToken(), applied.keys()), changes: 'reading' };
 }
@@ -68,7 +71,10 @@ function planDefinition(change: Extract<Change, { type: 'define' }>, ports: Chan
   return { records, changes: !isNew && hasSameLimits(state.rules, rules) ? 'nothing' : 'limits' };
 }
 
-/** A filter belongs to its topics, so topics without a filter end it. */
+/**
+ * Returns the rules after a definition. A filter belongs to its topics, so a definition that gives topics but no filter
+ * removes the current filter.
+ */
 function changedRules(current: GroupRules, given: Partial<GroupRules>): GroupRules {
   const { filter: changed, ...rules } = { ...current, ...given };
   const filter = normalFilter(given.topics === undefined ? changed : given.filter);
@@ -86,7 +92,8 @@ function planReplay(fromMs: number, ports: ChangePorts, now: Now): ChangePlan | 
   const { state, exists } = ports.queue;
   if (state.isRemoved || !exists) return 'no-group';
   const token = ports.nextToken();
-  // Leases from before a replay would count as ended for messages that were settled once.
+  // The current leases are written again with the replay's token. A lease from before the replay would count as ended
+  // if its message has ever been settled.
   const leases = ports.queue.leaseRecords(token, now);
   return { records: [...leases, ...state.replayRecords(token, publishedSince(fromMs, ports))], changes: 'progress' };
 }

@@ -30,7 +30,7 @@ const undefinedCounter = 0;
 /** What a record says about a message. */
 interface Known<Item extends Place> {
   readonly item: Item;
-  /** The last replay before it. */
+  /** The last replay that the writer of the record knew. */
   readonly replay: Token;
 }
 
@@ -47,14 +47,17 @@ export class GroupState {
   readonly #settled = new PlaceSet();
   readonly #failures = new PlaceMap<Known<Failure>>();
   readonly #holds = new PlaceMap<Known<Hold>>();
-  /** The call of the last delivery. It matters for seconds, so checkpoints leave it out. */
+  /**
+   * For each message, the call that asked for its last delivery. That matters only for seconds, so checkpoints leave it
+   * out.
+   */
   readonly #calls = new PlaceMap<Known<Delivered & { readonly call: string }>>();
   readonly #replays = new Replays();
   readonly #replaced = new Map<string, number>();
   #pruneAt = smallMap;
   /** Records that were applied. */
   #records = 0;
-  /** How many of them came before the last checkpoint. */
+  /** The value of `#records` at the last checkpoint. */
   #summarized = 0;
 
   constructor(group: string) {
@@ -87,7 +90,10 @@ export class GroupState {
     return this.isEmpty || this.isRemoved || (this.#defined?.token.counter === undefinedCounter && !this.hasProgress);
   }
 
-  /** Whether the log says something about its messages, which depends on its topics and their order. */
+  /**
+   * Whether the records name settled, failed or leased messages of the group. Such records are only valid for the
+   * group's present topics and order.
+   */
   get hasProgress(): boolean {
     const counts = ({ item }: Known<Place>): boolean =>
       this.failure(item) !== undefined || (this.hold(item)?.leaseMs ?? 0) > 0;
@@ -236,8 +242,9 @@ export class GroupState {
   }
 
   /**
-   * Returns the records that make messages unsettled again, to be written in this order. The replay also includes all
-   * other settled messages, and settles these at once: earlier replays are then needed only for what is left of them.
+   * Returns the records that make the messages in `places` unsettled again, to be written in this order. The replay
+   * also includes all other settled messages, and the first record settles those again at once. Earlier replays then
+   * have to be remembered only for their messages that are still unsettled.
    */
   replayRecords(token: Token, places: readonly LogRanges[]): GroupRecord[] {
     const { group } = this;
@@ -249,8 +256,9 @@ export class GroupState {
   }
 
   /**
-   * Returns records that keep the group as it is, whatever records with earlier tokens arrive later: a replay of these
-   * logs that settles at once what is settled, and repeats failures and leases. They have to be written in this order.
+   * Returns records that keep the group as it is, whatever records with earlier tokens arrive later. They replay the
+   * whole logs of `origins`, and under that replay repeat the current settlements, failures, leases and rules. They
+   * have to be written in this order.
    */
   restatement(token: Token, origins: Iterable<string>): GroupRecord[] {
     const { group, rules } = this;
@@ -315,7 +323,10 @@ function compareRuns(a: Known<Failure | Hold>, b: Known<Failure | Hold>): number
   return compareTokens(a.replay, b.replay) || a.item.runMs - b.item.runMs;
 }
 
-/** Two owners in succession can record the same attempt. Any order does, if all nodes use the same. */
+/**
+ * Two owners in succession can record the same attempt. It does not matter which record wins, as long as all nodes
+ * choose the same.
+ */
 function compareFailures(a: Known<Failure>, b: Known<Failure>): number {
   const order = compareRuns(a, b) || a.item.attempts - b.item.attempts;
   return order || a.item.retryAtMs - b.item.retryAtMs || (a.item.reason > b.item.reason ? 1 : -1);

@@ -11,8 +11,8 @@ import {
 } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 
 /**
- * Whether a group with this filter skips a message. A dead letter that was published once more is never skipped: its
- * original has passed, and the copy can lack headers.
+ * Whether a group with this filter skips a message. A redriven dead letter is never skipped: the original message has
+ * passed the filter, and the copy can lack some of its headers.
  */
 export function isSkippedBy(filter: MessageFilter | undefined, message: Filterable): boolean {
   if (filter === undefined) return false;

@@ -1,8 +1,8 @@
 import type { Change, ChangePlan } from './group-changes.ts';
 
 /**
- * Changes that wait in one group. Each takes a flush on a majority, and more would not be done before their requests
- * end.
+ * The most changes that can wait in one group. Each takes a flush on a majority, so further ones would not be done
+ * before their requests time out.
  */
 const maxWaiting = 1_000;
 
@@ -19,7 +19,7 @@ export class PendingChanges {
     return this.#pending.has(group);
   }
 
-  /** What the pending change of the group changes. */
+  /** What the group's pending change affects; undefined if no change is pending. */
   changes(group: string): ChangePlan['changes'] | undefined {
     return this.#pending.get(group)?.changes;
   }

@@ -3,9 +3,9 @@ import { compareTokens, type LogRanges, noReplay, type Place, type Token } from 
 
 export interface Replay {
   readonly token: Token;
-  /** Have to be settled once more. */
+  /** The messages that the replay makes unsettled. */
   readonly places: PlaceSet;
-  /** Settled while this was the last replay. It counts for the earlier ones too. */
+  /** The messages that were settled while this was the last replay. They count as settled for earlier replays too. */
   readonly settled: PlaceSet;
 }
 
@@ -15,8 +15,8 @@ export interface Replay {
  */
 export class Replays {
   /**
-   * The latest first. Each has only what later ones do not include, so their number is limited by that of the unsettled
-   * messages.
+   * The latest first. Each replay keeps only the messages that no later one includes, so there are at most about as
+   * many replays as unsettled messages.
    */
   #all: Replay[] = [];
   #unsettled: readonly LogRanges[] | undefined;
@@ -62,7 +62,7 @@ export class Replays {
     return this.#all.some((replay) => compareTokens(replay.token, token) > 0 && replay.places.has(place));
   }
 
-  /** Those that still matter. */
+  /** The replays that still matter, the latest first. */
   all(): readonly Replay[] {
     this.#trim();
     return this.#all;

@@ -31,11 +31,14 @@ export interface JobStatePorts extends ResultPorts {
 }
 
 /**
- * How long the result of a settled job may take to arrive, in milliseconds. A checkpoint in one log can repeat a
- * settlement of another one, and reach this node first.
+ * How long the result of a settled job may take to arrive, in milliseconds. A result is written before its settlement,
+ * but a checkpoint in another node's log can repeat the settlement, and reach this node first.
  */
 const arrivalMs = 10_000;
-/** Jobs for which that time is measured. Readers that give up leave theirs behind. */
+/**
+ * The most jobs whose results are awaited. A job stays in `#awaitedSinceMs` if its reader gives up, so the map is
+ * emptied at this size.
+ */
 const maxAwaited = 100_000;
 const recording: JobState = { state: 'open', attempts: 0, why: { kind: 'recording' } };
 const unrecorded: Ending = {
@@ -48,13 +51,13 @@ const unrecorded: Ending = {
 /**
  * Tells readers what has become of the jobs in a slot, for as long as this node owns it.
  *
- * Two owners in succession can each write a result for one job, and the first can arrive at any later time. So, as in
- * Paxos, an owner shows only a result that a majority of the voters has under its own epoch. If the latest one is
- * older, it writes that once more. Every later owner starts with this result as the latest, and all readers get the
- * same.
+ * Two owners in succession can each write a result for one job, and the first owner's result can arrive at any later
+ * time. So, as in Paxos, an owner shows only a result that a majority of the voters has under the owner's own epoch. If
+ * the latest result is from an earlier epoch, the owner first writes it again. Every later owner then finds that result
+ * as the latest, and all readers get the same.
  */
 export class JobStates {
-  /** For each job with results that a majority does not have yet, the last write of one. */
+  /** For each job whose latest result a majority does not have yet, the readers that wait for the confirmation. */
   readonly #unconfirmed = new PlaceMap<Confirmed[]>();
   /** Monotonic time at which a settled job was first found without its result. */
   #awaitedSinceMs = new PlaceMap<number>();
@@ -76,8 +79,9 @@ export class JobStates {
   }
 
   /**
-   * Responds once, after the confirmation of a result that is being written. Jobs whose state is still not certain wait
-   * for `recording`.
+   * Responds once with the states of the jobs. If results of them are being written, it first waits for one of those
+   * writes, and responds with undefined if that is not confirmed. A job whose state is still not certain is reported as
+   * open, with the reason `recording`.
    */
   read(
     ports: JobStatePorts,
@@ -132,7 +136,10 @@ export class JobStates {
   }
 }
 
-/** The first settlement may have reached as few voters as its result. The next owner would then run the job again. */
+/**
+ * Returns a new settlement for jobs whose results are written again. The original settlement may have reached as few
+ * voters as the original result, and the next owner would then run the job again.
+ */
 function settlementOf({ state: { group, replay } }: JobStatePorts, jobs: readonly Place[]): GroupRecord {
   const settled = jobs.map(({ origin, seq }) => ({ origin, ranges: [[seq, seq + 1] as const] }));
   return { kind: 'settle', group, replay, settled };

@@ -38,7 +38,10 @@ export class ClaimBoard {
     return this.#tied.has(slot);
   }
 
-  /** Whether a claim says nothing any more. One that ties with the highest still does. */
+  /**
+   * Whether a claim has a lower epoch than the highest, and so can be erased. A claim with the same epoch is still
+   * needed, because it shows the tie.
+   */
   isObsolete({ slot, epoch }: Claim): boolean {
     return epoch < (this.#highest.get(slot)?.epoch ?? 0);
   }

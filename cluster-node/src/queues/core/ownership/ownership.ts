@@ -67,8 +67,9 @@ const requestsPerVote = 5;
  */
 const firstPauseMs = 10;
 /**
- * The time between claims of a slot doubles this many times while they lead to nothing, because each stays in the log:
- * to half a minute on average. More would save little, and a cluster that has healed could wait longer for an owner.
+ * While this node's claims to a slot do not make it the owner, the pause between them doubles, because each claim stays
+ * in the log. It doubles at most this many times, to half a minute on average. Longer pauses would save little, and a
+ * cluster that has healed could wait longer for an owner.
  */
 const maxDoublings = 4;
 
@@ -88,8 +89,9 @@ export class Ownership {
   readonly #tenures = new Map<number, Tenure>();
   readonly #nextClaimMs = new Map<number, number>();
   /**
-   * Slots that this node has given up, with the time until which it leaves them to the other node. That one may just
-   * have started: a claim against it would void the release, and the next owner would have to wait as after a crash.
+   * Slots that this node has released to another node, with the time until which it does not claim them back. The other
+   * node may just have started. A new claim would void the release, and the next owner would have to wait as after a
+   * crash.
    */
   readonly #yieldedUntilMs = new Map<number, number>();
   /** The voters that can own slots. */
@@ -254,14 +256,15 @@ export class Ownership {
       tenure.state = 'claiming';
       this.#askNow(nowMs);
     } else if (state === 'writing' && nowMs >= tenure.claimedMs + this.#options.voteMs) {
-      // The disk has refused the claim, or is slow. It stays until the same one can be made again, so that whichever is
-      // written first counts.
+      // The disk has refused the claim, or is slow. The tenure is kept until `#claim` can make the same claim again, so
+      // that whichever of the two copies is written first counts.
       if (nowMs >= this.#claimableMs(claim.slot)) this.#tenures.delete(claim.slot);
     } else if (state === 'claiming' && tenure.majorityMs !== undefined) {
       tenure.state = 'waiting';
       this.#review(tenure, nowMs);
     } else if (state === 'waiting') {
-      // With epoch 1, there was no owner before: a majority would know its claim, and the two would be tied.
+      // A claim with epoch 1 need not wait for an earlier owner. If there were one, a majority would know that owner's
+      // claim, and the two claims would be tied.
       const isFree = claim.epoch === 1 || board.releaseTo(claim) !== undefined;
       if (!isFree && nowMs < (tenure.majorityMs ?? nowMs) + this.#waitMs) return;
       tenure.state = 'sampling';
@@ -280,12 +283,16 @@ export class Ownership {
     return covered + (voter.agreesTo(claim) ? 1 : 0) >= majorityOf(this.#options.voters.length);
   }
 
-  /** Another node has a higher claim. An owner that still has its right can tell it not to wait. */
+  /**
+   * Gives up a slot for which another node has a higher claim. If this node still has the right to deliver, it writes a
+   * release, so that the other node need not wait for that right to lapse.
+   */
   #giveWay(tenure: Tenure, to: Claim, nowMs: number): void {
     const { slot } = tenure.claim;
     const wasActive = tenure.state === 'active' || tenure.state === 'releasing';
     const hasRight = wasActive && nowMs < tenure.rightUntilMs;
-    // What was confirmed before the release is on the disks of a majority, from which the next owner fetches it.
+    // The release waits until the pending records are confirmed. They are then on the disks of a majority, from which
+    // the next owner fetches them.
     if (hasRight && this.#ports.isConfirming(slot)) {
       tenure.state = 'releasing';
       return;
@@ -302,7 +309,8 @@ export class Ownership {
     for (const slot of this.#wanted()) {
       if (nowMs < this.#claimableMs(slot)) continue;
       const claim = { slot, epoch: (board.highest(slot)?.epoch ?? 0) + 1, origin, boot };
-      // Nodes that disagree about who is available would otherwise take the slot from each other continuously.
+      // The next claim needs a pause, or nodes that disagree about who is available would take the slot from each other
+      // continuously.
       const vainClaims = this.#vainClaims.get(slot) ?? 0;
       this.#nextClaimMs.set(slot, nowMs + voteMs * (0.5 + random.float()) * 2 ** Math.min(vainClaims, maxDoublings));
       this.#vainClaims.set(slot, vainClaims + 1);

@@ -2,8 +2,7 @@ import { nameHash } from '@grapevine/shared/contracts/queues/name-hash.ts';
 
 /**
  * Groups are divided into this many slots, and nodes own slots. Claims and votes therefore cost the same for 10,000
- * groups as for
- * 10. More slots would spread the load more evenly over many nodes, but make requests for votes longer.
+ * groups as for ten. More slots would spread the load more evenly over many nodes, but make requests for votes longer.
  */
 export const slots = 64;
 

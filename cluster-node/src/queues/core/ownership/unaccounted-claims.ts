@@ -2,8 +2,8 @@ import type { Claim } from '../records/records.ts';
 
 /**
  * Claims under which workers may have messages of an ordered group that no record names. Nodes of release 0.2.0 deliver
- * these without writing them down. Later ones account for each of their claims when they make it, and for those of
- * others once their leases have ended.
+ * such messages without writing the leases down. Nodes of later releases write an `accounted` record with each of their
+ * own claims, and one for each earlier claim of the slot once its leases have ended.
  */
 export class UnaccountedClaims {
   readonly #claims = new Map<string, Claim>();
@@ -18,7 +18,7 @@ export class UnaccountedClaims {
     if (!this.#claims.delete(nameOf(claim))) this.#early.add(nameOf(claim));
   }
 
-  /** Those for the same slot with a lower epoch. */
+  /** Returns the unaccounted claims for the same slot with a lower epoch. */
   before({ slot, epoch }: Claim): Claim[] {
     return [...this.#claims.values()].filter((claim) => claim.slot === slot && claim.epoch < epoch);
   }

@@ -10,7 +10,7 @@ interface Reports {
   newestMs: number;
   /** The time of the last report of which this node has everything. */
   coveredMs: number;
-  /** The oldest report of which it does not. */
+  /** The oldest report of which this node still lacks entries. */
   open: { readonly vector: Vector; readonly atMs: number } | undefined;
 }
 
@@ -32,7 +32,7 @@ export class VoterLag {
     this.#reports.set(voter, reports);
     this.#review(reports);
     reports.newestMs = nowMs;
-    // What the voter has lost may exist nowhere.
+    // If the voter has lost entries since the open report, they may exist nowhere, so the new report replaces it.
     if (reports.open === undefined || !covers(vector, reports.open.vector)) reports.open = { vector, atMs: nowMs };
   }
 

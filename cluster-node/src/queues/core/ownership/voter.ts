@@ -66,7 +66,8 @@ export class Voter {
    */
   learn(voter: string, { vector, isRecovering }: VoteResponse): void {
     if (this.#required === undefined || voter === this.#name || !this.#voters.includes(voter)) return;
-    // What it had before the end of its recovery is too little.
+    // The other voter has finished its own recovery. The vector that it reported before was incomplete, so its new one
+    // counts.
     if (this.#alsoRecovering.delete(voter) && !isRecovering) this.#required.delete(voter);
     if (isRecovering) this.#alsoRecovering.add(voter);
     noteVector(this.#required, voter, vector);
@@ -87,8 +88,9 @@ export class Voter {
 }
 
 /**
- * Records what a voter has. The first vector stays, because later ones contain ever more that has to be fetched; unless
- * the voter has lost some of it, which then may exist nowhere.
+ * Records the vector of a voter, which this node has to catch up with. The first vector stays, because each later one
+ * would add more to fetch. It is replaced only if the voter has lost some of those entries, which then may exist
+ * nowhere.
  */
 export function noteVector(vectors: Map<string, Vector>, voter: string, vector: Vector): void {
   const first = vectors.get(voter);

@@ -3,9 +3,12 @@ import type { GroupState } from '../groups/group-state.ts';
 import type { GroupRecord } from './records.ts';
 
 export interface NewCheckpoint {
-  /** Write them down. */
+  /** Records that repeat the state of the group. They are written first. */
   readonly summary: readonly GroupRecord[];
-  /** To be written once a majority of the voters has the summary, which could be lost before. */
+  /**
+   * Makes the older records obsolete. It is written only once a majority of the voters has `summary`, which could be
+   * lost until then.
+   */
   readonly end: GroupRecord;
 }
 
@@ -37,7 +40,8 @@ export class Checkpoints {
   next(state: GroupState, isIdle = false): NewCheckpoint | undefined {
     const { group, newRecords } = state;
     if (!this.isDue(state, isIdle)) return undefined;
-    // It can be lost, or take a while to be confirmed.
+    // This checkpoint can be lost, or take a while to be confirmed. Meanwhile, the next is due only after further
+    // records.
     this.#dueAt.set(group, newRecords + this.#every);
     return { summary: state.summary(), end: { kind: 'checkpoint', group, replaces: new Map(this.#applied) } };
   }

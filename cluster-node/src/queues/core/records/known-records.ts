@@ -38,8 +38,8 @@ export class KnownRecords {
   }
 
   /**
-   * Without a release, an earlier owner that does not write its deliveries down may have delivered any message, for
-   * `leaseMs`.
+   * Returns the leases that earlier owners of the slot may have granted without writing them down; undefined if there
+   * are none. A release names these leases. Without one, any known message may be leased for `leaseMs`.
    */
   unknownLeasesBefore(claim: Claim, leaseMs: number): UnknownLeases | undefined {
     if (this.unaccounted.before(claim).length === 0) return undefined;

@@ -4,7 +4,7 @@ import type { GroupRecord, Hold, Token } from './records.ts';
 
 /**
  * Returns the records from which the next owner learns the leases of messages, and the calls that asked for them.
- * `replay`: the last one.
+ * `replay`: the group's last replay.
  */
 export function leaseRecords(group: string, replay: Token, messages: readonly Message[], now: Now): GroupRecord[] {
   const leases = messages.flatMap((message) =>

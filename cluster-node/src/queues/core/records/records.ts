@@ -45,7 +45,7 @@ export interface GroupRules {
   readonly maxInFlight: number;
   /** Deliveries to all workers together. */
   readonly rateLimit?: RateLimit | undefined;
-  /** With so many unsettled messages, nodes refuse new ones. */
+  /** When the group has this many unsettled messages, nodes refuse new ones. */
   readonly maxDepth?: number | undefined;
   /** Whether the results of all jobs are kept, also of those that do not ask for it. */
   readonly keepsResults?: boolean | undefined;
@@ -86,7 +86,8 @@ export interface Delivered extends Place {
 }
 
 /**
- * An owner is about to change a group, or a majority of the voters has all records of that change. See `ChangeWriter`.
+ * Announces that an owner is about to change a group, or, with `hasEnded`, that a majority of the voters has all
+ * records of the change. See `ChangeWriter`.
  */
 export interface ChangeMark {
   readonly kind: 'change';
@@ -97,7 +98,7 @@ export interface ChangeMark {
 
 /** Leases that a crashed owner may have granted without writing them down. */
 export interface UnknownLeases {
-  /** Covers their messages. */
+  /** Any message that this vector covers may have such a lease. */
   readonly messages: Vector;
   /** How long they could still last when this was written. */
   readonly leaseMs: number;
@@ -147,7 +148,7 @@ export type GroupRecord =
    */
   | { readonly kind: 'replay'; readonly group: string; readonly token: Token; readonly places: readonly LogRanges[] }
   /**
-   * A majority of the voters has written down once more what the records before these positions say, so those are
+   * A majority of the voters has a summary of the group's records that `replaces` covers, so those records are
    * obsolete.
    */
   | { readonly kind: 'checkpoint'; readonly group: string; readonly replaces: Vector };

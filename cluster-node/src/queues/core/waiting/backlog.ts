@@ -44,7 +44,7 @@ export class Backlog {
   readonly #messages = new PlaceMap<Message>();
   readonly #lanes: readonly LaneProgress[];
   readonly #scheduledLane: LaneProgress | undefined;
-  /** In an ordered group, what did not fit into memory of keys with many messages. */
+  /** In an ordered group, the keys that have more messages than fit into memory. */
   readonly #overflow = new KeyOverflow();
   /** The repeated ones among the messages, by key. */
   readonly #repeated = new Map<string, Set<Message>>();
@@ -77,8 +77,8 @@ export class Backlog {
   }
 
   /**
-   * Reads a damaged message again. Returns it if it still is, else the one that replaces it, or undefined if it was
-   * erased.
+   * Reads a damaged message again. Returns the same object if it is still damaged, a new one if it was repaired, or
+   * undefined if it was erased.
    */
   reread(damaged: Message): Message | undefined {
     const position = this.#findOnDisk(damaged.position);
@@ -177,16 +177,16 @@ export class Backlog {
   }
 
   /**
-   * Wall-clock time at which scheduled messages have to be read again. The current search ends first, or later ones
-   * would never be reached.
+   * Wall-clock time at which the scheduled messages that did not fit into memory have to be read again. It is infinite
+   * until the lane has been read to its end, or messages late in the log would never be reached.
    */
   get #skippedDueMs(): number {
     return this.#scheduledLane?.isAtEnd === true ? this.#skippedFromMs : Number.POSITIVE_INFINITY;
   }
 
   /**
-   * Reads the next messages for the lanes that have reached this place and have room. Lanes that went ahead join them
-   * at the end.
+   * Reads the next messages for the lanes that have reached `after` and have room. A lane that is already at the end of
+   * the disk joins them when this read catches up with it.
    */
   #read(after: Vector, loaded: Message[]): void {
     const { positions, reached } = this.#readAfter(after);
@@ -253,9 +253,10 @@ export class Backlog {
   }
 
   /**
-   * Half of the lane at a time, so that a full one is not read message by message. Scheduled messages make room for
-   * others, which may be due earlier, so their lane is full only if thousands are due already. Repeated ones do not
-   * count: if workers are too slow for them, they stay due.
+   * Whether more messages of a lane may be read. An ordinary lane has to be half empty, so that a full one is not
+   * refilled message by message. In the scheduled lane, `#skipLatest` makes room for messages that may be due earlier,
+   * so that lane is full only if thousands are due already. Repeated messages do not count for its size: if workers are
+   * too slow for them, they stay due.
    */
   #hasRoom({ lane, loaded }: LaneProgress): boolean {
     return loaded <= (lane === 'scheduled' ? 2 * laneSize + this.#repeatedCount : laneSize / 2) + this.#extraRoom;

@@ -3,7 +3,7 @@ import type { Vector } from '@grapevine/shared/contracts/positions/consistency-t
 /** A key whose further messages have to be read from disk. */
 export interface KeyProgress {
   readonly key: string;
-  /** Covers nothing of the key that is neither settled nor in memory. */
+  /** Where reading continues. Every message of the key that this vector covers is settled or in memory. */
   readonly after: Vector;
 }
 

@@ -10,16 +10,16 @@ export const rereadMs = 5_000;
 const maxWaitMs = 120_000;
 
 /**
- * Keeps the order of a group while one of its messages is damaged. Its key is not known, so all messages with a key
- * that are read after it wait.
+ * Keeps the order of a group while one of its messages is damaged. The key of the damaged message is not known, so
+ * every message that is read later waits if it has a key.
  */
 export class RepairWait {
   readonly #foundMs: PlaceMap<number>;
   #untilMs = 0;
 
   /**
-   * `foundMs`: when the owner first read each damaged message. It lasts while a group is not in memory, or rare workers
-   * would wait every time.
+   * `foundMs`: when the owner first read each damaged message. The map outlives the group's queue in memory. Otherwise
+   * the wait would start again each time a rare worker has the group loaded.
    */
   constructor(foundMs: PlaceMap<number>) {
     this.#foundMs = foundMs;

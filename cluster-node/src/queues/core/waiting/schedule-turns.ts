@@ -1,14 +1,17 @@
 import type { Message } from '../message.ts';
 
 interface Turn {
-  /** More than one if the previous owner had delivered one that this node did not know then. */
+  /**
+   * The messages of the series that workers have. There are several only if the previous owner had delivered one that
+   * this node did not know then.
+   */
   readonly running: Set<Message>;
   readonly waiting: Set<Message>;
 }
 
 /**
- * Keeps a repeated message from running while a worker has one that it replaces. Only keys with a run in progress take
- * memory, because any number of messages can be repeated.
+ * Keeps a repeated message from running while a worker still has an earlier message of the same series, which the new
+ * one replaces. Only series with a run in progress take memory, because any number of messages can be repeated.
  */
 export class Turns {
   readonly #turns = new Map<string, Turn>();

@@ -62,14 +62,15 @@ export class Schedule {
     this.#continue(line, now);
   }
 
-  /** Marks a message that a worker has, without having been taken from here. */
+  /** Marks a message as being with a worker although `take` did not return it, as with an inherited lease. */
   occupy(message: Message): void {
     this.#turns.begin(message);
     this.#lineOf(message)?.current.add(message);
   }
 
   /**
-   * The messages with the key of this one wait until then, because a worker of the previous owner may have one of them.
+   * Makes all messages with the key of `message` wait until `untilMs`, because a worker of the previous owner may have
+   * one of them.
    */
   suspend(message: Message, untilMs: number): void {
     const line = this.#lineOf(message);
@@ -160,7 +161,10 @@ export class Schedule {
     else this.#ready.push(message);
   }
 
-  /** Messages that did not fit into memory are removed whenever the heap has doubled. Their time may be a year away. */
+  /**
+   * Adds a message that is due later. Whenever the heap has doubled, it drops the messages that have left the backlog,
+   * which could otherwise stay here for a year, until their time.
+   */
   #schedule(message: Message): void {
     this.#scheduled.push({ atMs: message.runMs, message });
     if (this.#scheduled.size < this.#pruneAt) return;
@@ -184,7 +188,10 @@ function isMoreUrgent(a: Message, b: Message): boolean {
   return order === 0 ? isEarlier(a, b) : order < 0;
 }
 
-/** By the time of publication alone, each run of an old repeated message would overtake everything else. */
+/**
+ * Returns the time by which a message is ordered: its publication, or its run if that is later. By the time of
+ * publication alone, each run of an old repeated message would overtake everything else.
+ */
 function waitsSinceMs({ position, runMs }: Message): number {
   return Math.max(hlcMs(position.hlc), runMs);
 }

@@ -102,19 +102,23 @@ export class WaitingMessages {
       else expired.push({ message, attempts, reason: 'expired', isFinal: true, endsRepetition: true, delayMs: 0 });
     }
     this.#inFlight.decide({ gone, failed: expired }, now, (confirmation) => {
-      // Others may come before an expired message that have not been read yet.
+      // The expired messages were loaded out of order, so earlier ones may be unread. The backlog is read from its
+      // start.
       if (confirmation === 'failed') this.#backlog.restart();
       effects.emit({ type: 'expired', ticket, count: confirmation === 'held' ? expired.length + gone.length : 0 });
     });
   }
 
-  /** A message was erased. While it waits for its time, it would keep others with its key waiting. */
+  /** Settles an erased message at once. If it waited for its time first, it would keep others with its key waiting. */
   erased(place: Place, now: Now): void {
     const message = this.#backlog.get(place);
     if (message?.state === 'waiting') this.#drop([message], now);
   }
 
-  /** Messages that workers of an earlier owner have block their keys, however far back in the backlog they are. */
+  /**
+   * Loads the messages that workers still have from an earlier owner. Each must block its key, however far back in the
+   * backlog it is.
+   */
   #loadHeld(now: Now): void {
     const { state, inherited } = this.#ports;
     for (const hold of state.holds()) {
@@ -151,7 +155,7 @@ export class WaitingMessages {
     message.retryMs = Math.max(message.retryMs, this.#repairWait.untilMs(position));
     const lease = inherited.leaseOf(state.hold(position), now.monotonicMs);
     if (lease !== undefined) {
-      // A replay has reset the count, but not for the attempt in progress.
+      // A replay may have reset the count of failures, but the attempt in progress keeps its number.
       message.failures = Math.max(message.failures, lease.attempt - 1);
       this.#inFlight.resume(message, lease);
       return;

@@ -2,7 +2,7 @@ import type { Place } from '../records/records.ts';
 
 /** Why an unsettled message is not delivered now. Times are wall-clock times. */
 export type WaitingReason =
-  /** It is delivered to the next worker. */
+  /** The message is due, and the next worker that asks gets it. */
   | { readonly kind: 'no-worker' }
   | { readonly kind: 'in-flight'; readonly untilMs: number; readonly progress?: string }
   /** What became of it is being written to the log. */
@@ -21,5 +21,5 @@ export type WaitingReason =
   | { readonly kind: 'rate-limit'; readonly untilMs: number }
   /** The group is paused. */
   | { readonly kind: 'paused' }
-  /** Many messages come before it. */
+  /** So many messages come before this one that the owner has not read it into memory yet. */
   | { readonly kind: 'backlog' };
