@@ -47,9 +47,9 @@ interface Waiting {
  */
 const maxWaiting = 4_096;
 /**
- * Longest wait for the owners of idempotency keys after enough nodes have the messages, in milliseconds. Live nodes
- * report within a few milliseconds. A node that has just died never does; it counts as suspect after about this time,
- * which also ends the wait.
+ * Longest wait, after enough nodes have the messages, for peers to report whether they have earlier messages with the
+ * same idempotency keys, in milliseconds. Live nodes report within a few milliseconds. A node that has just died never
+ * does; it counts as suspect after about this time, which also ends the wait.
  */
 const maxKeyWaitMs = 2_000;
 
@@ -66,8 +66,8 @@ export class AckTracker {
   }
 
   /**
-   * Whether to reject publishes that wait for other nodes. Publishes in a commit that is in progress are added
-   * regardless.
+   * Whether new publishes that would wait for other nodes have to be rejected. A publish whose commit is already in
+   * progress is still added, so `maxWaiting` can be exceeded.
    */
   get isFull(): boolean {
     return this.#waiting.length >= maxWaiting;

@@ -4,8 +4,8 @@
  */
 const timeoutMs = 2_000;
 /**
- * The same after this process was suspended. It is longer, because peers may reject this process if a copy was started
- * in the meantime.
+ * Replaces `timeoutMs` after this process was suspended. It is longer, because peers may reject this process if a copy
+ * of it was started in the meantime.
  */
 const wakeTimeoutMs = 10_000;
 /** Time after which a request without a response is repeated, in milliseconds. */

@@ -10,7 +10,7 @@ import type { ReceivedSegments } from './puller.ts';
 const timeoutMs = 5_000;
 /**
  * No data is pulled while a stream brings it. But if a chunk is late by this many milliseconds, other peers are asked
- * too: this one may have promised entries that it does not have.
+ * too, because the stream's peer may have promised entries that it does not have.
  */
 const lateMs = 500;
 /** Time in milliseconds before another stream is requested from a peer whose stream broke or brought nothing. */
@@ -29,7 +29,9 @@ const maxUselessChunks = 16;
  * Maximum number of origins in one stream: as many as a consistency token contains. The next stream brings the others.
  */
 const maxOrigins = 1_024;
-/** The weight that the average size of an entry keeps with each new segment. */
+/**
+ * The average size of an entry is a moving average: each new segment multiplies the weight of the earlier ones by this.
+ */
 const decay = 0.9;
 
 /** The open stream. */
@@ -241,7 +243,7 @@ export class CatchUpCoordinator {
   }
 
   #avoid(peer: string, nowMs: number): void {
-    // There are at most as many as members that were asked for a stream within `retryMs`.
+    // Removing the expired entries limits the map to the peers whose streams failed within the last `retryMs`.
     for (const [other, untilMs] of this.#avoided) if (untilMs <= nowMs) this.#avoided.delete(other);
     this.#avoided.set(peer, nowMs + retryMs);
   }

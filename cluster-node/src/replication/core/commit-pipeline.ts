@@ -105,7 +105,7 @@ export class CommitPipeline {
     return this.#inFlight.some((one) => one.commitId === commitId);
   }
 
-  /** Whether to let the next commit collect more until the current one ends. */
+  /** Whether the next commit is still so small that it should collect more data until the current commit ends. */
   #mayGrow(): boolean {
     return this.#inFlight.length > 0 && this.#stagedBytes + this.#writer.queueBytes < worthwhileBytes;
   }

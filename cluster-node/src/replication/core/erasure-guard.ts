@@ -8,8 +8,8 @@ import type { Now } from './ports.ts';
  */
 const timeoutMs = 10_000;
 /**
- * After waiting once for an origin, this node accepts more of its incomplete segments without waiting, until none has
- * been offered for this time, in milliseconds.
+ * Once this node has waited `timeoutMs` for the bodies of an origin, it accepts further incomplete segments of that
+ * origin without waiting. It waits again if none has been offered for this time, in milliseconds.
  */
 const forgetAfterMs = 60_000;
 /** Maximum number of origins to wait for. Beyond it, the wait restarts for the one that was offered least recently. */

@@ -7,8 +7,8 @@ const window = { initial: 96 * 1024, min: 8 * 1024, max: 192 * 1024, step: 8 * 1
 const timeouts = { min: 40, max: 2_000 } as const;
 const usualRoundTripMs = 5;
 /**
- * After a pull without a useful result, other peers are preferred for this many times its duration. A peer that never
- * delivers what it promises costs at max a tenth of the time.
+ * After a pull without a useful result, other peers are preferred for this many times the duration of that pull. A peer
+ * that never delivers what it promises then costs at most a tenth of the time.
  */
 const backOff = 10;
 

@@ -77,8 +77,8 @@ export class FlushedLog {
   }
 
   /**
-   * Prepares the comparison with a peer's vector, whose closings this node must know. If both name the same closing,
-   * the closed logs are left out that neither names, except those in `needed`.
+   * Prepares the comparison with a peer's vector. This node must know the closings in that vector. If both nodes name
+   * the same closing, the result leaves out the closed logs that neither lists separately, except those in `needed`.
    */
   compareWith(vector: readonly OriginSize[], needed: Iterable<string>): Comparison {
     const closings = vector.filter(({ origin }) => isClosing(origin));

@@ -47,8 +47,8 @@ const roundsPerLostMember = 5;
  */
 const doubtfulPerRound = 8;
 /**
- * Pushed segments can keep the disk busy all the time. After this many milliseconds, this node pulls what it lacks
- * although others are being written, which it may then receive twice.
+ * A node normally pulls only while it writes no segments of peers, but pushed segments can keep the disk busy all the
+ * time. After this many milliseconds, it pulls anyway, and may then receive the segments twice that it is writing.
  */
 const longestWritingMs = 500;
 /**
@@ -81,7 +81,10 @@ export interface GossipPorts extends MessageSenderPorts {
 /** Clock values up to which topic order is final: no message that sorts earlier can still arrive. */
 export interface SettledOrder {
   readonly byAll: bigint;
-  /** The same for members that respond and are not far behind. Waiting for the others would take too long. */
+  /**
+   * Like `byAll`, but only for messages of members that respond and are not far behind. Waiting for the others would
+   * take too long.
+   */
   readonly byPrompt: bigint;
 }
 
@@ -115,7 +118,10 @@ export class Gossip {
   #expected: ReadonlyMap<string, number> = noEntries;
   /** The peer whose last response was limited by the budget. */
   #unfinished: string | undefined;
-  /** For each origin, its size in its last push, and whether a publish waits for the acknowledgement. */
+  /**
+   * For each origin that pushes, the size of its log in its last push, and whether a publish there waits for this
+   * node's acknowledgement.
+   */
   readonly #pushed = new Map<string, { readonly size: number; readonly isAwaited: boolean }>();
   /** The last time when a pull was possible or in progress. */
   #couldPullMs = Number.NEGATIVE_INFINITY;
@@ -199,9 +205,9 @@ export class Gossip {
   }
 
   /**
-   * Nudges peers after `segments` have been flushed: peers that may lack them, and the members that own the logs,
-   * because they count the nodes that have them. `isAwaited` tells whether a publish waits until other nodes have this
-   * node's own ones.
+   * Nudges peers after `segments` have been flushed: peers that may lack them, and the members that wrote them, which
+   * count how many nodes have their entries. `isAwaited` tells whether a publish waits until other nodes have the
+   * segments of this node's own log.
    */
   grew(segments: readonly CheckedSegment[], isAwaited: boolean, nowMs: number): void {
     this.#rounds.noteChange(nowMs);
@@ -247,11 +253,11 @@ export class Gossip {
       if (hlc < order.byAll) order.byAll = hlc;
       if (state === 'alive' && !catchingUp && hlc < order.byPrompt) order.byPrompt = hlc;
     }
-    // The seeds name other nodes that this node has not reached yet. One that stays away is forgotten like a dead
-    // member.
+    // A seed that has not responded may be a node with earlier messages, so no order is final while one is missing. If
+    // this node has other members, a seed stops counting after `forgetAfterMs`, like a dead member.
     const seedsCount = others.length === 0 || this.#rounds.dueMs < this.#seedsCountUntilMs;
-    // Called for many publishes, so it checks no more often than necessary. Members that disappear are noticed by the
-    // next round.
+    // This method is called for many publishes, so it checks the seeds again only if some were missing. The next round
+    // notices seeds whose members have disappeared.
     if (seedsCount && this.#missingSeeds.length > 0 && this.#reviewSeeds().length > 0) order.byAll = 0n;
     // When a node is gone for good or has lost its disk, the rest of its log can only come from other members.
     const isAbandoned = (origin: string): boolean => this.membership.byOrigin(origin) === undefined;
@@ -304,7 +310,10 @@ export class Gossip {
     this.#messageSender.requestLog(member, requestId, this.membership.self.origin);
   }
 
-  /** A response contains only logs of which the peer has more. */
+  /**
+   * Tells the guard how much of this node's log a peer has. A response names only logs of which the peer has more, so a
+   * log that is absent counts as 0.
+   */
   #noteOwnLog({ requestId, index, vector }: PullResponse, sender: string): void {
     if (index !== 0) return;
     const own = this.membership.self.origin;
@@ -334,7 +343,8 @@ export class Gossip {
     const reachable = this.membership.reachable();
     // Where the origin pushes to everyone, a request for data would often cross a push of the same segments.
     const asksForData = !nudgesAll(reachable.length);
-    // A rest must not delay a suspicion. So the rounds before and after it ask every member, and timeouts include it.
+    // A rest must not delay a suspicion. So the rounds before and after a rest ask every member, and the time of the
+    // rest counts towards their timeouts.
     const targets = new Set(isCalm || restedMs > 0 ? reachable : this.#sample(reachable, fanout));
     for (const doubtful of this.#sample(this.membership.doubtful(), doubtfulPerRound)) targets.add(doubtful);
     for (const peer of targets) {
@@ -412,7 +422,7 @@ export class Gossip {
     else this.#pull(peer, [], nowMs);
   }
 
-  /** Whether only segments that are being written have prevented pulls for so long that something may be missing. */
+  /** Whether writing the segments of peers, and nothing else, has prevented pulls for `longestWritingMs`. */
   #isPullOverdue(nowMs: number): boolean {
     const isOnlyWriting = this.#ports.writing() && !this.#puller.busy && !this.#ports.refusing(nowMs);
     const isOverdue = isOnlyWriting && nowMs - this.#couldPullMs >= longestWritingMs;

@@ -54,8 +54,9 @@ export class LogTips {
   }
 
   /**
-   * Verified gaps of peers inside which this node's logs end, by origin. Nothing proves that this node's last entries
-   * are part of such a gap, so it is accepted only once they are pruned here too.
+   * By origin, a verified gap from a peer that begins before this node's copy of the log ends, and ends after it: for
+   * example, the peer has pruned entries 0 to 99, and this node has 0 to 49. Nothing proves that this node's last
+   * entries are part of such a gap, so it is accepted only once they are pruned here too.
    */
   get overtaken(): ReadonlyMap<string, Gap> {
     return this.#overtaken;

@@ -36,9 +36,9 @@ const maxIncarnation = 2 ** 32 - 1;
  */
 const maxBootEpoch = 2 ** 47;
 /**
- * Maximum number of times that a node claims a later start than another origin with its name. Once is enough against an
- * earlier process whose clock was ahead; more are needed if records of several appear. A live process always claims the
- * last start.
+ * Maximum number of times that a node raises its boot epoch above that of another origin with the same name. Once is
+ * enough against one earlier process whose clock was ahead; more are needed if records of several appear. A rival that
+ * is alive raises its boot epoch too, so without a limit the two would never stop.
  */
 const maxBids = 3;
 /**
@@ -154,8 +154,8 @@ export class Membership {
   }
 
   /**
-   * Returns the record of a node that has sent a message. Forgotten ones get responses, too: they learn from them that
-   * they have to refute this.
+   * Returns the record of a node that has sent a message, even if it is a forgotten member. Those get responses too,
+   * from which they learn that they were forgotten and have to refute it.
    */
   sender(origin: string): MemberDigest | undefined {
     return this.#byOrigin.get(origin)?.digest;
@@ -256,8 +256,8 @@ export class Membership {
   }
 
   /**
-   * Forgets a member that is dead or has left, and makes the other nodes forget it. It returns when it starts again, or
-   * when it learns of this. Does nothing if there is no such member.
+   * Forgets a member that is dead or has left, and makes the other nodes forget it. The member comes back if it starts
+   * again, or if it is still running and learns that it was forgotten. Does nothing if there is no such member.
    */
   forget(name: string, nowMs: number): readonly MembershipNotice[] {
     const notices: MembershipNotice[] = [];
@@ -334,7 +334,8 @@ export class Membership {
       if (digest.state === 'alive' && member.unansweredSinceMs !== undefined) restartUnanswered(member, nowMs);
       this.#replace(member, digest, nowMs, notices);
     } else if (digest.origin === sender && isForgotten(member.digest)) {
-      // It is still running. The next message tells it, so that it can refute this.
+      // The forgotten member is still running. The next message includes its record, so that it can refute being
+      // forgotten.
       this.#dissemination.announce(member, 1);
     }
     return member?.digest;

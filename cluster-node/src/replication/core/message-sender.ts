@@ -73,8 +73,8 @@ export class MessageSender {
   }
 
   /**
-   * Sends a pull request with as much of the vector as fits. If `wanted` is an origin, the part around it is chosen.
-   * Closed logs are named together if the wanted log is named and everything fits.
+   * Sends a pull request with as much of the vector as fits. If not all fits, the part with the log of `wanted` is
+   * chosen. The shorter form, with one entry for all closed logs, is used if it fits and lists `wanted` separately.
    */
   request(to: Recipient, parameters: PullParameters, wanted: string | undefined): void {
     const { flushed } = this.#ports;

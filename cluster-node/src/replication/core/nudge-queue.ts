@@ -9,7 +9,7 @@ const minGapMs = 2;
 /** A nudge that waits. */
 interface Waiting {
   readonly origins: Set<string>;
-  /** The time before which it can wait for others to the same peer. */
+  /** Until this time, the nudge may wait to be merged with later ones to the same peer. */
   readyMs: number;
 }
 
@@ -18,7 +18,10 @@ export class NudgeQueue {
   readonly #lastSentMs = new Map<string, number>();
   readonly #waiting = new Map<string, Waiting>();
 
-  /** Queues a nudge to `peer` about `origins`, which can wait until `readyMs`. It is sent earlier if another one is. */
+  /**
+   * Queues a nudge to `peer` about `origins`, which can wait until `readyMs`. If another nudge to that peer is due
+   * earlier, both are sent then, as one.
+   */
   add(peer: string, origins: Iterable<string>, readyMs: number): void {
     const waiting = this.#waiting.get(peer) ?? { origins: new Set(), readyMs };
     for (const origin of origins) waiting.origins.add(origin);

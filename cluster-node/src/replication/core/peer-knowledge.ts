@@ -10,7 +10,7 @@ interface Peer {
   messages: number;
   /** Sizes of the logs of which it has more than this node has flushed. */
   readonly ahead: Map<string, number>;
-  /** The same for reports that were discarded because the peer stopped responding. Empty until then. */
+  /** The entries of `ahead` that `doubt` removed because the peer stopped responding. */
   undelivered: ReadonlyMap<string, number>;
 }
 
@@ -94,8 +94,8 @@ export class PeerKnowledge {
   }
 
   /**
-   * Returns the sizes of the logs of which `peer` had more when it last reported them, and still has: `flushed`
-   * contains this node's sizes. Unlike `aheadSizes`, this includes reports of a peer that no longer responds.
+   * Returns the sizes that `peer` last reported for the logs in which this node is still behind it. `flushed` contains
+   * this node's sizes. Unlike `aheadSizes`, this includes reports of a peer that no longer responds.
    */
   undelivered(peer: string, flushed: ReadonlyMap<string, number>): ReadonlyMap<string, number> {
     const known = this.#peers.get(peer);

@@ -125,8 +125,8 @@ function pack(
   let last = first;
   for (const piece of pieces) {
     const size = piece.bytes.length + (piece.kind === 'segment' ? segmentPieceBytes : fragmentPieceBytes);
-    // Each fragment except the last fills a datagram. The last one goes into the first datagram if it fits, which would
-    // otherwise rarely contain any.
+    // Each fragment except the last of a segment fills a datagram. The last fragment goes into the response's first
+    // datagram if it fits, because that datagram would otherwise rarely carry any data.
     const fitsFirst = piece.kind === 'fragment';
     let group = fitsFirst && size <= first.room ? first : last;
     if (size > group.room) {

@@ -2,8 +2,8 @@ import { pushedSegmentBytes } from '../wire/limits.ts';
 import type { Segment } from '../wire/segment.ts';
 
 /**
- * A peer that lacks something for longer than this many milliseconds gets no pushes. It may have missed one, be slow or
- * be far behind, and pulls at its own pace. Busy peers acknowledge within tens of milliseconds.
+ * A peer that has not acknowledged a segment after this many milliseconds gets no more pushes. It may have missed a
+ * push, be slow or be far behind, and pulls at its own pace. Busy peers acknowledge within tens of milliseconds.
  */
 const maxLagMs = 250;
 /** Segments in memory, in bytes. A peer that lacks more pulls them. */
@@ -24,7 +24,7 @@ interface RecentSegment {
 export class Pusher {
   #recent: RecentSegment[] = [];
   #recentBytes = 0;
-  /** The size of this node's log for which a publish waits until other nodes have it. */
+  /** The size of this node's log after the last segment whose publish waits for other nodes. */
   #awaited = 0;
   /** The size of this node's log that each peer was last told. It receives or pulls everything before that. */
   readonly #told = new Map<string, number>();

@@ -104,7 +104,8 @@ export class Replica {
     this.#log = log;
     this.#keepsOrigin = options.keepsOrigin === true;
     this.flushed = new FlushedLog(hash, log.heads(), log.closedLogs);
-    // A node that has pruned the place where this one has to continue is no source for the bodies there.
+    // If a gap has overtaken this node's copy of a log, the entries that this node needs next are pruned. The log's
+    // origin then counts as unreachable, because it is no source for their bodies.
     const isReachable = (origin: string): boolean =>
       !this.#tips.overtaken.has(origin) &&
       this.#gossip.membership.reachable().some((member) => member.origin === origin);

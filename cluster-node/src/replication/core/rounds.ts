@@ -1,16 +1,19 @@
 import type { MembershipOptions } from './membership.ts';
 
 /**
- * Rounds without a change before a node rests. Each repeats what the change has to tell the peers, in case datagrams
+ * Rounds without a change before a node rests. Each of them tells the peers of the last change again, in case datagrams
  * are lost.
  */
 const roundsBeforeRest = 10;
 /**
- * A rest counts towards the timeout of peers, so it takes at most this share of it. The remainder is for their
- * responses.
+ * The longest rest, as a share of `suspectAfterMs`. A rest counts towards that timeout, and the remainder is for the
+ * responses of peers.
  */
 const restShare = 0.3;
-/** Longer rests would save little more, and delay the reports that a repeated publish waits for. */
+/**
+ * The most rounds that one rest leaves out. Longer rests would save little more, and delay the reports that a repeated
+ * publish waits for.
+ */
 const maxPerRest = 3;
 
 /** A round that begins. */
@@ -48,7 +51,10 @@ export class Rounds {
     return this.perRest > 0 && this.#unchanged >= roundsBeforeRest;
   }
 
-  /** Ends a rest. The next round is still an interval away, because its requests would cross the push of a change. */
+  /**
+   * Ends a rest, because something has changed. The next round can still be an interval away: requests that are sent at
+   * once would cross the push of that change.
+   */
   noteChange(nowMs: number): void {
     this.#unchanged = 0;
     this.#dueMs = Math.min(this.#dueMs, Math.max(this.#regularMs, nowMs + this.#intervalMs));

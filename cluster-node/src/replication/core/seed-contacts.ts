@@ -4,7 +4,7 @@ import type { Address, MemberDigest } from '../wire/messages.ts';
 export class SeedContacts {
   /** The last request to each seed that has not responded. */
   readonly #asked = new Map<string, number>();
-  /** The origins of the nodes that responded. */
+  /** For each seed that has responded, the origin of the node at its address. */
   readonly #responders = new Map<string, string>();
 
   asked(seed: Address, requestId: number): void {
@@ -19,7 +19,7 @@ export class SeedContacts {
     }
   }
 
-  /** Returns the seeds at which there is none of these members. */
+  /** Returns the seeds that lead to none of `members`, neither by their address nor by an earlier response. */
   unmet(seeds: readonly Address[], members: readonly MemberDigest[]): Address[] {
     const addresses = new Set(members.map(({ udp }) => keyOf(udp)));
     const origins = new Set(members.map(({ origin }) => origin));

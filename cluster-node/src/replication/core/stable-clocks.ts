@@ -17,15 +17,18 @@ interface Peer {
   readonly bootEpoch: number;
   /** Newest proven clock value. */
   hlc: bigint;
-  /** In the order of the reports, and so of both fields. */
+  /** In the order of the reports, so both `size` and `hlc` ascend. */
   pending: Pending[];
 }
 
-/** Own commits that peers can still report: far more than happen between a commit and its acknowledgement. */
+/**
+ * How many of this node's own commits are remembered, to look up the clock value for a size that a peer reports. Far
+ * more than happen between a commit and its acknowledgement.
+ */
 const maxOwnHeads = 256;
 /**
- * Reports of a peer that wait for its entries. There are more only while this node is far behind; then the latest one
- * is replaced.
+ * The most reports of one peer that wait until this node has the peer's entries. The limit is reached only while this
+ * node is far behind; a new report then replaces the latest one.
  */
 const maxPending = 64;
 
@@ -35,8 +38,9 @@ const maxPending = 64;
  * sort before it.
  *
  * A peer that has flushed an entry has moved its clock past it, so everything it writes afterwards sorts later
- * (Lamport, 1978). Peers report the size of their own log together with the sizes of other logs. Such a report proves
- * the newest clock value in those other logs, once this node has flushed as much of the peer's own log.
+ * (Lamport, 1978). Peers report the size of their own log together with the sizes of other logs. For example, a peer
+ * reports 7 entries of its own, and an entry of another log with the clock value 100. Its eighth entry will then be
+ * later than 100. So once this node has flushed those 7 entries, it has everything of the peer up to 100.
  */
 export class StableClocks {
   readonly #ownOrigin: string;
@@ -115,7 +119,7 @@ export class StableClocks {
   #known(peer: string, bootEpoch: number): Peer {
     const known = this.#peers.get(peer);
     if (known !== undefined && known.bootEpoch >= bootEpoch) return known;
-    // A restarted peer may have been put back to a backup, and not know of what it reported before.
+    // A restarted peer may have been restored from a backup, so its earlier reports prove nothing any more.
     const fresh = { bootEpoch, hlc: 0n, pending: [] };
     this.#peers.set(peer, fresh);
     return fresh;

@@ -40,7 +40,10 @@ export interface PlacedPublish extends Omit<Publish, 'drafts'> {
 
 /** Maximum size of a segment in bytes: about 50 datagrams, so that losing a few does not cost much. */
 const segmentBytes = 64 * 1024;
-/** The positions in a segment. Converting one takes longer than adding it to a clock value. */
+/**
+ * The offsets within a segment as bigints. They are prepared once, because converting a number to a bigint takes longer
+ * than adding it to a clock value.
+ */
 const ticks = Array.from({ length: maxSegmentRecords }, (_, i) => BigInt(i));
 
 /**
@@ -94,14 +97,14 @@ export class Writer {
       const entries = this.#entriesOf(group, wallMs);
       const checked = signSegment(entries, this.#signer, this.#tips);
       entries.forEach(({ seq, hlc }, i) => {
-        // Parts of one long text would be cheaper here, but `JSON.stringify` would take twice as long for the whole
-        // response.
+        // Each id is converted separately. Slicing the ids from one long hex string would be cheaper here, but
+        // `JSON.stringify` would then take twice as long for the whole response.
         placements.push({ id: toHex(hashAt(checked.leafHashes, i)), seq, hlc: hlcToHex(hlc) });
       });
       return checked;
     });
     let at = 0;
-    // Naming the members is several times faster than copying all but one.
+    // Listing the properties is several times faster than copying all but `drafts` with a rest pattern.
     const placed = taken.map(({ ticket, drafts, acks, deadlineMs, isRecord = false }): PlacedPublish => {
       const end = at + drafts.length;
       const hasKeys = drafts.some(({ idempotencyKey }) => idempotencyKey !== undefined);
