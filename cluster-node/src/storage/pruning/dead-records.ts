@@ -13,9 +13,9 @@ import { continueFullMerge, isInFullMerge, startFullMerge } from '../store/sorte
 import { gapAt } from '../store/stored-log.ts';
 import { decodeNote, encodeNote, noteKey } from './notes.ts';
 
-/** Its value is the number of entries that were pruned since the last full merge began. */
+/** The key of a note with the number of entries that were pruned since the last full merge began. */
 const deadKey = noteKey('dead');
-/** A full merge reads all records, so it waits until this part of them is of pruned entries. */
+/** A full merge reads all records of the indexes, so it waits until this share of them belongs to pruned entries. */
 const deadShare = 0.5;
 
 export function countDeadRecords(batch: Batch, entries: number): void {
@@ -45,7 +45,10 @@ function isDue(reader: KeyValueReader): boolean {
   return records > 0 && decodeNote(reader.get('meta', deadKey)) >= deadShare * records;
 }
 
-/** Returns a test for one snapshot of the data. Entries whose place cannot be read count as not pruned. */
+/**
+ * Returns a function that tells whether an entry is not pruned. It remembers gaps, so it is valid only while the data
+ * of `reader` does not change. An entry whose place cannot be read counts as not pruned.
+ */
 function isUnprunedIn(reader: KeyValueReader): (place: Place) => boolean {
   const lastGaps = new Map<number, Gap>();
   return ({ ordinal, seq }) => {

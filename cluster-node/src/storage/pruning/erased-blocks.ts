@@ -44,7 +44,10 @@ export function noteErasure(batch: Batch, origin: string, firstSeq: number): voi
   if (isPruning(batch)) batch.put('meta', queueKey({ origin, start, sinceMs: 0 }), encodeNote(start));
 }
 
-/** False also for a block with a time in the future, from a clock that has been corrected since. */
+/**
+ * Whether the block is in the queue with a time. A time in the future does not count: it comes from a clock that has
+ * been corrected since.
+ */
 export function isQueued(reader: KeyValueReader, block: Pick<ErasedBlock, 'origin' | 'start'>, nowMs: number): boolean {
   const sinceMs = decodeNote(reader.get('meta', blockKey(block)));
   return sinceMs > 0 && sinceMs <= nowMs;

@@ -18,7 +18,11 @@ export function hasEverPruned(reader: KeyValueReader): boolean {
   return keptSinceMs(reader) > 0 || mayHaveGaps(reader);
 }
 
-/** Keeps the time between a quarter and a half of the period ahead of what is due, so that it is seldom written. */
+/**
+ * Advances the stored time, and returns it. Entries from before `nowMs - periodMs` are due for pruning, so the stored
+ * time must be later than that. It is set half a period later, and set again when less than a quarter is left, so that
+ * it is seldom written.
+ */
 export async function advanceKeptSince(
   store: Pick<LogStore, 'flushed' | 'maintain'>,
   nowMs: number,

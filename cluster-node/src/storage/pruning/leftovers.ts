@@ -34,8 +34,9 @@ export interface Leftover {
 const passingTopics = new Set([queuesTopic, resultsTopic, erasuresTopic]);
 
 /**
- * Removes *leftovers*: entries that this node still has, and that the other members have erased for a reason which it
- * can no longer learn. Those that its own rules would keep are set aside first, so a wrong claim destroys nothing.
+ * Removes *leftovers*: entries that this node still has, although the other members have erased them. This node can no
+ * longer learn why, for example because the record of the erasure is pruned. Leftovers that its own rules would keep
+ * are first saved outside the store, so nothing is destroyed if the other members are wrong.
  */
 export class Leftovers {
   readonly #parts: LeftoverParts;
@@ -69,7 +70,7 @@ export class Leftovers {
   async remove(leftovers: readonly Leftover[]): Promise<void> {
     const { store, checks, erasures, setAside } = this.#parts;
     const kept = leftovers.flatMap((leftover) => this.keptAmong(leftover));
-    // The other members have removed archived bodies from the archive.
+    // Only entries with bodies are set aside. If a body was in the archive, the other members have removed it there.
     const complete = kept.filter(isComplete);
     if (complete.length > 0) await setAside(complete);
     await store.maintain((batch, indexes) => {

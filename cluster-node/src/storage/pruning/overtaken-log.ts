@@ -59,7 +59,7 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, stop: A
   }
 }
 
-/** From where on each member whose log is longer than `size` has pruned it. */
+/** Asks each member whose copy of the log is longer than `size` where its pruned part begins. */
 async function reportsOn(parts: OvertakenParts, origin: string, size: number) {
   const reports: { readonly prunedFrom: number; readonly hasSameRules: boolean }[] = [];
   for (const { name, response } of await new RollCall(parts).take()) {
@@ -71,7 +71,10 @@ async function reportsOn(parts: OvertakenParts, origin: string, size: number) {
   return reports;
 }
 
-/** Throws unless the entries before the gap are this node's. It could not accept the gap otherwise. */
+/**
+ * Throws unless the gap continues the entries that this node has before it. Otherwise the log has forked, and this node
+ * could not accept the gap even after pruning its own end.
+ */
 function requireSameBranch({ store, checks: { hash } }: OvertakenParts, gap: Gap): void {
   const isDamaged = isQuarantined(store.flushed, gap.origin, gap.firstSeq);
   const own = isDamaged ? undefined : segmentAt(store.flushed, gap.origin, gap.firstSeq);
@@ -84,8 +87,8 @@ function requireSameBranch({ store, checks: { hash } }: OvertakenParts, gap: Gap
 }
 
 /**
- * As many of the last segments of a stretch as one transaction takes. Stops at damage, whose repair waits for them to
- * go.
+ * Returns the last segments of a stretch, as many as one transaction can take. Stops at a damaged segment, whose repair
+ * waits until the segments after it are pruned.
  */
 function lastSegments(reader: KeyValueReader, { origin, firstSeq, endSeq }: Stretch): Segment[] {
   const segments: Segment[] = [];

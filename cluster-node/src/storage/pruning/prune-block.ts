@@ -15,7 +15,10 @@ import { pruneSegments } from './stored-gaps.ts';
 export interface PrunedBlock {
   /** The number of entries that were pruned. */
   readonly entries: number;
-  /** The entry at which the slice was full, or `later` if the rest has to wait for other nodes or the archive. */
+  /**
+   * Where pruning continues: at this entry if the slice was full, `later` if the rest has to wait for other nodes or
+   * the archive, or nowhere if the block is `done`.
+   */
   readonly next: number | 'later' | 'done';
 }
 
@@ -26,14 +29,14 @@ export interface PrunedBlock {
 export function pruneBlock(slice: Slice, checks: LogChecks, common: CommonHistory, block: ErasedBlock): PrunedBlock {
   const { batch } = slice;
   const { origin, start } = block;
-  // The node needs its segments to tell what it has to erase from the archive.
+  // The archive may still have erased messages of this block, and the node needs the segments to find them there.
   if (hasNotes(batch, { origin, seq: start })) return { entries: 0, next: 'later' };
   const { erased, next } = erasedSegments(slice, common, block);
   let entries = 0;
   for (const neighbours of groupNeighbours(erased)) {
     const prunable = usesArchive(batch) ? keepingObjectName(batch, block, neighbours) : neighbours;
     const pruned = slice.unlessDamaged(() => pruneSegments(batch, checks, withGapsAround(batch, prunable)));
-    // The tree is damaged, and its repair leaves no note.
+    // The tree is damaged. Its repair does not queue the block again, so the block has to stay in the queue.
     if (pruned === undefined) return { entries, next: 'later' };
     entries += pruned;
   }
@@ -80,7 +83,10 @@ function withGapsAround(reader: KeyValueReader, neighbours: readonly Segment[]):
   return [before, ...neighbours, gapAt(reader, last.origin, last.head.size)].filter((one) => one !== undefined);
 }
 
-/** The object of a block is named after its last segment. So that one stays while the block has any other. */
+/**
+ * Returns those of `neighbours` that may be pruned on a node with an archive. A block's object in the archive is named
+ * after the block's last segment, so that segment stays until all others of the block are pruned too.
+ */
 function keepingObjectName(
   reader: KeyValueReader,
   { origin, start }: ErasedBlock,

@@ -34,7 +34,7 @@ export class Pruner {
   readonly #parts: PrunerParts;
   /**
    * Each start queues all blocks once, because entries may have been erased while pruning was off. This is the key of
-   * the segment at which that continues.
+   * the segment at which the queuing continues; undefined once all blocks are queued.
    */
   #unqueued: Uint8Array | undefined = firstKey;
 

@@ -76,7 +76,8 @@ export class Pruning implements CommonHistory {
   }
 
   includes({ origin, seq }: { readonly origin: string; readonly seq: number }): boolean {
-    // After a jump of the clock, records would go that this node has reported as kept.
+    // If the clock has jumped forward, entries would be due that are newer than `keptSinceMs`, although this node has
+    // told other members that it keeps those.
     if (this.#parts.clock.wallMs() - this.#afterMs > this.#keptSinceMs) return false;
     return this.#common?.every((vector) => seq < (vector.get(origin) ?? 0)) === true;
   }
@@ -165,7 +166,10 @@ export class Pruning implements CommonHistory {
     this.#obstacles = blocking.length > 0 ? blocking : lagging.map(({ name }) => ({ node: name, reason: 'behind' }));
   }
 
-  /** Without pruning, erasures and ends of keys stay for ever, so a missed entry is neither. */
+  /**
+   * Whether this node has no need to compare its messages with those of other members. Without pruning, it never has:
+   * erasures and ends of keys then stay for ever, so an entry that it has missed cannot be one of them.
+   */
   #isReconciled(): boolean {
     const { store, afterSeconds } = this.#parts;
     const prunes = afterSeconds !== undefined || hasEverPruned(store.flushed);

@@ -20,7 +20,7 @@ export interface ReconciliationParts extends RollCallParts {
 const maxFound = 10_000;
 /** Segments that one transaction rewrites. Each can have 64 KiB, and commits wait meanwhile. */
 const segmentsPerStep = 16;
-/** Reconciled members that are asked. More than one, so that a single wrong one removes nothing. */
+/** How many reconciled members are asked. More than one, so that a single wrong member cannot cause a removal. */
 const witnessCount = { min: 2, max: 3 };
 
 interface LogRest {
@@ -31,11 +31,15 @@ interface LogRest {
 
 /**
  * One comparison of this node's messages with those of other members. A node needs it after it has missed entries that
- * are gone everywhere: it would otherwise show messages for ever that those had erased, or whose keys they had ended.
+ * are gone everywhere. If such an entry was an erasure or the end of a key, the node would otherwise show the affected
+ * messages for ever.
  *
- * Only *witnesses* count: members that have the same rules, and everything that this node has. A message is a leftover
- * if none of the reconciled witnesses has it. If there are fewer than two, all members must be witnesses. If there are
- * none, as after a very long partition, a message is a leftover if any witness has erased it.
+ * Only *witnesses* count: members that have the same rules, and everything that this node has. A witness is
+ * *reconciled* if it needs no comparison itself.
+ *
+ * - A message is a leftover if none of the reconciled witnesses has it.
+ * - With fewer than two reconciled witnesses, the comparison waits until all members are witnesses.
+ * - If no witness is reconciled, as after a very long partition, a message is a leftover if any witness has erased it.
  */
 export class Reconciliation {
   readonly #parts: ReconciliationParts;
@@ -67,7 +71,8 @@ export class Reconciliation {
     // with the witnesses again, and has had time to erase such messages by itself.
     this.#rollCall = new RollCall(this.#parts);
     if (this.#rest === undefined) {
-      // The witnesses are chosen again: these may lack what this node has missed since it first asked them.
+      // The next call chooses the witnesses again. The present ones may lack entries that this node has missed since it
+      // first asked them.
       this.#rest = await store.maintain(begin);
       return false;
     }
@@ -89,7 +94,8 @@ export class Reconciliation {
   /** Returns where to continue, or undefined at the end of the shortest log. */
   async #comparePart(witnesses: readonly Standing[], origin: string, from: number): Promise<number | undefined> {
     const { store, leftovers, peerNamed } = this.#parts;
-    // The repair may wait for a leftover behind the damage. It is followed by another comparison.
+    // Damaged entries are skipped, because their repair may be waiting for the removal of a later leftover. The repair
+    // then causes another comparison.
     const damaged = quarantinedAt(store.flushed, origin, from);
     if (damaged !== undefined) return damaged.endSeq;
     const reports: Holdings[] = [];

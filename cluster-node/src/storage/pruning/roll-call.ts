@@ -13,21 +13,29 @@ export interface RollCallParts {
   readonly rulesDigest: string;
 }
 
-/** How another member stands. */
+/** What a roll call has learnt about another member. */
 export interface Standing {
   readonly name: string;
   readonly response: 'same-rules' | 'other-rules' | 'earlier-release' | 'unreachable';
   readonly isReconciled: boolean;
   /** As in `PruningState`. Infinite if the member does not respond. */
   readonly keptSinceMs: number;
-  /** Entries that it has. This node has everything that the member had when it first reported them. */
+  /**
+   * Entries that both the member and this node have; undefined until an `Exchange` is complete. This node also has
+   * everything else that the member had when it first reported these entries.
+   */
   readonly common: Vector | undefined;
-  /** Whether it lacks something that this node had at an earlier call. */
+  /** Whether the member lacks entries that this node had at an earlier roll call. */
   readonly isBehind: boolean;
 }
 
 /**
- * Under load, two vectors are never equal. So this node waits for the member to reach `ours`, then reaches `theirs`.
+ * Finds out what this node and a member have in common. Under load, their vectors are never equal, so it takes three
+ * steps:
+ *
+ * 1. This node notes its own vector as `ours`.
+ * 2. Once the member reports a vector that covers `ours`, that report becomes `theirs`.
+ * 3. Once this node covers `theirs`, `ours` becomes `common`, and the exchange begins again.
  */
 interface Exchange {
   ours: Vector;
@@ -91,7 +99,7 @@ export class RollCall {
 }
 
 function advance(exchange: Exchange, own: Vector, reported: Vector, expand: (vector: Vector) => Vector): void {
-  // It may name closed logs that this node has learnt of since.
+  // `theirs` may stand for closed logs that this node did not know when it was reported.
   exchange.theirs &&= expand(exchange.theirs);
   // Logs become shorter when a backup is restored, or a fork is resolved.
   if (exchange.common !== undefined && !covers(reported, exchange.common)) exchange.common = undefined;

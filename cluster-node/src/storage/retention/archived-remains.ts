@@ -86,7 +86,10 @@ export function markLookedAt(batch: Batch, blocks: readonly ExpiryNote[]): void 
   }
 }
 
-/** Keeps notes that have turned out to be about large messages since they were read. */
+/**
+ * Deletes the urgent notes in `done`. A note stays if its message has turned out to be large since the note was read,
+ * because the message's own object has not been removed then.
+ */
 export function forgetUrgent(batch: Batch, done: readonly UrgentNote[]): void {
   for (const note of done) {
     const key = keyOf(urgentPrefix, note);
@@ -94,7 +97,7 @@ export function forgetUrgent(batch: Batch, done: readonly UrgentNote[]): void {
   }
 }
 
-/** Keeps the notes of blocks in which another message was erased since `markLookedAt`. */
+/** Deletes the notes of the blocks in `done`, except where another message was erased since `markLookedAt`. */
 export function forgetExpiry(batch: Batch, done: readonly NotePlace[]): void {
   for (const block of done) {
     const key = keyOf(expiryPrefix, block);

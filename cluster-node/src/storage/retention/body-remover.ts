@@ -57,7 +57,7 @@ export function removalOf(
     const entry = entryIn(segment, seq);
     if (own?.kind !== 'entry' || other?.kind !== 'entry' || entry?.body === undefined) continue;
     const leafHash = tree.node(0, seq);
-    // One hash covers both.
+    // Both copies must match the tree. If their bytes are equal, it is enough to hash one.
     if (Buffer.compare(own.bytes, other.bytes) !== 0 || !equalBytes(hash.leaf(other.bytes), leafHash)) continue;
     records[seq - firstSeq] = withoutBody(own.bytes, entry, leafHash);
   }
@@ -65,7 +65,9 @@ export function removalOf(
   return after.length < before.length ? { key: seqKey(origin, firstSeq), before, after } : undefined;
 }
 
-/** Replaces the segments that have not changed since. Returns the number of bytes that this saved. */
+/**
+ * Applies the removals whose segments have not changed since `removalOf`. Returns the number of bytes that this saved.
+ */
 export function applyRemovals(batch: Batch, removals: readonly Removal[]): number {
   let saved = 0;
   for (const { key, before, after } of removals) {

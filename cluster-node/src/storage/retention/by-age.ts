@@ -51,7 +51,7 @@ export function erasePostponed(slice: Slice, expiry: Expiry, after: Postponed | 
     const isDue = untilMs <= expiry.nowMs;
     const bytes = isDue ? slice.batch.get('segments', seqKey(origin, firstSeq)) : undefined;
     slice.spend(bytes?.length ?? 0);
-    // A segment that is missing is postponed again by its repair.
+    // A missing segment is forgotten here too, because its repair postpones it again.
     if (isDue && (bytes === undefined || retry(slice, expiry, postponed, bytes))) {
       forgetPostponed(slice.batch, postponed);
     }
@@ -96,7 +96,11 @@ function retry(slice: Slice, expiry: Expiry, place: Postponed, bytes: Uint8Array
   }
 }
 
-/** When a segment reaches the next age for which `eraseInLog` has already passed it, because it was damaged. */
+/**
+ * Returns when a postponed segment has to be checked again; undefined if never. While it was damaged, `eraseInLog` may
+ * have passed it for ages that it has not reached yet, and does not come back. This is the time at which it reaches the
+ * lowest of those ages.
+ */
 function skippedExpiryMs({ batch }: Slice, expiry: Expiry, segment: Segment): number | undefined {
   const skipped = expiry.rules.agesSeconds.filter(
     (age) => !isOlder(segment, age, expiry) && readAgeCursor(batch, age, segment.origin) > segment.firstSeq,
@@ -132,7 +136,8 @@ export function hasExpired({ topic, key }: LocalEntry, segment: Segment, expiry:
 }
 
 /**
- * A segment spans only a few clock ticks. Waiting until its last entry is old enough means that it is rewritten once.
+ * Whether the last entry of a segment is older than `ageSeconds`. A segment spans only a few clock ticks, so waiting
+ * for its last entry costs little, and the segment is rewritten only once.
  */
 function isOlder({ head }: Segment, ageSeconds: number, { nowMs }: Expiry): boolean {
   return hlcMs(head.hlc) < nowMs - ageSeconds * 1_000;

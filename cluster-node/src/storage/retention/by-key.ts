@@ -70,7 +70,7 @@ function* replacedIn(slice: Slice, rules: RetentionRules, segment: Segment, nowM
     if (entry?.key === undefined || isHidden(slice.batch, entry)) continue;
     const ageSeconds = rules.replacedAgeOf(entry.topic);
     if (ageSeconds === undefined || !isDue(entry, ageSeconds, nowMs) || isNewestOfKey(slice.batch, entry)) continue;
-    // It is found again by the next search.
+    // A message that a work queue still needs stays for now. The next search finds it again.
     if (slice.isNeeded(entry.topic, entry)) continue;
     yield { ...entry, firstSeq };
     // Without the message, its duplicate would be shown, and could be the newest of the key.

@@ -46,7 +46,8 @@ function addUnlessNeeded(slice: Slice, due: DueEntries, { key, message }: KeyedR
   const [older] = slice.batch.range('meta', olderOf(key));
   if (older !== undefined || slice.isNeeded(key.topic, message)) return;
   const entry = slice.entryAt(message);
-  // One wrong bit in the view must not cost a current value.
+  // The stored entry has to confirm that it ends the key. Otherwise one wrong bit in the view would erase a current
+  // value.
   if (entry?.body?.length !== 0) return;
   // Without the message, its duplicate would be shown.
   for (const one of [message, ...slice.duplicatesOf(entry)]) due.add(one);

@@ -20,8 +20,8 @@ import { Slice } from './slice.ts';
 /** Time between two passes in milliseconds, for wiping the files and for what has failed. */
 const passEveryMs = 500;
 /**
- * Time until messages are erased that could not be in the transaction of their request, in milliseconds. Those that
- * arrive closely share one.
+ * Delay in milliseconds before erasing messages that were not erased in the transaction of their request. Requests that
+ * arrive within this time share one transaction.
  */
 const gatherMs = 5;
 /**
@@ -33,8 +33,8 @@ const damagedRetryMs = 60_000;
 /** Time between two passes of a node that has never erased a message, in milliseconds. */
 const idleMs = 3_600_000;
 /**
- * Wiping the files writes as much as they have free space, whether one message was erased or a thousand. So erasures
- * that follow each other closely share it: it begins at most every 2 s, and takes at most a fifth of the time.
+ * Wiping overwrites all free space in the files, whether one message was erased or a thousand. So erasures that follow
+ * each other closely share one wipe: wipes are at least 2 s apart, and take at most a fifth of the time.
  */
 const minWipePauseMs = 2_000;
 const wipePauseFactor = 4;

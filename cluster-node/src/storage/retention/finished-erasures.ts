@@ -9,10 +9,16 @@ import { type GracePeriod, hasOutlived } from './grace-period.ts';
 import type { ExpiringRecords } from './record-eraser.ts';
 import type { Slice } from './slice.ts';
 
-/** Earlier messages of other authors that are read for one record, while commits wait. With more, the record stays. */
+/**
+ * The most earlier messages of a key that are read to check one erasure of versions; commits wait meanwhile. If the key
+ * has more, all by other authors, the record of the erasure stays.
+ */
 const maxOthers = 100;
 
-/** The records of erasures that have nothing left to suppress, on this node or on the way to it. */
+/**
+ * The records of erasures that are no longer needed, because no message that they erase is on this node or can still
+ * arrive.
+ */
 export function finishedErasures(grace: GracePeriod): ExpiringRecords {
   return {
     name: 'records of erasures',
@@ -24,7 +30,7 @@ export function finishedErasures(grace: GracePeriod): ExpiringRecords {
   };
 }
 
-/** False for the kinds of records that a later release may add. */
+/** Whether everything that the record erases is gone. False for kinds of records that a later release may add. */
 function isFinished(slice: Slice, record: LocalEntry): boolean {
   const isGone = (id: string): boolean => slice.stateOf(id) !== 'stored';
   const versions = versionsIn(record);

@@ -2,7 +2,7 @@ import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { CommonHistory } from '../pruning/common-history.ts';
 import type { TopicPlace } from '../views/postings.ts';
 
-/** How long a node that prunes keeps the records that other nodes keep for ever. */
+/** How long a node that prunes keeps records, such as erasures, that a node without pruning keeps for ever. */
 export interface GracePeriod {
   /** `node.pruneAfterSeconds` in milliseconds. */
   readonly ms: number;

@@ -12,7 +12,10 @@ import type { Batch } from '../store/batch.ts';
 import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
 import { afterPrefix, metaKey, seqKey, seqOfKey } from '../store/keys.ts';
 
-/** Packing leaves about two pages of a block partly empty, and takes some milliseconds for this many lone entries. */
+/**
+ * Entries in one block. Smaller blocks would waste space, because packing leaves about two pages of each partly empty.
+ * Larger ones would delay commits: packing this many segments of one entry takes some milliseconds.
+ */
 const blockEntries = 1_024;
 /** Packing writes a whole block again, so it waits until that frees four pages. */
 const dueBytes = 16 * 1024;

@@ -1,14 +1,21 @@
 import type { TopicPlace } from '../views/postings.ts';
 import type { GracePeriod } from './grace-period.ts';
 
-/** About 200 bytes each. Further jobs get their turn when the results of these are erased. */
+/**
+ * The most jobs that are tracked, at about 200 bytes each. Further jobs get their turn when the results of these are
+ * erased.
+ */
 const maxJobs = 50_000;
-/** The longest wait in milliseconds. A restart begins it again, so a week might never pass. */
+/**
+ * The longest time for which a job has to be missing, in milliseconds. Each restart of the node begins the wait again,
+ * so a grace period of a week might never pass.
+ */
 const maxWaitMs = 24 * 3_600_000;
 
 /**
  * The jobs that have a result, but whose ids this node does not find. Such a job is pruned, unless it has not arrived
- * yet, or a damaged index has lost its id. Only the scrub notices that damage, so it gets time for the repair.
+ * yet, or a damaged index has lost its id. Only the scrub notices that damage, so a job counts as pruned only after a
+ * wait in which the scrub can repair the index.
  */
 export class MissingJobs {
   readonly #grace: GracePeriod;
@@ -22,7 +29,8 @@ export class MissingJobs {
 
   /** Notes that the job `id` of a result was not found. Returns whether every search has missed it for long enough. */
   isPruned(id: string, result: TopicPlace, nowMs: number): boolean {
-    // The node that wrote the result had the job.
+    // The writer of the result had the job. So once the result is in the common history, the job cannot still be on its
+    // way to this node.
     if (!this.#grace.history.includes(result)) return false;
     const sinceMs = this.#earlier.get(id) ?? nowMs;
     if (this.#sinceMs.size < maxJobs) this.#sinceMs.set(id, sinceMs);

@@ -7,8 +7,8 @@ import type { LogStore } from '../store/log-store.ts';
 import { forgetBlock, type LooseBlock, nextDueBlock, segmentsOf } from './loose-blocks.ts';
 
 /**
- * Time between two passes, in milliseconds. It is longer than that of retention, so a block that is expiring changes in
- * between.
+ * Time between two passes, in milliseconds. It is longer than the time between passes of retention, so a block whose
+ * messages are still expiring loses more bytes between two passes, and is not packed yet.
  */
 const passEveryMs = 1_500;
 
@@ -30,7 +30,7 @@ export class Packer implements Stoppable {
   /** The block of this pass that was tried last. A block that fails does not hold up those after it. */
   #last: LooseBlock | undefined;
   /**
-   * The bytes that blocks had lost in the previous pass, by origin and position. They are removed with their packing.
+   * The bytes that each block had lost at the previous pass, by origin and position. Packing a block removes its entry.
    */
   readonly #seen = new Map<string, number>();
 

@@ -20,9 +20,10 @@ export interface RecordEraserParts extends SweeperParts {
 }
 
 /**
- * Records are kept this long, in milliseconds. By then, most of a segment's records are obsolete, so that it is
- * rewritten once; and a node that was away for less can fetch complete segments from any other, not only from their
- * author. A shorter grace period takes its place for the records that every member has.
+ * Records are kept this long, in milliseconds, for two reasons. By then, most of a segment's records are obsolete, so
+ * the segment is rewritten only once. And a node that was away for a shorter time can fetch complete segments from any
+ * node, not only from their author. If the grace period is shorter, it applies instead to the records that every member
+ * has.
  */
 export const keepMs = 3_600_000;
 

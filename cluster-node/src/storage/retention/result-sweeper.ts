@@ -7,8 +7,8 @@ import type { Slice } from './slice.ts';
 import { Sweeper, type SweeperParts } from './sweeper.ts';
 
 /**
- * Erases the results of jobs that are erased or pruned. No reader gets them meanwhile. It searches all of them, because
- * a result can arrive at any time after its job is gone.
+ * Erases the results of jobs that are erased or pruned. Readers do not get such a result even while it is still stored.
+ * Each search reads all results, because a result can arrive at any time after its job is gone.
  */
 export class ResultSweeper extends Sweeper<TopicPlace> {
   constructor(parts: SweeperParts) {

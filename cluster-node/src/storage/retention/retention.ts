@@ -34,7 +34,10 @@ export interface RetentionParts {
   readonly rules: RetentionRules;
   readonly store: Pick<LogStore, 'maintain'>;
   readonly work?: UnfinishedWork | undefined;
-  /** While this is true, only age counts: a message whose erasure this node has missed must not displace another. */
+  /**
+   * While this returns true, the rules by size and by key are suspended. A message whose erasure this node has missed
+   * would count for them, and could cause another message to be erased.
+   */
   readonly mayHaveLeftovers?: (reader: KeyValueReader) => boolean;
   readonly hash: TreeHash;
   readonly clock: Clock;
@@ -70,7 +73,7 @@ export class Retention implements Stoppable {
   #nextTopic: Uint8Array | undefined;
   /** Where the search for replaced messages continues; at the beginning when undefined. */
   #nextReplaced: Uint8Array | undefined;
-  /** When that search began. */
+  /** When the current search for replaced messages began. */
   #searchedFromMs = 0;
   /** When the next search may begin. */
   #nextSearchMs = Number.NEGATIVE_INFINITY;
@@ -129,7 +132,7 @@ export class Retention implements Stoppable {
   #eraseIn(batch: Batch, indexes: Indexes, nowMs: number) {
     resumeProgress(batch, this.#rules.digest(), nowMs);
     const { hash, work } = this.#parts;
-    // Separate slices, so that a backlog of one does not delay the other.
+    // Each kind of work has its own slice, so that a backlog of one kind does not delay the others.
     const byAge = new Slice(batch, indexes, hash, work);
     const postponed = new Slice(batch, indexes, hash, work);
     const bySize = new Slice(batch, indexes, hash, work);

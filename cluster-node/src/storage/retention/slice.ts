@@ -17,7 +17,9 @@ import { noWork, type UnfinishedMessage, type UnfinishedWork } from './unfinishe
  * segment, whatever its size, so that it makes progress.
  */
 const maxSliceBytes = 128 * 1024;
-/** The least that a segment or topic counts, in bytes: there may be millions that need no work. */
+/**
+ * Each segment or topic counts as at least this many bytes. Otherwise one slice could check millions that need no work.
+ */
 const minBytes = 256;
 
 /** One transaction of retention: a limited amount of work on one batch. */
@@ -33,7 +35,7 @@ export class Slice {
   readonly #work: UnfinishedWork;
   #bytes = 0;
   #hasQuarantine: boolean | undefined;
-  /** The last one that `entryAt` has read. Neighbouring records mostly name entries of the same segment. */
+  /** The segment that `entryAt` has read last. Neighbouring records mostly name entries of the same segment. */
   #segment: Segment | undefined;
 
   constructor(batch: Batch, indexes: Indexes, hash: TreeHash, work: UnfinishedWork = noWork) {

@@ -15,7 +15,10 @@ export interface Sweep<Position> {
   readonly name: string;
   /** The shortest time between two searches, in milliseconds, unless the grace period is shorter. */
   readonly everyMs: number;
-  /** Fills one slice. Returns where to continue. Undefined stands for the beginning and for the end. */
+  /**
+   * Does one slice of the search, from `position` on, or from the beginning if that is undefined. Returns where to
+   * continue, or undefined at the end.
+   */
   readonly step: (slice: Slice, position: Position | undefined, nowMs: number) => Position | undefined;
 }
 
@@ -32,8 +35,9 @@ export interface SweeperParts {
 }
 
 /**
- * The pause after a search is this many times as long as its slices that erased nothing. The others do not count: a
- * longer pause would leave more to erase, and a busy node would fall further behind with every search.
+ * The pause after a search is this many times the duration of its slices that erased nothing. Slices that erased
+ * something do not count: a longer pause would leave more to erase, and a busy node would fall further behind with
+ * every search.
  */
 const pauseFactor = 50;
 

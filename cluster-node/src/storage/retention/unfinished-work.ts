@@ -11,8 +11,8 @@ export interface UnfinishedWork {
   readonly isKnown: boolean;
   isNeeded(topic: string, message: Pick<PostedMessage, 'origin' | 'seq'>): boolean;
   /**
-   * Moves those of the messages to the dead letters that this node would deliver and that no worker has. They can be
-   * erased afterwards. Resolves with whether there were any.
+   * Turns messages into dead letters, so that they can be erased afterwards. It affects only groups that this node
+   * owns, and only messages that no worker has. Resolves with whether any message was moved.
    */
   expire(messages: readonly UnfinishedMessage[]): Promise<boolean>;
   /**

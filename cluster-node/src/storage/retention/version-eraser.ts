@@ -74,7 +74,7 @@ async function eraseDue(node: Node, due: Map<string, Versions>, stop: AbortSigna
     try {
       await eraseVersions(node, versions, () => stop.throwIfAborted());
     } catch (error) {
-      // It comes last now, so that damaged data does not hold up the others.
+      // The failed erasure moves to the end of the map, so that damaged data does not hold up the others.
       due.getOrInsert(name, versions);
       throw error;
     }
