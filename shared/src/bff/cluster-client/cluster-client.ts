@@ -98,7 +98,10 @@ export class ClusterClient implements Stoppable {
     this.feeds = new Feeds({ ...options, source: this.#source });
   }
 
-  /** Publishes and erasures that have ended so far. `TopicChanges` needs their number from before a read. */
+  /**
+   * The number of publishes and erasures that have ended so far. Take it before a read whose response is cached:
+   * `TopicChanges` then knows which writes came later.
+   */
   get writes(): number {
     return this.#writes.count;
   }
@@ -168,7 +171,8 @@ export class ClusterClient implements Stoppable {
     const hasKeys = request.messages.some(({ idempotencyKey }) => idempotencyKey !== undefined);
     const preferred = affinity ?? (hasKeys ? publishAffinity : undefined);
     const { acks = 1, timeoutMs } = request;
-    // A batch takes as long as its slowest publish, and one that repeats a key may have to wait for the first one.
+    // Publishes share a batch only with similar ones, because a batch takes as long as its slowest publish. Those with
+    // keys are kept apart, because one that repeats a key may have to wait for the original publish.
     const group = `${acks} ${acks > 1 ? timeoutMs : ''} ${hasKeys}`;
     const topics = request.messages.map(({ topic }) => topic);
     let response: CallResponse<PublishResponse | GrapevineError> | undefined;
@@ -258,8 +262,8 @@ export class ClusterClient implements Stoppable {
 
   /**
    * Calls `ask` for several nodes until one returns all of the data, which must be the same on every node that has it.
-   * Only nodes that have everything that `consistency` covers count: others may lack a message, or its erasure. It
-   * waits for such a node only if there is none yet.
+   * Only nodes that have everything that `consistency` covers count: others may lack a message, or its erasure. The
+   * search waits for a node to catch up only if no node has responded so far.
    */
   async #searchNodes(
     consistency: string | undefined,
@@ -285,8 +289,8 @@ export class ClusterClient implements Stoppable {
    * Throws `NOT_FOUND` if none of the nodes asked has all of them, or the caller may not erase them.
    */
   async erase(caller: Caller, request: RequestOf<'erase'>): Promise<ResponseOf<'erase'>> {
-    // Only an erasure of versions depends on other messages. The others also have to work at nodes of release 0.2.0,
-    // which reject the token.
+    // Only an erasure of versions depends on other messages, and so needs the consistency token. Other erasures are
+    // sent without it, because nodes of release 0.2.0 reject it.
     const hasVersions = request.allVersions === true || !hasScope(caller.identity, 'messages:erase');
     const consistency = hasVersions ? request.consistency : undefined;
     const erased = await this.find(caller, 'erase', { ...request, consistency }).finally(() => this.#wrote(undefined));
@@ -390,12 +394,15 @@ export class ClusterClient implements Stoppable {
     }
   }
 
-  /** Remembers a write to these topics, or to any, whatever came of it. */
+  /** Remembers a write, whether or not it succeeded. Without `topics`, it counts as a write to every topic. */
   #wrote(node: string | undefined, topics?: readonly string[]): void {
     this.#writes.add({ node, atMs: this.#calls.clock.monotonicMs() }, topics);
   }
 
-  /** The node to read a topic from, or all topics, so that clients see what they have just written. */
+  /**
+   * Returns the node that has just accepted a write to `topic`, or to any topic if that is undefined. Reads prefer that
+   * node, so that clients see what they have written.
+   */
   #lastWriter(topic: string | undefined): string | undefined {
     return this.#writes.nodeWith(topic, this.#calls.clock.monotonicMs());
   }

@@ -12,8 +12,8 @@ import { eventBatches } from './streams/event-stream.ts';
  */
 const relayCount = 3;
 /**
- * Milliseconds for which other nodes are preferred to one that does not know the operation. It may have been upgraded
- * by then.
+ * Milliseconds for which a node is passed over after it did not know the operation `relay`. It is then tried again,
+ * because it may have been upgraded.
  */
 const passOverMs = 30_000;
 

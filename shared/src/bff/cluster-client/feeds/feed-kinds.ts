@@ -72,7 +72,8 @@ export const erasures: FeedKind<ErasureEvent> = {
     erased.map((one, i) => ({ ...one, token: i === erased.length - 1 ? token : since, until: token })),
   topicOf: ({ topic }) => topic,
   placeOf: () => undefined,
-  // Their tokens do not allow a page of them to be divided.
+  // Erasures count as 0 bytes, so that a page of them is never cut: only the last erasure of a page has a token that
+  // advances.
   sizeOf: () => 0,
   passes: () => true,
   isCovered: ({ until }, vector) => until !== undefined && covers(vector, decodeToken(until)),
@@ -84,8 +85,8 @@ function lengthOf(headers: Message['headers']): number {
 }
 
 /**
- * A forged token can be full of invented origins. Drops those that the node has dropped from `next`, so that real ones
- * fit.
+ * Returns `since` with room for the origins of one more page. A forged token can be full of invented origins. If it is
+ * nearly full, only the origins stay that the node has kept in its own token `next`.
  */
 function withRoom(since: Vector, next: string): Vector {
   if (since.size + limits.pageSize <= limits.tokenOrigins) return since;

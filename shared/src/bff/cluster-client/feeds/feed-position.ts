@@ -51,7 +51,8 @@ export class FeedPosition<Event extends FeedEvent> {
     this.#token = token;
     this.#vector = decodeToken(token);
     this.#uncovered = [...this.#uncovered, ...events].filter((one) => one.token === token && !kind.coversItself(one));
-    // After logs were closed, tokens no longer name them, and would never cover the base.
+    // `#ends` starts again if the new token does not cover `#base`. That happens after logs were closed: tokens then no
+    // longer name them, and no subscriber could ever cover the base.
     const isComplete = covers(this.#vector, this.#base) && events.every((event) => this.#note(event));
     if (isComplete && this.#ends.size <= maxTopics) return;
     this.#ends.clear();
@@ -74,8 +75,8 @@ export class FeedPosition<Event extends FeedEvent> {
   }
 
   /**
-   * Whether `token` names too many origins that the feed has not seen. A node drops those of closed logs; others are
-   * probably invented.
+   * Whether `token` names too many origins that the feed has not seen. A read at a node removes the origins of closed
+   * logs from a token; those that remain after it are probably invented.
    */
   isFarBehind(token: string): boolean {
     return [...decodeToken(token).keys()].filter((origin) => !this.#vector.has(origin)).length > maxUnknownOrigins;

@@ -44,7 +44,7 @@ interface Recording<Event> {
 interface Step<Event extends FeedEvent> {
   readonly from: string;
   readonly to: string;
-  /** By the token of the subscribers. */
+  /** The leads of the subscribers that are ahead of the feed, by their token. */
   readonly leads: Map<string, Lead<Event>>;
 }
 
@@ -145,7 +145,10 @@ export class Feed<Event extends FeedEvent> {
     }
   }
 
-  /** Only a read tells each subscriber whether its own topics are affected. That is spared while none wants to know. */
+  /**
+   * Handles a node's report that events have expired before the feed got them. Only a read can tell a subscriber
+   * whether its own topics are affected, so the feed restarts, but only if a subscriber has `failIfExpired`.
+   */
   #skipped(run: Run<Event>, present: string): void {
     if (run !== this.#run || run.hasSkipped) return;
     run.hasSkipped = true;
@@ -153,8 +156,8 @@ export class Feed<Event extends FeedEvent> {
   }
 
   /**
-   * Starts from what nodes have now. The feed may have passed entries that were lost with a node, and no read can catch
-   * up with those.
+   * Starts a new run at `from`, or at what nodes have now. This is needed, for example, if the feed has passed entries
+   * that were then lost with their node: no read could ever catch up with its position.
    */
   #restart(from?: string): void {
     for (const subscriber of this.#subscribers) {
@@ -210,8 +213,9 @@ export class Feed<Event extends FeedEvent> {
   }
 
   /**
-   * A node that lacks some of what the subscriber of a state has could take an older message for the newest of its key.
-   * Like nodes, the feed assumes after `stateWaitMs` that the rest is lost.
+   * Whether the feed's events may be outdated for a subscriber of states that is ahead of the feed. The feed's node
+   * then lacks messages that the subscriber has, and could report an older message as the newest of its key. Like
+   * nodes, the feed assumes after `stateWaitMs` that the missing messages are lost.
    */
   #mayBeOutdated(subscriber: Subscriber<Event>, isReached: boolean): boolean {
     if (this.#kind.name !== 'states' || isReached) {
@@ -315,7 +319,7 @@ export class Feed<Event extends FeedEvent> {
     } catch (error) {
       if (!(error instanceof GrapevineError && error.code === 'NOT_YET')) throw error;
     }
-    // This throws too if the subscriber's own token is the cause.
+    // If the subscriber's own token is the cause of `NOT_YET`, this read throws it too, and the feed is not restarted.
     const page = await read(undefined);
     if (run === this.#run) this.#restart();
     return page;

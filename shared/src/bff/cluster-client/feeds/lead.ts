@@ -8,7 +8,10 @@ import {
 import type { FeedKind } from './feed-kinds.ts';
 import type { FeedEvent } from './subscription.ts';
 
-/** What subscribers with one token may have that the feed has not reached. They share it for one batch of events. */
+/**
+ * The *lead* of subscribers that are ahead of the feed: what their token covers and the feed has not reached yet.
+ * Subscribers with the same token share one instance for a batch of events.
+ */
 export class Lead<Event extends FeedEvent> {
   readonly #kind: FeedKind<Event>;
   readonly #vector: Vector;
@@ -28,8 +31,8 @@ export class Lead<Event extends FeedEvent> {
   }
 
   /**
-   * Whether it has closed logs that the feed at `token` may still send. Only nodes know which entries a closing stands
-   * for.
+   * Whether these subscribers have closed logs that the feed at `token` may still send. The feed could not leave those
+   * events out, because only nodes know which entries a closing stands for.
    */
   hasClosingBeyond(token: string): boolean {
     if (this.endsAt(token)) return false;

@@ -70,7 +70,8 @@ export class PulledEvents<Event extends MessageEvent | ErasureEvent>
     for (const event of events) {
       this.#bytes += 'message' in event ? messages.sizeOf(event) : smallEventBytes + event.token.length;
     }
-    // A pause usually costs a read, so a short delay should not cause one.
+    // Returning false pauses the subscription, and resuming it usually costs a read at a node. So events are buffered
+    // up to this limit, and a short delay of the consumer causes no pause.
     return this.#bytes < maxDeliveryBytes;
   }
 

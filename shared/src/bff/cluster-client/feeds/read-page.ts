@@ -11,13 +11,13 @@ import type { FeedEvent } from './subscription.ts';
 export const maxDeliveryBytes = 1024 * 1024;
 
 export interface Page<Event> {
-  /** They include all events of the subscriber's topics, whatever its filter. */
+  /** All events of the subscriber's topics. Its filter has not been applied. */
   readonly events: readonly Event[];
   readonly token: string;
   readonly more: boolean;
   /** Whether retention may have removed events that follow the subscriber's token. */
   readonly hasExpired: boolean;
-  /** The number of such messages that fit into a delivery. */
+  /** The size for the next page: how many messages fit into one delivery if they are as large as those of this page. */
   readonly nextSize: number;
 }
 
@@ -51,8 +51,8 @@ export async function readPage<Event extends FeedEvent>(
 }
 
 /**
- * Returns an identity that may read only the subscriber's topics. Nodes of every release select by patterns in this
- * way.
+ * Returns an identity that may read only the subscriber's topics. A node returns only what the identity may read, so
+ * this selects topics by patterns at nodes of every release.
  */
 function limited({ identity, topics }: Subscriber<never>): Identity {
   const scopes = topics.patterns.map((pattern): GrantedScope => `messages:read:${pattern}`);

@@ -1,8 +1,8 @@
 /** Reads of pages that run at the same time. A few keep nodes busy; more would only make publishes wait behind them. */
 const maxRunningPages = 4;
 /**
- * Milliseconds after which a read no longer counts as running. It is waiting for data that its node lacks, which others
- * need not do.
+ * Milliseconds after which a read no longer counts as running. Such a read is waiting for data that its node lacks, and
+ * must not hold up other reads meanwhile.
  */
 const maxTurnMs = 1_000;
 
@@ -50,7 +50,7 @@ export class ReadQueue {
   }
 
   #next(): { readonly subject: string; readonly read: Read } | undefined {
-    // One subject leaves room for others, because its tokens can make each of its reads wait at a node.
+    // One subject never gets all places, because it could send tokens that make each of its reads wait at a node.
     const hasRoom = (subject: string): boolean =>
       this.#subjects.filter((one) => one === subject).length < this.#maxRunning - 1;
     const turn = this.#bySubject.entries().find(([subject]) => hasRoom(subject));

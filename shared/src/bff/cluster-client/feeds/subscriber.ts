@@ -26,7 +26,7 @@ export interface Subscriber<Event> {
    */
   token: string;
   isAhead: boolean;
-  /** Monotonic time since which it has waited for the feed to reach it. */
+  /** Monotonic time since which this subscriber of states has been ahead of the feed. */
   aheadSinceMs: number | undefined;
   /** Messages in its next read. */
   pageSize: number;

@@ -15,7 +15,7 @@ const stepBytes = 16 * 1024;
  */
 const largeBytes = 64 * 1024;
 
-/** Subscribers that are up to date get the same objects. */
+/** The size of each event, measured once: subscribers that are up to date all get the same objects. */
 const sizes = new WeakMap<FeedEvent, number>();
 const sizeOf = (event: FeedEvent): number => JSON.stringify(event).length;
 
@@ -90,8 +90,8 @@ export function subscribeWithinShares<Event extends FeedEvent>(
 }
 
 /**
- * Lets the reads of each end user take turns. `ReadQueue` stops counting slow reads, so those of large messages would
- * pile up at a node.
+ * Lets the reads of each end user take turns. `ReadQueue` alone is not enough: it stops counting a read that is slow,
+ * so a user's reads of large messages would pile up at a node.
  */
 export function sourceWithinShares(shares: Shares, source: FeedSource): FeedSource {
   return {

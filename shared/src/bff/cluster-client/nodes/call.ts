@@ -27,7 +27,7 @@ export interface CallOptions {
   readonly group?: string;
   /**
    * The group of a work queue, if the request settles jobs and leases at most one without waiting for it. Such requests
-   * of several workers can share one.
+   * of several workers can be sent in one batch.
    */
   readonly workGroup?: string | undefined;
 }

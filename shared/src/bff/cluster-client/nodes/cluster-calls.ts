@@ -82,8 +82,8 @@ export interface CallResponse<Body> {
 }
 
 /**
- * A timeout counts against a node only if the caller left it this long. Clients choose their deadlines, but all share
- * the nodes.
+ * A timeout counts against a node only if the caller's deadline left the node this many milliseconds. Otherwise one
+ * client could choose very short deadlines, and make all others avoid a healthy node.
  */
 const fairTimeMs = 1_000;
 
@@ -149,7 +149,7 @@ export class ClusterCalls {
   /**
    * Opens a stream at a node that is not in `avoid`, and adds the node to `avoid`. Does not retry, because readers of
    * streams must be able to change to another node at any time anyway. Throws `NodeFailure` or the node's error. With
-   * `affinity`, it is the node that calls with the same one go to.
+   * `affinity`, it chooses the same node as calls with that affinity do.
    */
   async open(
     caller: Caller,
@@ -315,7 +315,7 @@ export class ClusterCalls {
       // The duration of a publish depends on the peers that it waits for, so it says little about this node.
       channel.health.succeeded(method === 'GET' ? elapsedMs() : undefined);
       channel.health.operations.succeeded(operation);
-      // With 202, it has waited in vain for other nodes.
+      // A publish with status 202 has waited in vain for other nodes, so its duration says nothing about this node.
       if (operation === 'publish' && response.status === 201) channel.health.writes.record(elapsedMs());
       if (!isLongPoll) this.#options.onAttempt?.({ node: channel.url, outcome: 'ok', ms: elapsedMs() });
       return { node: channel.url, status: response.status, body: decoded };
@@ -336,8 +336,9 @@ export class ClusterCalls {
 
   /**
    * Records `error` in the node's health if the node caused it, and returns whether it did. Aborts by the caller are
-   * ignored. A caller may know a request that fails, so the whole node is blamed only for a failed connection, or for
-   * this process's own check, which has no `operation`.
+   * ignored. Usually only the operation is blamed, because a client could repeat a request that always fails, and so
+   * take healthy nodes from everyone. The whole node is blamed only for a failed connection, or if this process's own
+   * check fails, which has no `operation`.
    */
   #blame(channel: NodeChannel, error: unknown, operation: string | undefined): boolean {
     const { health } = channel;

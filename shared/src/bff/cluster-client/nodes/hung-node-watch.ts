@@ -23,7 +23,7 @@ export interface WatchedCall extends Disposable {
  */
 export class HungNodeWatch {
   readonly #channel: WatchedNode;
-  /** With the times at which they began. */
+  /** The watched calls, with the times at which they began. */
   readonly #calls = new Map<AbortController, number>();
   #timer: NodeJS.Timeout | undefined;
 
@@ -50,13 +50,15 @@ export class HungNodeWatch {
 
   async #check(): Promise<void> {
     try {
-      // Either way can be slow at a healthy node: short calls wait for a free connection, and a new one waits behind
-      // those of many workers.
+      // The check is sent both as a short call and as a long poll, because either can be slow at a healthy node: a
+      // short call waits for a free connection, and the new connection of a long poll waits behind those of many
+      // workers.
       const check = { method: 'GET', path: '/healthz', headers: {}, timeoutMs: checkTimeoutMs } as const;
       await Promise.any([false, true].map((isLongPoll) => this.#channel.request({ ...check, isLongPoll })));
     } catch {
       const failure = new NodeFailure('timeout', `${this.#channel.url} does not respond to health checks`);
-      // A node that is stopping refuses the check, but still finishes short calls.
+      // Calls that have only just begun are spared: a node that is stopping refuses the check, but still finishes short
+      // calls.
       const latestMs = performance.now() - checkEveryMs;
       for (const [call, startedMs] of this.#calls) if (startedMs <= latestMs) call.abort(failure);
     }

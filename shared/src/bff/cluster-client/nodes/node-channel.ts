@@ -20,7 +20,10 @@ import { RequestCombiner, works } from './request-combiner.ts';
 const maxConnections = 64;
 /** Connections for workers that wait for jobs, one each: as many as several gateways admit at once. */
 const maxLongPolls = 16_384;
-/** Queues for publishes. Clients choose some of what makes a group; a queue that is dropped still sends what it has. */
+/**
+ * The most queues for publishes, one for each `CallOptions.group`. It needs a limit because the group depends on values
+ * that clients choose, such as their timeout. A queue that is dropped still sends what it has.
+ */
 const maxPublishGroups = 64;
 /**
  * Timeout for opening a TCP connection: long enough for a busy process to notice the new connection. Calls have their
@@ -36,7 +39,7 @@ const streamSilenceMs = streamKeepAliveMs * 2.5;
  * checks.
  */
 const quietCallMs = 250;
-/** The same for streams, which send no data most of the time. */
+/** Like `quietCallMs`, for streams. It is longer, because they send no data most of the time. */
 const quietStreamMs = 1_000;
 
 /** The connections to one node, with its state and health. */

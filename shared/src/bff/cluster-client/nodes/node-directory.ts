@@ -31,7 +31,10 @@ const togetherMs = 100;
 const momentMs = 5;
 /** Nodes to try in one refresh. */
 const maxAttempts = 4;
-/** Shortest time in milliseconds between two questions to nodes that get no calls: longer than one can take. */
+/**
+ * Shortest time in milliseconds between two requests for the membership to nodes that get no calls. It is longer than
+ * such a request can take.
+ */
 const secondOpinionMs = 2_000;
 
 /**
@@ -117,7 +120,8 @@ export class NodeDirectory {
    */
   choose(avoid: ReadonlySet<string>, { affinity, group, prefers, operation }: Choice = {}): NodeChannel | undefined {
     const allowed = [...this.#channels.values()].filter(({ url, state }) => !avoid.has(url) && state !== 'left');
-    // `doubtful` usually lasts less than a millisecond, so it must not move a text to another node.
+    // A host is usually `doubtful` for less than a millisecond. That must not move the calls with an affinity to
+    // another node, so they avoid only hosts that are `away`.
     const there = allowed.filter(({ host }) => !(affinity === undefined ? host.doubtful : host.away));
     const alive = there.filter(({ state, health }) => state === 'alive' && health.usable);
     const connected = alive.some(({ isCutOff }) => !isCutOff) ? alive.filter(({ isCutOff }) => !isCutOff) : alive;
@@ -190,7 +194,10 @@ export class NodeDirectory {
     return report;
   }
 
-  /** Before the report of a node that is cut off takes the calls from other nodes, one of these is asked too. */
+  /**
+   * Returns the report to believe. A node that is cut off lists the others as silent, and they would then get no more
+   * calls. So one of those is asked too, and its report counts if it has more live members.
+   */
   async #verified(report: MembersResponse): Promise<MembersResponse> {
     if (reachesMajority(report)) return report;
     const silent = report.members.filter(isSilent).flatMap(({ name }) => this.byName(name) ?? []);
@@ -244,8 +251,8 @@ export class NodeDirectory {
       // The node has another address now, for example because its container was replaced.
       if (!named.has(url) && channel.nodeName !== undefined && names.has(channel.nodeName))
         channel.nodeName = undefined;
-      // A node that has just started does not know all members yet, and it may be the only one that responds while
-      // others restart.
+      // A node is not removed merely because the report lacks it. The report may come from a node that has just started
+      // and does not know all members yet, and that may be the only one that responds while others restart.
       if (named.has(url) || (!dropped.has(url) && channel.health.failingForMs < forgetAfterMs)) continue;
       this.#channels.delete(url);
       void channel.close();

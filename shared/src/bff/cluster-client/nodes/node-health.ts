@@ -15,8 +15,8 @@ const latencyWeight = 0.2;
 const latencyHalfLifeMs = 2_000;
 
 /**
- * Health of one node: open calls, latency and failures. All callers share its breaker, so a failed call opens only that
- * of its operation.
+ * Health of one node: open calls, latency and failures. The breaker of the whole node affects all callers, so a failed
+ * call opens only the breaker of its own operation.
  */
 export class NodeHealth {
   readonly operations: PartBreakers;
@@ -70,8 +70,8 @@ export class NodeHealth {
   }
 
   /**
-   * Records a failure that no caller can cause: of a connection, or of this process's own check. Those during the pause
-   * count as the same one.
+   * Records a failure that no caller can cause: of a connection, or of this process's own check. Further failures while
+   * the breaker is open count as the same one.
    */
   failed(): void {
     if (this.#breaker.state === 'closed') this.#failingSinceMs = this.#clock.monotonicMs();
@@ -92,8 +92,8 @@ export class NodeHealth {
   }
 
   /**
-   * Whether the node should get this operation although others are available: it has not failed there, and is no
-   * publish at a slow node.
+   * Whether the node should get this operation although others are available. It should not if the operation has
+   * recently failed there, or if it is a publish and the node's publishes are slow.
    */
   suits(operation: string): boolean {
     const failing = this.operations.of(operation);

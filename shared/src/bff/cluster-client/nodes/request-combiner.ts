@@ -15,9 +15,9 @@ import { parseTraceparent, sampledFlag, traceparentHeader } from '../../../telem
  */
 const usualWaitMs = 5;
 /**
- * After a larger request, publishes wait up to a millisecond for each one that it had, and this many at most. So the
- * wait grows only above 1,000 publishes a second, where signing and flushing a segment every few milliseconds would
- * keep the nodes busy.
+ * After a batch of n publishes, the next ones wait up to n milliseconds for others: at least `usualWaitMs`, and at most
+ * this many. So the wait grows only above 1,000 publishes a second, where signing and flushing a segment every few
+ * milliseconds would keep the nodes busy.
  */
 const longestWaitMs = 15;
 /** Milliseconds after which a request counts as slow. On a busy machine, requests often take tens of milliseconds. */
@@ -46,7 +46,10 @@ const publishes: Combination = {
   maxItems: limits.publishBatch,
   waitsForGroup: true,
 };
-/** Requests of workers that each have one job at a time. Jobs take different times. */
+/**
+ * Requests of workers that each have one job at a time. Jobs take different times, so a batch does not wait for the
+ * workers of the previous one.
+ */
 export const works: Combination = {
   path: operations.workBatch.path,
   list: 'works',
@@ -106,7 +109,7 @@ export class RequestCombiner {
     // With `unref`, Node keeps its list of such timers when the last one is closed, and need not build another for the
     // next request.
     const timer = this.#clock.setTimer(expire, timeoutMs).unref();
-    // A batch belongs to one trace at most.
+    // A traced request is sent alone, because a batch can belong to only one trace.
     if (isTraced(request)) void this.#deliver([{ request, resolve, reject }]);
     else this.#enqueue({ request, resolve, reject });
     try {

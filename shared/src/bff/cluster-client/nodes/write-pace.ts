@@ -4,14 +4,17 @@ import { Breaker, type BreakerState } from '../../../resilience/breaker.ts';
 
 /** A publish that takes longer is slow, in milliseconds. A healthy node needs a few, and a busy one some dozens. */
 const slowMs = 500;
-/** Milliseconds for which every publish must be slow. A single stall of the disk or the process moves nothing. */
+/**
+ * A node counts as slow once all its publishes have been slow for this many milliseconds. So a single stall of the disk
+ * or the process does not move publishes to other nodes.
+ */
 const lastingMs = 2_000;
 /** Time until a slow node gets one publish as a trial. It is long, because each trial may be slow for its caller. */
 const pauses = { firstMs: 30_000, maxMs: 300_000 };
 
 /**
- * Whether a node's publishes are slow, as with a failing disk. One quick publish ends that, so no caller can cause it
- * while others publish.
+ * Tracks whether a node's publishes are slow, as with a failing disk. One quick publish makes the node count as fast
+ * again, so a client with slow publishes cannot make it count as slow while others publish.
  */
 export class WritePace {
   readonly #clock: Clock;
@@ -39,7 +42,8 @@ export class WritePace {
     }
     const nowMs = this.#clock.monotonicMs();
     this.#slowSinceMs ??= nowMs;
-    // Publishes that began earlier have waited for the same stall.
+    // This publish counts only if it began after the first slow one had ended. Otherwise both have waited for the same
+    // stall.
     const sinceMs = nowMs - this.#slowSinceMs;
     if (sinceMs >= Math.max(lastingMs, tookMs)) this.#breaker.record('failed');
   }

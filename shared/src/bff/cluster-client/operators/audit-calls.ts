@@ -70,8 +70,8 @@ export function statementOf(cluster: Calls, caller: Caller, { node, nonce }: Sta
 }
 
 /**
- * Errors name the node. Otherwise an auditor's requests to a node that is down would open the gateway's breaker for the
- * whole API.
+ * Calls one node for an auditor, and adds the node's name to errors with a 5xx status. Otherwise an auditor's requests
+ * to a node that is down would open the gateway's breaker for the whole API.
  */
 async function callAt<Name extends OperationName>(
   cluster: Calls,
@@ -89,7 +89,8 @@ async function callAt<Name extends OperationName>(
 }
 
 /**
- * Nodes require `cluster:read`, which shows more than auditors may see. So the functions above choose what they return.
+ * Gives the caller the scope `cluster:read`, which nodes require. That scope shows more than auditors may see, so each
+ * function in this file chooses what it returns.
  */
 function asReader(caller: Caller): Caller {
   return { ...caller, identity: { subject: caller.identity.subject, scopes: ['cluster:read'] } };

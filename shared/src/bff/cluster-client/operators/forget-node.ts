@@ -66,7 +66,8 @@ export async function forgetNode(
 
 /** Throws if the node still responds to requests, for example because only its datagrams are lost. */
 async function requireSilent(cluster: ForgetCalls, caller: Caller, { name, state }: Lost): Promise<void> {
-  // The others report those that are not dead more precisely. A node that has left may still be stopping.
+  // If the node is not dead yet, the other nodes refuse to forget it, with a more precise error. A node that has left
+  // may still respond while it stops.
   if (state !== 'dead') return;
   const response = await orUndefined(cluster.member(caller, name));
   if (response === undefined) return;
@@ -98,8 +99,9 @@ async function askAll(
 }
 
 /**
- * Each node knows other reports of the lost one, and has other entries. Compares the largest report with the longest
- * log.
+ * Returns the logs of which the lost node had more entries than any remaining node. The nodes differ in what the lost
+ * node last reported to them, and in what they have. So for each log, the largest reported size is compared with the
+ * longest copy.
  */
 async function missingEverywhere(
   cluster: ForgetCalls,

@@ -54,8 +54,8 @@ export interface Redrive {
 }
 
 /**
- * Longest time for which a refused letter lets later ones pass. An operator who has corrected the cause has to wait as
- * long.
+ * Longest delay of a dead letter whose redrive was refused, in milliseconds. The delay lets later letters be redriven
+ * first. It is short, because an operator who has corrected the cause has to wait for it too.
  */
 const maxRefusedMs = 10_000;
 
@@ -155,7 +155,10 @@ async function takeDeadLetter(cluster: Cluster, caller: Caller, group: string, i
   );
 }
 
-/** Letters that are refused a few times would otherwise move to a dead-letter topic of their own. */
+/**
+ * Gives the group that reads the dead letters the most attempts possible. Each refused redrive counts as an attempt, so
+ * a letter would otherwise soon move on to a further dead-letter topic.
+ */
 async function allowAllAttempts(
   cluster: Cluster,
   caller: Caller,
@@ -214,7 +217,8 @@ function draftOf(group: string, letter: Message): DraftInput {
   return {
     ...content,
     topic: headers[deadLetterHeaders.topic] ?? group,
-    // Other groups that read the topic have processed the original.
+    // `groupHeader` limits the copy to this group, because other groups that read the topic have processed the
+    // original.
     headers: {
       ...Object.fromEntries(own),
       [jobAuthorHeader]: jobAuthorOf({ author, headers }),

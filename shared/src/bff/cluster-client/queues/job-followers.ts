@@ -15,8 +15,8 @@ export interface JobListener {
 /** Groups that one process follows. Each takes a connection to its owner. */
 const maxGroups = 1_000;
 /**
- * Of these, the groups in which one principal waits. Otherwise, an end user with a pattern of topics could take them
- * all.
+ * The most groups in which one principal can wait for jobs. Without this limit, an end user whose scope has a pattern
+ * of topics could use up `maxGroups`.
  */
 const maxGroupsOfPrincipal = 100;
 /** How long the owner waits for a change before it responds, in milliseconds. */
@@ -46,8 +46,8 @@ export class JobFollowers {
   }
 
   /**
-   * Reports all its jobs once, because they may have changed just before. Returns a function that removes the listener.
-   * Throws `RATE_LIMITED` and `OVERLOADED`.
+   * Adds a listener, and reports all its jobs as changed once, because they may have changed just before. Returns a
+   * function that removes the listener. Throws `RATE_LIMITED` and `OVERLOADED`.
    */
   add(principal: string, group: string, listener: JobListener): () => void {
     const own = this.#waiting.get(principal);

@@ -6,11 +6,11 @@ import { ReadQueue } from '../feeds/read-queue.ts';
 import { JobFollowers, type JobListener, type OwnerCalls } from './job-followers.ts';
 
 /**
- * Time after which a job is read again although no change was reported, in milliseconds. Owners do not report that it
- * waits for another reason.
+ * Time after which a job is read again although no change was reported, in milliseconds. It is needed because owners
+ * report no change when only the reason for which a job waits has changed.
  */
 const rereadMs = 30_000;
-/** The same for a job whose state is not certain yet. */
+/** Time after which a job whose state is not certain yet is read again, in milliseconds. */
 const soonMs = 100;
 /**
  * How long a job may take from the node that accepted it to the owner of its group, in milliseconds. It is `unknown`
@@ -18,8 +18,8 @@ const soonMs = 100;
  */
 const arrivalMs = 2_000;
 /**
- * How long a single read waits for a certain state, in milliseconds. Owners wait 10 s for a missing result, and the
- * gateway 30 s for the response.
+ * How long `read` waits for a job's state to become certain, in milliseconds. That is longer than the 10 s for which an
+ * owner waits for a missing result, and shorter than the 30 s for which the gateway waits for the response.
  */
 const certainMs = 15_000;
 
@@ -89,7 +89,7 @@ export class JobWatches {
     const signal = AbortSignal.any([returned.signal, ...(caller.signal === undefined ? [] : [caller.signal])]);
     // The gateway's deadline applies only to the begin of a stream.
     const statuses = this.#watch({ ...caller, signal, deadlineMs: undefined }, group, ids);
-    // A generator would wait for its next item before it returns.
+    // The `return` of a generator takes effect only after its current wait, so the wait is aborted first.
     const finish = statuses.return.bind(statuses);
     statuses.return = (value) => {
       returned.abort();
@@ -103,7 +103,10 @@ export class JobWatches {
     /** The jobs that have not ended, with what was yielded last. */
     const open = new Map<string, string | undefined>(ids.map((id) => [id, undefined]));
     const due = new DueJobs(ids);
-    /** When a job was first missed. A new owner can lack one that its predecessor had. */
+    /**
+     * When the owner first reported a job as `unknown`. That can also happen later in a watch, because a new owner can
+     * lack a job that its predecessor had.
+     */
     let missedMs: number | undefined;
     let unfollow: (() => void) | undefined;
     try {
@@ -178,7 +181,7 @@ class DueJobs implements JobListener {
     }, soonMs);
   }
 
-  /** Resolves as soon as there are any, or `signal` is aborted. */
+  /** Resolves as soon as a job has to be read, or `signal` is aborted. */
   async any(signal: AbortSignal | undefined): Promise<void> {
     if (this.#due.size > 0 || signal?.aborted === true) return;
     const { promise, resolve } = Promise.withResolvers<void>();

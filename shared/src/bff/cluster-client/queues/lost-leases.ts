@@ -8,8 +8,8 @@ const retryMs = 500;
 /** Attempts for one report. By then, a lease of the usual length has ended anyway. */
 const maxAttempts = 60;
 /**
- * Calls of one group that wait for their report: as many as it can have jobs in flight. The jobs of others return when
- * their leases end.
+ * The most lost calls of one group that can wait to be reported: as many as the group can have jobs in flight. Further
+ * calls are not reported, and their jobs are delivered again when their leases end.
  */
 const maxWaiting = limits.inFlight;
 /** Groups with a report in progress, each of which takes a request. */

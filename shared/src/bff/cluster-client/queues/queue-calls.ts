@@ -18,8 +18,8 @@ const maxOwners = 10_000;
 /** Time between two attempts to find the new owner after the last one has stopped, in milliseconds. */
 const searchMs = 250;
 /**
- * How long a cancelled request for jobs waits until the owner knows of that, in milliseconds. This process may be about
- * to end.
+ * How long a cancelled request for jobs waits until the owner has been told to take its jobs back, in milliseconds. The
+ * request waits because this process may be about to end, and the report would then be lost.
  */
 const reportMs = 1_000;
 
@@ -64,7 +64,10 @@ export class QueueCalls {
     }
   }
 
-  /** Calls the owner of the request's group. It takes back the jobs of each attempt whose outcome is unknown. */
+  /**
+   * Calls the owner of the request's group. If the outcome of an attempt to lease jobs is unknown, the owner is told to
+   * take back the jobs of that attempt.
+   */
   async callOwner<Name extends OperationName>(
     caller: Caller,
     name: Name,
@@ -74,7 +77,8 @@ export class QueueCalls {
     const { group, count = 1, waitMs = 0, settlements = [] } = request as unknown as GroupRequest;
     let reported: Promise<void> | undefined;
     const beginAttempt = () => {
-      // Once the worker's id is reported, it gets no jobs.
+      // The owner gives no jobs to a call id that was reported as lost. So after a report, attempts use a new id
+      // instead of the one that the worker chose.
       const call = (reported === undefined ? caller.leaseCall : undefined) ?? toHex(this.#calls.random.bytes(8));
       const failed = (error: unknown): void => {
         if (mayHaveLeased(error)) reported = this.#lost.report(caller, group, call);
@@ -142,21 +146,24 @@ export class QueueCalls {
     throw new GrapevineError('UNAVAILABLE', detail, { retryAfterSeconds: 5 });
   }
 
-  /** Looks for another node than one without work queues. */
+  /** Adds a node without work queues to `avoid`. Throws `NO_QUORUM` if no other node is left. */
   #avoid(avoid: Set<string>, node: string): void {
     avoid.add(node);
     if (!this.#calls.hasOthers(avoid)) throw new GrapevineError('NO_QUORUM', 'None of the nodes has work queues.');
   }
 }
 
-/** BFFs have checked the settlements, so only a node of the previous release responds with these. */
+/**
+ * The codes with which a node of the previous release refuses settlements with new fields. BFFs have checked the
+ * settlements, so a current node would not refuse them.
+ */
 const refusedBodies: ReadonlySet<string> = new Set(['INVALID_ARGUMENT', 'PAYLOAD_TOO_LARGE']);
 
 function isNewMember([name, value]: [string, unknown]): boolean {
   return previousRelease.newSettlementMembers.has(name) && value !== undefined;
 }
 
-/** Errors of the cluster name the group, which also tells gateways that they affect nothing else. */
+/** Adds the group to an error with a 5xx status. That also tells gateways that the failure affects only this group. */
 function namingGroup(error: unknown, group: string): unknown {
   if (!(error instanceof GrapevineError) || error.status < 500) return error;
   const { code, message, retryAfterSeconds, extensions, cause } = error;

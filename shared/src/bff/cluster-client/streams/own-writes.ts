@@ -1,4 +1,7 @@
-/** Topics to remember, about 150 bytes each. If there are more, all count as written. */
+/**
+ * The most topics whose last write is remembered, about 150 bytes each. If there are more, every topic counts as just
+ * written.
+ */
 const maxTopics = 10_000;
 /** Time in milliseconds after which all nodes usually have a write. */
 const spreadMs = 1_000;
@@ -29,8 +32,8 @@ export class OwnWrites {
   }
 
   /**
-   * Call this when a write has ended, also if it failed: nodes may have accepted it nevertheless. Without `topics`,
-   * these are not known.
+   * Call this when a write has ended, also if it failed: nodes may have accepted it nevertheless. Omit `topics` if they
+   * are not known; the write then counts for every topic.
    */
   add(end: WriteEnd, topics?: Iterable<string>): void {
     this.#latest = { ...end, number: this.count + 1 };

@@ -47,9 +47,9 @@ export class TopicChanges implements Stoppable {
   readonly #ended = new AbortController();
   readonly #unusedMs: number;
   readonly #running: Promise<void>;
-  /** Whether it was needed recently. */
+  /** Whether `need` was called since the last check for an unused stream. */
   #wasAsked = false;
-  /** Begins to follow a node, if that waits until somebody needs it. */
+  /** Ends the wait of `#untilNeeded`, so that a node is followed again. */
   #begin: () => void = () => undefined;
   /** Digests of the topics that have changed since `#floor`. */
   readonly #digests = new Map<string, string>();
@@ -78,8 +78,9 @@ export class TopicChanges implements Stoppable {
   }
 
   /**
-   * Whether the topic has not changed, according to the events of the followed node, and to this service's own writes,
-   * which it may not have yet.
+   * Whether a cached response is still current: the followed node has reported no change of its topic, and this service
+   * has not written to the topic since. The service's own writes are checked separately, because the followed node may
+   * not have them yet.
    */
   stands({ topic, digest, vector, writes }: TopicState): boolean {
     this.need();
