@@ -9,7 +9,9 @@ export class Flight {
   readonly uri: string;
   readonly route: string;
   readonly selection: Selection;
-  /** Position in the common order in which requests arrived and flights started. */
+  /**
+   * When the flight started, by a counter that also numbers the arrivals of requests, so that the two can be compared.
+   */
   readonly order: number;
   /**
    * Whether the resource has changed since the request was sent. The response was correct then, but must not be stored.

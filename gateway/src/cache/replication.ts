@@ -46,7 +46,8 @@ export class Replication {
   readonly #notify: NotifyWorkers;
   readonly #changes = new RecentChanges();
   /**
-   * Resources that were changed in this turn of the event loop. One message for each write would slow down publishes.
+   * Resources that were changed in this turn of the event loop. They are announced together, because one message for
+   * each write would slow down publishes.
    */
   readonly #unannounced = new Set<string>();
 

@@ -21,7 +21,7 @@ export interface CacheQuery {
  * header.
  */
 const maxVariants = 32;
-/** Shared, because most writes change nothing that is stored. */
+/** One empty list for all calls of `invalidate`, because most writes change nothing that is stored. */
 const none: readonly StoredResponse[] = [];
 
 /** Stored responses in memory, up to a maximum size. */

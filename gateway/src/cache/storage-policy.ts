@@ -45,7 +45,8 @@ export function storagePolicyOf(
     initialAgeSeconds: initialAge(headers, dateMs, receivedMs, delayMs),
     mustValidate,
     neverStale,
-    // Directives for this cache alone say how long erased messages can stay readable.
+    // Directives that are meant only for this cache set how long erased messages can stay readable, so a client must
+    // not extend that time.
     clientMayExtend: !targeted,
     staleWhileRevalidateSeconds: neverStale ? 0 : (directives.seconds('stale-while-revalidate') ?? 0),
     staleIfErrorSeconds: neverStale ? 0 : (directives.seconds('stale-if-error') ?? 0),

@@ -54,7 +54,7 @@ export function forwardedHeaderReader({ headers, context }: EdgeRequest): Header
   };
 }
 
-/** A cached token returns the same identity object each time. */
+/** The text of each identity, computed once: requests with the same cached token get the same identity object. */
 const principals = new WeakMap<Caller, string>();
 
 /** Returns the caller on whom a response can depend: subject and scopes. */

@@ -9,7 +9,8 @@ import { costPerMessage, unsettledMessages } from './unsettled-messages.ts';
 /** Backlogs up to this length are counted for each report: about 10 ms. */
 const alwaysCounted = 10_000;
 /**
- * The count of a longer one is reused for this long per message, so that counting takes about a hundredth of a core.
+ * The count of a longer backlog is reused for this many milliseconds per message, for example 10 s for 100,000
+ * messages. Counting then takes about a hundredth of a core.
  */
 const reuseMsPerMessage = 0.1;
 const maxReuseMs = 60_000;
@@ -27,7 +28,9 @@ interface CostedDepth extends Depth {
 
 interface Count {
   readonly result: Promise<Depth>;
-  /** Other topics, another filter or a replay make the count useless. */
+  /**
+   * The rules and the replay under which it was counted. Other topics, another filter or a new replay void the count.
+   */
   readonly rules: GroupRules;
   readonly replay: Token;
   /** Monotonic; infinite while it is being counted. */

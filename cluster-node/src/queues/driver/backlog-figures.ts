@@ -54,7 +54,7 @@ const maxCounted = 200_000;
 const minCounted = 100;
 /** Messages whose headers are read before other work of the node continues: about two milliseconds. */
 const sliceSize = 128;
-/** The same for groups with few messages. */
+/** Groups that are counted before other work of the node continues, even if they have few messages. */
 const sliceGroups = 8;
 
 /** Reasons that do not end by themselves or by the work in progress: more workers are needed. */
@@ -167,7 +167,10 @@ export class BacklogFigures {
     return [replay.epoch, replay.counter, JSON.stringify(rules.filter), ...digests].join();
   }
 
-  /** Messages from before the first count wait from the time at which it is their turn. */
+  /**
+   * Returns what to remember of a group. A message from before the group's first count, such as a replayed one, counts
+   * as waiting only from the count that first finds it at the front, not from its publication.
+   */
   #look({ group, replay }: GroupState, ready: Waiting | undefined): Counted {
     const nowMs = this.#parts.driver.now().wallMs;
     const known = this.#counted.get(group);

@@ -15,7 +15,7 @@ const validMs = 10_000;
 const pauseMs = 500;
 
 export interface CheckedWorkParts {
-  /** What the groups need that this node knows. */
+  /** Tells which messages are needed by the groups that this node knows. */
   readonly work: UnfinishedWork;
   /** What this node has on disk. */
   flushed(): Vector;
@@ -28,24 +28,24 @@ export interface CheckedWorkParts {
 /** One question to the voters. */
 interface Check extends Survey {
   readonly askedMs: number;
-  /** The messages that existed before it. */
+  /** The messages that this node had before it asked. */
   readonly messages: Vector;
 }
 
 /**
  * Keeps retention from erasing the jobs of groups that this node does not know yet, because it is behind. A majority of
- * the voters has the definition of each group, so a node that has what they had after a message was published knows all
- * groups that were waiting for it.
+ * the voters has the definition of each group. So this node asks the voters what they have, and once it has that too,
+ * it knows every group that needs a message from before the question.
  */
 export class CheckedWork implements UnfinishedWork {
   readonly #parts: CheckedWorkParts;
   /** The last check for which this node has everything that enough voters had. */
   #passed: Check | undefined;
-  /** A later one, for which entries are still missing. */
+  /** A later check, for which this node still lacks entries. */
   #open: Check | undefined;
   /** The time of the first check since `#passed` for which entries were missing. */
   #behindSinceMs: number | undefined;
-  /** Voters are asked only if there is something to erase. */
+  /** Whether `isNeeded` has kept a message only for lack of a check. The voters are asked only then. */
   #wasUnsure = false;
 
   constructor(parts: CheckedWorkParts) {

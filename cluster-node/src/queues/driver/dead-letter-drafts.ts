@@ -10,15 +10,15 @@ import { deadLetterDraft } from './dead-letters.ts';
 const keepMs = 30_000;
 
 /**
- * Reads the messages that become dead letters. Records cannot wait for the archive, because they are written in order,
- * so a write with an archived body fails until that is here.
+ * Reads the messages that become dead letters. Records cannot wait for the archive, because they are written in order.
+ * So a write that needs an archived body starts fetching it and fails, and a later try finds the body here.
  */
 export class DeadLetterDrafts {
   readonly #views: Pick<Views, 'entry'>;
   readonly #bodies: Bodies;
   /**
-   * By id, until they are used, so only those of writes that wait. The cache of the archive is too small for the
-   * objects of a whole batch.
+   * The bodies fetched for writes that wait, by id, until they are used. They are kept here because the cache of the
+   * archive is too small for the objects of a whole batch.
    */
   readonly #fetched = new Map<string, CompleteEntry>();
 

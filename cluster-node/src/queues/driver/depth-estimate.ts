@@ -14,14 +14,14 @@ export interface DepthEstimateParts {
 }
 
 /**
- * Time between two counts in milliseconds, and more for each message, so that counting takes at most about a twentieth
- * of a core.
+ * The pause after a count is `restMs` plus `restMsPerMessage` for each message counted, so that counting takes at most
+ * about a twentieth of a core.
  */
 const restMs = 10;
 const restMsPerMessage = 0.02;
 /**
- * Longest time for which publishes wait for one count, in milliseconds. Those of other callers can be in the same
- * request.
+ * Longest time for which publishes wait for one count, in milliseconds. It is short, because publishes of other callers
+ * can be in the same request, and wait too.
  */
 const maxWaitMs = 50;
 
@@ -94,7 +94,7 @@ export class DepthEstimate {
       const sizes = new Map(readHeads(store).map(({ head }) => [head.origin, head.size]));
       for await (const { origin, seq, isSkipped } of unsettledMessages(store, this.#state)) {
         cost += costPerMessage(this.#state);
-        // Later ones are among those that have arrived.
+        // Messages that were flushed after this count began are left out, because `#arrived` includes them.
         if (seq < (sizes.get(origin) ?? 0) && isSkipped !== true && ++depth >= maxDepth) break;
       }
       this.#counted = depth;

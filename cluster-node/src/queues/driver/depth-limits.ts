@@ -82,7 +82,7 @@ export class DepthLimits implements Admission {
     }
   }
 
-  /** Those of the groups with a limit for which a message is a job. */
+  /** Returns the estimates of the groups that have a limit and would get this message as a job. */
   #estimatesFor(message: Message): DepthEstimate[] {
     const estimates: DepthEstimate[] = [];
     for (const state of this.#parts.reading(message.topic)) {

@@ -7,7 +7,10 @@ import type { Vote } from './voters.ts';
 
 type Settings = Omit<GroupSettings, 'skipBeforeMs'>;
 
-/** Returns the rules that a request changes. One that it ends is undefined; those that it leaves out are absent. */
+/**
+ * Returns the rules that a request changes. A rule that the request turns off is present with the value undefined; a
+ * rule that it does not mention is absent.
+ */
 export function givenRules(settings: Settings): Partial<GroupRules> {
   const { topics, rateLimit, maxDepth, keepResults, isOrdered, orderAcrossAuthors, ...others } = settings;
   return {
@@ -20,7 +23,10 @@ export function givenRules(settings: Settings): Partial<GroupRules> {
   };
 }
 
-/** An order across authors is an order: it turns `isOrdered` on, and ends with it. Throws `INVALID_ARGUMENT`. */
+/**
+ * Returns the rules about order. Turning `acrossAuthors` on also turns `isOrdered` on, and turning `isOrdered` off also
+ * turns `acrossAuthors` off. Throws `INVALID_ARGUMENT` if the two conflict.
+ */
 function givenOrder(isOrdered: boolean | undefined, acrossAuthors: boolean | undefined): Partial<GroupRules> {
   if (acrossAuthors === true) {
     if (isOrdered !== false) return { isOrdered: true, isOrderedAcrossAuthors: true };

@@ -18,7 +18,10 @@ interface Stored {
   readonly views: Pick<Views, 'entry' | 'hasEnded'>;
 }
 
-/** Messages that are read before each run, some milliseconds for all. Earlier runs have seen the older ones. */
+/**
+ * The most newer messages of a key that are read before each run of a repeated message, which takes some milliseconds.
+ * Earlier runs have checked the older ones.
+ */
 const maxNewer = 1_000;
 
 /** Whether a message was erased, or is repeated but has no runs from the time `runMs` on. False while it is damaged. */
@@ -30,9 +33,10 @@ export function isGone(stored: Stored, group: string, { origin, seq }: Place, ru
 }
 
 /**
- * Whether a newer message with its key has replaced a repeated one for this group. This is how clients change or end a
- * repetition. An unchanged message replaces only the runs after its publication, where its own begin. While the answer
- * is in damaged data, the repetition continues, because its end is final.
+ * Whether a newer message with the same key has replaced a repeated one for this group. This is how clients change or
+ * end a repetition. If the newer message is identical, it replaces only the runs after its own publication, which is
+ * where its own runs begin. If damaged data hides the answer, the repetition continues, because ending it cannot be
+ * undone.
  */
 function isReplaced({ store, views }: Stored, group: string, repeated: LocalEntry, runMs: number): boolean {
   const { topic, key } = repeated;
@@ -51,7 +55,10 @@ function isReplaced({ store, views }: Stored, group: string, repeated: LocalEntr
   return unlessDamaged(hasReplacement) === true;
 }
 
-/** Of an archived body, only the length is known here. In doubt, a run that was due takes place. */
+/**
+ * Whether two messages have the same content. Of an archived body, only the length is known here. Bodies of equal
+ * length then count as equal, so that in doubt a run that was due takes place.
+ */
 function isUnchanged(a: LocalEntry, b: LocalEntry): boolean {
   const lengthOf = (entry: LocalEntry): number => (entry.body === undefined ? entry.bodyLength : entry.body.length);
   const isSameBody =

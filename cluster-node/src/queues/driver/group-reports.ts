@@ -50,9 +50,11 @@ export class GroupReports {
   }
 
   /**
-   * Returns the groups in the log whose names follow `after`, without removed ones. Those of dead letters are part of
-   * the groups that they belong to. Only its owner knows a group that has nothing but workers, and the list must be the
-   * same at every node.
+   * Returns the groups in the log whose names follow `after`. It leaves out:
+   * - removed groups;
+   * - groups of dead letters, which are reported with the group that they belong to;
+   * - groups that have workers but no records: only their owners know them, and the list must be the same at every
+   *   node.
    */
   async list({ limit, after = '' }: ListPart, isVisible: GroupFilter): Promise<GroupList> {
     const all = this.#parts.driver.queues.groups();
@@ -85,7 +87,7 @@ export class GroupReports {
       }
       const message = place.isSkipped === true ? undefined : this.#describe(group, place);
       if (message === undefined) continue;
-      // One more than the page shows that there is another one.
+      // Finding one message more than fits shows that there is a next page.
       if (page.length === limit) {
         next = page.at(-1)?.cursor;
         break;

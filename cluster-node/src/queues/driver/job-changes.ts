@@ -7,8 +7,8 @@ import type { LogRanges, Place, QueueRecord } from '../core/records/records.ts';
 /** Groups whose jobs have readers. A group is forgotten after a minute without a request, which takes at most 25 s. */
 const followed = { max: 10_000, ttl: 60_000, updateAgeOnGet: true } as const;
 /**
- * Jobs of a group that are watched at once, about 200 bytes each. Beyond that, readers start over, which drops those
- * that have left.
+ * The most jobs of a group that are watched at once, about 200 bytes each. Beyond that, all watches are dropped and
+ * readers read their jobs again, which gets rid of the jobs whose readers have left.
  */
 const maxWatched = 200_000;
 /** Changes that wait for a BFF. One that is further behind reads all its jobs again. */
@@ -35,7 +35,10 @@ class GroupChanges {
     if (log.size > maxWatched) this.reset();
   }
 
-  /** A job is reported once. Its reader then reads it, and so watches it again. */
+  /**
+   * Reports the watched jobs in these ranges as changed, and stops watching them. Their readers then read them, and so
+   * watch them again.
+   */
   note({ origin, ranges }: LogRanges): void {
     const log = this.#watched.get(origin);
     if (log === undefined) return;

@@ -50,7 +50,10 @@ function queryOf({ origin, seq, headers }: LocalEntry): JobQuery {
   return { origin, seq, keepsResult: asksForResult(headers) };
 }
 
-/** It does not name the job behind which this one waits, because that may belong to another author. */
+/**
+ * Returns the status of a job for clients. If the job waits behind another with the same key, the status does not name
+ * that other job, which may belong to another author.
+ */
 export function statusOf(id: string, job: JobState | NoJob): JobStatus {
   if (job === 'erased' || job === 'unknown') return { id, state: job, attempts: 0 };
   if (typeof job === 'string') return { id, state: 'unknown', attempts: 0, reason: noJobReasons[job] };

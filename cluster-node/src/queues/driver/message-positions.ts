@@ -27,8 +27,8 @@ import { entriesBefore, startAfter, topicAmong, walkUnsettled } from './topic-wa
 export type EntryReader = (origin: string, firstSeq: number, seq: number) => LocalEntry | undefined;
 
 /**
- * Messages to look at, backwards, for the one before in the same log. Further back it would cost more than the range
- * that it saves: see `MessagePosition.from`.
+ * The most messages that are searched, backwards, for the group's previous message in the same log. A longer search
+ * would cost more than the one range that it saves: see `MessagePosition.from`.
  */
 const maxLookBack = 4_096;
 
@@ -121,7 +121,7 @@ export class MessagePositions implements MessageReader {
       const position = this.#describe(entry, next.get(origin) ?? this.#afterPrevious(topics, entry), filter);
       next.set(origin, seq + 1);
       positions.push(position);
-      // It may have to wait for long, or is never delivered.
+      // A scheduled message may wait for long, and a skipped one is never delivered, so neither stays in memory.
       if (position.deliverAtMs > 0 || position.isSkipped === true) this.#recent.take(topics, position);
     }
     return { positions, reached };
@@ -213,7 +213,7 @@ export class MessagePositions implements MessageReader {
           break;
         }
         if (++looked < maxLookBack) continue;
-        // There is none after this clock value.
+        // The search gives up here. It has shown that the log has no message of the topic after this clock value.
         first = Math.max(first, entriesBefore(this.#reader, origin, seq, message.hlc + 1n) ?? seq);
         break;
       }

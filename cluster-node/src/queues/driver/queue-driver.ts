@@ -82,8 +82,8 @@ export interface QueueDriverParts {
 }
 
 /**
- * How long the agreement of a voter lasts. Shorter: other nodes take over sooner, but short pauses of a node cost its
- * groups.
+ * How long the agreement of a voter lasts, in milliseconds. With a shorter time, other nodes would take over sooner
+ * after a crash, but a node would lose its groups whenever it pauses briefly.
  */
 const voteMs = 2_000;
 /** The longest time for which a worker can have a message. */
@@ -91,7 +91,8 @@ const maxLeaseMs = 12 * 3_600_000;
 /** The delay after the first failed attempt. */
 const retryMs = 1_000;
 /**
- * Records of a group between two checkpoints. Fewer: a checkpoint is as long as the records of all unsettled messages.
+ * Records of a group between two checkpoints. More frequent checkpoints would be expensive, because each repeats the
+ * records of all unsettled messages.
  */
 const checkpointEvery = 1_000;
 /**
@@ -176,7 +177,8 @@ export class QueueDriver implements Stoppable {
    */
   get isAboutToVote(): boolean {
     const { name, voters } = this.#parts.options;
-    // A repair may need other nodes, whose start must not wait for it.
+    // A voter whose records are damaged (`#loadAtMs` is set) does not count. The repair may need other nodes, so their
+    // start must not wait for this voter.
     return !this.#knowsVoters && this.#loadAtMs === 0 && voters.includes(name);
   }
 
@@ -202,7 +204,7 @@ export class QueueDriver implements Stoppable {
     return isFit || this.queues.mayDeliver(group, this.now().monotonicMs);
   }
 
-  /** Why there are too few. */
+  /** Explains for operators why too few voters are available. */
   get missingVoters(): string {
     return this.#voters.explainMissing(this.#available);
   }
@@ -300,7 +302,7 @@ export class QueueDriver implements Stoppable {
     const { promise, resolve } = Promise.withResolvers<QueueResponse>();
     this.#open.set(ticket, resolve);
     this.#step({ ...request, ticket });
-    // Signals cost more than most requests, which have their response by now.
+    // Most requests have their response by now, and listening to the signals would cost more than the request itself.
     if (!this.#open.has(ticket) || signals.length === 0) return promise;
     const cancel = (): void => {
       if (!this.#open.delete(ticket)) return;

@@ -61,8 +61,9 @@ export interface QueueService {
   readonly isAboutToVote: boolean;
   readonly control: JobControl;
   /**
-   * Returns the topics that a group reads, as far as this node knows; none if it was removed. `ifNew`: those with which
-   * it is about to be defined, unless it exists. Waits a little for a node that is starting.
+   * Returns the topics that a group reads, as far as this node knows; none if it was removed. If the group does not
+   * exist, returns `ifNew`: the topics with which the caller is about to define it. Waits a little for a node that is
+   * starting.
    */
   topicsOf(group: string, ifNew?: readonly string[]): Promise<readonly string[]>;
   /** `principal` names the worker in the reports of the group, also in the next two methods. */

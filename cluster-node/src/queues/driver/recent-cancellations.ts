@@ -3,9 +3,15 @@ import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Cancellation } from '@grapevine/shared/contracts/queues/job-control-api.ts';
 import { LRUCache } from 'lru-cache';
 
-/** Groups whose cancellations are kept. The workers of others notice theirs when they extend their leases. */
+/**
+ * The most groups whose cancellations are kept. Workers of further groups notice a cancellation when they next extend
+ * their lease.
+ */
 const maxGroups = 1_000;
-/** Workers begin to ask within a second, and reconnect within some more, in milliseconds. */
+/**
+ * How long a cancellation is kept, in milliseconds. Workers begin to ask within a second of getting a job, and need
+ * some seconds more if they have to reconnect.
+ */
 const keepMs = 30_000;
 
 /** The last cancellations of jobs that workers may have, for the workers that wait for them. */
@@ -35,7 +41,10 @@ export class RecentCancellations {
   }
 }
 
-/** The event `error` has a meaning of its own, and a group can have this name. */
+/**
+ * Returns the name of a group's event. It has a prefix because a group can be called `error`, which is special to
+ * `EventEmitter`.
+ */
 function eventOf(group: string): string {
   return `group ${group}`;
 }

@@ -7,7 +7,7 @@ import { type CompleteEntry, isComplete } from '../../storage/views/stored-entry
 import { PlaceMap } from '../core/collections/place-map.ts';
 import type { Place } from '../core/records/records.ts';
 
-/** Messages of one group. Workers that are this far behind gain little from memory. */
+/** The most messages that are kept for one group. Workers that are this far behind gain little from memory. */
 const maxMessages = 1_024;
 /**
  * Memory of the messages and of the buffers that contain their bodies, for all groups together: some hundred buffers of
@@ -42,8 +42,8 @@ export class RecentMessages {
   readonly #grown = new Map<string, number>();
   readonly #isErased: (id: string) => boolean;
   /**
-   * How many kept messages have their body in each buffer. It stays in memory as a whole until the last one is
-   * released.
+   * For each buffer, how many kept messages have their body in it. The whole buffer stays in memory until the last of
+   * them is released.
    */
   readonly #buffers = new Map<ArrayBufferLike, number>();
   #bytes = 0;

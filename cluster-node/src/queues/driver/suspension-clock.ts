@@ -10,9 +10,10 @@ const reuseMs = 50;
 const maxJumpMs = 2;
 
 /**
- * A clock that also counts while the machine is suspended. `clock.monotonicMs()` does not: after a pause, a node would
- * believe that it still owned queues that another node took over meanwhile. `uptimeMs` does, but reads a file. The wall
- * clock advances with it, so this notices a pause immediately.
+ * Returns a clock that also counts while the machine is suspended. `clock.monotonicMs()` does not: after a pause, a
+ * node would believe that it still owned queues that another node took over meanwhile. `uptimeMs` does count, but reads
+ * a file, so its value is reused for `reuseMs`. The wall clock jumps ahead after a suspension, and such a jump makes
+ * this clock read the uptime again at once.
  */
 export function countSuspensions(clock: Clock, uptimeMs: () => number): Clock {
   let aheadMs = Number.NEGATIVE_INFINITY;

@@ -54,9 +54,9 @@ const timeoutMs = 2_000;
  * queues.
  */
 const probeMs = 10_000;
-/** The same for a voter that abstains or is in doubt, which usually ends within a second. */
+/** Time between two questions to a voter that abstains or is in doubt, which usually ends within a second. */
 const doubtProbeMs = 200;
-/** The same between voters in a healthy cluster, if they have no claims to ask about. */
+/** Time between two questions among the voters of a healthy cluster, if they have no claims to ask about. */
 const watchMs = 1_000;
 
 /**
@@ -66,7 +66,7 @@ export class Voters {
   readonly #parts: VotersParts;
   /** For each voter that has voted, the start of its process: the next one may run another release. */
   readonly #capable = new Map<string, number>();
-  /** The same for voters whose release has no work queues. */
+  /** For each voter whose release has no work queues, the start of its process. */
   readonly #incapable = new Map<string, number>();
   /** Voters whose last response said that they abstain. */
   readonly #recovering = new Set<string>();
@@ -93,7 +93,10 @@ export class Voters {
     for (const voter of this.others()) if (names.includes(voter.name)) this.#ask(voter, request);
   }
 
-  /** The voters that run and can own groups, this node included if it is one. Asks those of which that is not known. */
+  /**
+   * Returns the voters that run and can own groups, this node included if it is one. Also sends the questions that are
+   * due, so that later calls know more.
+   */
   available(): readonly string[] {
     const { name, voters } = this.#parts;
     const isCapable = (voter: MemberDigest): boolean => this.#capable.get(voter.name) === voter.bootEpoch;
@@ -110,7 +113,9 @@ export class Voters {
     return this.#fitness.fitAmong([...(isVoter ? [name] : []), ...capable].sort(), this.doubts());
   }
 
-  /** Asks all running voters now. One of a release without work queues has nothing that matters. */
+  /**
+   * Asks all running voters now what they have. A voter whose release has no work queues counts with an empty vector.
+   */
   async survey(): Promise<Survey> {
     const { name, voters } = this.#parts;
     const votes = [...(await this.#askRunning()).values()];
@@ -140,7 +145,8 @@ export class Voters {
     // Votes use HTTP, and may continue while a firewall keeps out the messages of the others.
     const dead = this.others().filter(({ state }) => state === 'dead');
     const hearsMajority = voters.length - dead.length >= majorityOf(voters.length);
-    // While the list changes, other nodes can still have this one in theirs.
+    // A node that is no voter by its own list doubts itself, because other nodes can still list it while the list of
+    // voters is being changed.
     return this.#fitness.ownDoubts(voters.includes(name) && canWrite() && hearsMajority, clock.monotonicMs());
   }
 

@@ -115,7 +115,7 @@ export class WorkerRequests implements QueueService {
         .map((delivery, i) => this.#jobOf(group, delivery, stored[i]))
         .filter((job) => job !== undefined);
       if (jobs.length > 0 || leftMs() === 0 || signals.some(({ aborted }) => aborted)) return { jobs };
-      // Thousands in a row may be unreadable.
+      // Thousands of messages in a row may be unreadable, so other work of the node continues between the tries.
       await nextTurn();
     }
   }

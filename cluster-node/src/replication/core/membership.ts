@@ -38,7 +38,7 @@ const maxBootEpoch = 2 ** 47;
 /**
  * Maximum number of times that a node raises its boot epoch above that of another origin with the same name. Once is
  * enough against one earlier process whose clock was ahead; more are needed if records of several appear. A rival that
- * is alive raises its boot epoch too, so without a limit the two would never stop.
+ * is alive and started later raises its boot epoch in turn, and so has the last word.
  */
 const maxBids = 3;
 /**
