@@ -7,7 +7,7 @@ import type { Place, Token } from './records/records.ts';
 export type Priority = 0 | 1 | 2;
 
 /** What the queue needs to know of a stored message. Its body stays on disk. */
-export interface Position extends Place {
+export interface MessagePosition extends Place {
   /** Its place in topic order. */
   readonly hlc: bigint;
   readonly key: string | undefined;
@@ -23,8 +23,9 @@ export interface Position extends Place {
   /** The message is delivered again at these times, each time until it is settled. `deliverAtMs` is the first one. */
   readonly repetition?: Repetition | undefined;
   /**
-   * The first entry after the previous message of the group in the same log. Settling the message also covers the
-   * entries in between, which do not concern the group, so that settled messages form few ranges. They must not include
+   * The first entry after the group's previous message in the same log. Settling this message also settles the entries
+   * from there on, which do not concern the group, so that settled messages form few ranges. For example, if the
+   * group's messages are entries 4 and 9, the second has `from` 5 and settles 5 to 9. The range must not include
    * settled messages, which a replay may want once more.
    */
   readonly from: number;
@@ -52,13 +53,13 @@ export interface MessageReader {
     limit: number,
     settledUntil: (place: Place) => number,
     filter?: MessageFilter,
-  ): { readonly positions: readonly Position[]; readonly reached: Vector };
+  ): { readonly positions: readonly MessagePosition[]; readonly reached: Vector };
   /** The first time of a repetition after a wall-clock time; infinite if there is none. */
   nextRunMs(repetition: Repetition, afterMs: number): number;
   /** For each log, the number of first entries that were written before a wall-clock time. */
   before(wallMs: number): Vector;
   /** Returns the message at a position, if there is one of these topics. A damaged one may be of any topic. */
-  find(topics: readonly string[], place: Place, filter?: MessageFilter): Position | undefined;
+  find(topics: readonly string[], place: Place, filter?: MessageFilter): MessagePosition | undefined;
 }
 
 export interface Lease {
@@ -90,7 +91,7 @@ export type MessageState = 'waiting' | 'leased' | 'deciding' | 'gone';
 
 /** An unsettled message in the owner's memory. */
 export interface Message {
-  readonly position: Position;
+  readonly position: MessagePosition;
   readonly lane: Lane;
   state: MessageState;
   /** Wall-clock time before which it is not delivered. It identifies one run of a repeated message. */

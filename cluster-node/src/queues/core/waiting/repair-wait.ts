@@ -1,5 +1,5 @@
 import type { PlaceMap } from '../collections/place-map.ts';
-import type { Position } from '../message.ts';
+import type { MessagePosition } from '../message.ts';
 
 /** Time after which a message that could not be read is tried again, in milliseconds. Repairs take less. */
 export const rereadMs = 5_000;
@@ -10,28 +10,28 @@ export const rereadMs = 5_000;
 const maxWaitMs = 120_000;
 
 /**
- * Keeps the order of a group while one of its messages is damaged. Its key is not known, so all messages with a key
- * that are read after it wait.
+ * Keeps the order of a group while one of its messages is damaged. The key of the damaged message is not known, so
+ * every message that is read later waits if it has a key.
  */
 export class RepairWait {
   readonly #foundMs: PlaceMap<number>;
   #untilMs = 0;
 
   /**
-   * `foundMs`: when the owner first read each damaged message. It lasts while a group is not in memory, or rare workers
-   * would wait every time.
+   * `foundMs`: when the owner first read each damaged message. The map outlives the group's queue in memory. Otherwise
+   * the wait would start again each time a rare worker has the group loaded.
    */
   constructor(foundMs: PlaceMap<number>) {
     this.#foundMs = foundMs;
   }
 
   /** Monotonic time until which a message that is read now has to wait. */
-  untilMs({ key }: Position): number {
+  untilMs({ key }: MessagePosition): number {
     return key === undefined ? 0 : this.#untilMs;
   }
 
   /** A message was read, and is damaged. */
-  begin(damaged: Position, nowMs: number): void {
+  begin(damaged: MessagePosition, nowMs: number): void {
     const foundMs = this.#foundMs.get(damaged) ?? nowMs;
     this.#foundMs.set(damaged, foundMs);
     this.#untilMs = Math.max(this.#untilMs, foundMs + maxWaitMs);
@@ -40,7 +40,7 @@ export class RepairWait {
   /**
    * The message was repaired or erased. The backlog has to be read again, which finds others that are still damaged.
    */
-  end(damaged: Position): void {
+  end(damaged: MessagePosition): void {
     this.#foundMs.delete(damaged);
     this.#untilMs = 0;
   }
