@@ -175,7 +175,7 @@ class Scenario {
         waitMs *= 2;
         const areEqual = () =>
           pages.every((page) => hasAll(page) && !(assert.deepEqual(shownBy(page), shownBy(fresh)) as unknown));
-        return until('this new page is equal', areEqual, waitMs).catch((error: Error) => {
+        return await until('this new page is equal', areEqual, waitMs).catch((error: Error) => {
           throw error.cause ?? error;
         });
       },
