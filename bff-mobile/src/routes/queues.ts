@@ -51,7 +51,7 @@ const groupChangesSchema = z.strictObject({
     .optional()
     .describe('Whether messages with the same key are delivered in order, one at a time. Default: false.'),
   orderAcrossAuthors: groupSettingsSchema.shape.orderAcrossAuthors.describe(
-    'Orders jobs by the key as its author wrote it, whoever that is: `~ada~A1`, `~bob~A1` and `A1` are one key, which workers get as `A1`. Implies `ordered`. Default: false.',
+    'Orders jobs by their key, ignoring the prefix of the author: `~ada~A1`, `~bob~A1` and `A1` are one key, which workers get as `A1`. Implies `ordered`. Default: false.',
   ),
   maxAttempts: groupSettingsSchema.shape.maxAttempts.describe(
     'After this many failed attempts, a message becomes a dead letter. Default: 5.',

@@ -12,7 +12,7 @@ export const leaseRequestHeader = 'Grapevine-Lease-Request';
 export const leaseRequestIdSchema = z.string().min(1).max(128);
 
 /**
- * Returns the nodes' id for a worker's `Lease` request. It depends on the principal, so that nobody can abandon the
+ * Returns the id by which nodes know a `Lease` request. It depends on the principal, so that nobody can abandon the
  * requests of others.
  */
 export function leaseCallOf({ identity }: Caller, group: string, requestId: string): string {

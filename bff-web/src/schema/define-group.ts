@@ -33,7 +33,7 @@ builder.mutationFields((t) => ({
       }),
       orderAcrossAuthors: t.arg.boolean({
         description:
-          'Orders jobs by the key as its author wrote it, whoever that is: `~ada~A1`, `~bob~A1` and `A1` are one key, which workers get as `A1`. Implies `ordered`. Default: false.',
+          'Orders jobs by their key, ignoring the prefix of the author: `~ada~A1`, `~bob~A1` and `A1` are one key, which workers get as `A1`. Implies `ordered`. Default: false.',
       }),
       maxAttempts: t.arg.int({
         description: 'After this many failed attempts, a message becomes a dead letter. Default: 5.',

@@ -3,7 +3,7 @@ export interface SocketListener {
   onMessage(text: string): void;
   /** The client has read enough to get more, after `send` returned false. */
   onDrain(): void;
-  /** Called once, whoever has closed the socket. Nothing is called afterwards. */
+  /** Called once, no matter which side closed the socket. Nothing is called afterwards. */
   onClose(): void;
 }
 

@@ -52,7 +52,7 @@ export class TopicSealing implements Sealing {
       });
       Object.assign(job, contentOf(draft), { text: draft.body });
     } else if (!this.#covers(group) && !this.#covers(topic)) return undefined;
-    // Whoever has added the job has its key, but perhaps no newer one.
+    // The client that added the job has its encryption key, but may not have a newer one.
     const keyId = job.sealed && keyIdOf(body);
     return jobSealer(await (keyId === undefined ? this.#keyFor(topic) : this.#keyring.find(keyId)), group);
   }

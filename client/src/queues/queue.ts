@@ -63,7 +63,7 @@ export interface GroupSettings {
   /** Delivers messages with the same key in order, one at a time. */
   readonly ordered?: boolean;
   /**
-   * Orders jobs by the key as its author wrote it, whoever that is: `~ada~A1`, `~bob~A1` and `A1` are one key, and
+   * Orders jobs by their key, ignoring the prefix of the author: `~ada~A1`, `~bob~A1` and `A1` are one key, and
    * `job.key` is `A1`. Implies `ordered`.
    */
   readonly orderAcrossAuthors?: boolean;

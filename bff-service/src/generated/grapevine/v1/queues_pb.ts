@@ -94,7 +94,7 @@ export type DefineRequest = Message<"grapevine.v1.DefineRequest"> & {
   keepResults?: boolean | undefined;
 
   /**
-   * Orders jobs by the key as its author wrote it, whoever that is: `~ada~A1`, `~bob~A1` and `A1` are one key, which
+   * Orders jobs by their key, ignoring the prefix of the author: `~ada~A1`, `~bob~A1` and `A1` are one key, which
    * workers get as `A1`. Implies `ordered`.
    *
    * @generated from field: optional bool order_across_authors = 12;
