@@ -8,7 +8,7 @@
  */
 import { parseArgs } from 'node:util';
 import { archive as archiveSchema } from '@grapevine/shared/config/archive-schema.ts';
-import { fsck } from './fsck.ts';
+import { fsck } from './integrity/fsck/fsck.ts';
 import { Problems } from './integrity/fsck/problems.ts';
 import { rebuildFolder } from './integrity/fsck/rebuild-folder.ts';
 import type { Archive } from './storage/archive/archive.ts';

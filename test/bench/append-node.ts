@@ -1,10 +1,10 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { CommitPipeline } from '@grapevine/cluster-node/replication/core/commit-pipeline.ts';
-import type { EntryDraft } from '@grapevine/cluster-node/replication/core/entry-draft.ts';
 import { LogTips } from '@grapevine/cluster-node/replication/core/log-tips.ts';
 import { type PlacedPublish, Writer } from '@grapevine/cluster-node/replication/core/writer.ts';
 import { nodeHeadVerifier, signerFromKey } from '@grapevine/cluster-node/replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
+import type { EntryDraft } from '@grapevine/cluster-node/replication/wire/entry-draft.ts';
 import { readOrCreateOriginKey } from '@grapevine/cluster-node/storage/data-folder/origin-key.ts';
 import { type NodeStore, openNodeStore } from '@grapevine/cluster-node/storage/open-node-store.ts';
 import { HybridClock } from '@grapevine/shared/log/hlc.ts';

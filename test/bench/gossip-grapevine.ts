@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { ClusterNode } from '@grapevine/cluster-node/cluster-node.ts';
 import { createRepairs, createScrubber } from '@grapevine/cluster-node/integrity/damage/scrubber.fixture.ts';
 import { idleForkWatch } from '@grapevine/cluster-node/integrity/forks/fork-watch.fixture.ts';
+import { ClusterNode } from '@grapevine/cluster-node/node/cluster-node.ts';
 import { AheadVerifier } from '@grapevine/cluster-node/replication/crypto/ahead-verifier.ts';
 import { generateOriginKey, signerFromKey } from '@grapevine/cluster-node/replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';

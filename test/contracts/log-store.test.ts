@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { checkData, fsck } from '@grapevine/cluster-node/fsck.ts';
+import { checkData, fsck } from '@grapevine/cluster-node/integrity/fsck/fsck.ts';
 import { Problems } from '@grapevine/cluster-node/integrity/fsck/problems.ts';
 import { nodeHeadVerifier } from '@grapevine/cluster-node/replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';

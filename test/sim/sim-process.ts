@@ -1,12 +1,12 @@
-import type { PublishOutcome } from '@grapevine/cluster-node/publisher.ts';
-import { Publisher } from '@grapevine/cluster-node/publisher.ts';
-import { LogCloser } from '@grapevine/cluster-node/replication/closed-logs/log-closer.ts';
-import type { EntryDraft } from '@grapevine/cluster-node/replication/core/entry-draft.ts';
+import type { PublishOutcome } from '@grapevine/cluster-node/publishing/publisher.ts';
+import { Publisher } from '@grapevine/cluster-node/publishing/publisher.ts';
 import type { PublishOrder, ReplicaEffect, ReplicaEvent } from '@grapevine/cluster-node/replication/core/events.ts';
 import { Replica, type ReplicaOptions } from '@grapevine/cluster-node/replication/core/replica.ts';
 import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
+import { LogCloser } from '@grapevine/cluster-node/replication/log-closer.ts';
 import { SealedTransport } from '@grapevine/cluster-node/replication/transport/sealed-transport.ts';
 import { CleartextOpener, CleartextSealer } from '@grapevine/cluster-node/replication/wire/cleartext.ts';
+import type { EntryDraft } from '@grapevine/cluster-node/replication/wire/entry-draft.ts';
 import type { Address } from '@grapevine/cluster-node/replication/wire/messages.ts';
 import { Opener, Sealer } from '@grapevine/cluster-node/replication/wire/seal.ts';
 import { spokenVersions } from '@grapevine/cluster-node/replication/wire/version.ts';

@@ -4,7 +4,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { certificateProblem } from '@grapevine/shared/http/tls-server.ts';
 import type { Identity, IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
-import type { NodeFacade } from '../node-facade.ts';
+import type { NodeFacade } from '../node/node-facade.ts';
 import { type ReadableViews, readableViews } from '../storage/views/readable-views.ts';
 
 /**

@@ -7,7 +7,7 @@ import {
   type Vector,
 } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { NodeFacade } from '../node-facade.ts';
+import type { NodeFacade } from '../node/node-facade.ts';
 
 export interface Consistency {
   readonly consistency: string;

@@ -7,7 +7,7 @@ import { readJson } from '@grapevine/shared/http/read-json.ts';
 import { type Identity, type IdentityVerifier, requireScope } from '@grapevine/shared/identity/identity.ts';
 import type { Request, RequestHandler, Router } from 'express';
 import { z } from 'zod';
-import type { NodeFacade } from '../node-facade.ts';
+import type { NodeFacade } from '../node/node-facade.ts';
 import { verifyCaller } from './authorize.ts';
 import { BodyBudget } from './body-budget.ts';
 import { awaitConsistency, type Consistency } from './consistency.ts';

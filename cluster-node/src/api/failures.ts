@@ -1,7 +1,7 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { errorOf } from '@grapevine/shared/http/problem-handler.ts';
 import type { Logger } from 'pino';
-import type { NodeFacade } from '../node-facade.ts';
+import type { NodeFacade } from '../node/node-facade.ts';
 import { DataDamage } from '../storage/store/damage.ts';
 
 /** The request that failed, for the log. */

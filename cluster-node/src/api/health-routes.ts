@@ -4,7 +4,7 @@ import { serveHealth } from '@grapevine/shared/service/health.ts';
 import { serveMetrics } from '@grapevine/shared/telemetry/metrics.ts';
 import type { Router } from 'express';
 import type { Registry } from 'prom-client';
-import type { NodeFacade } from '../node-facade.ts';
+import type { NodeFacade } from '../node/node-facade.ts';
 import type { QueueService } from '../queues/driver/queue-service.ts';
 import { resource, sendJson } from './routing.ts';
 

@@ -2,7 +2,7 @@ import type { OperationName } from '@grapevine/shared/contracts/operations.ts';
 import { decodeToken, isClosing, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { decodeCursor, splitCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { NodeFacade } from '../node-facade.ts';
+import type { NodeFacade } from '../node/node-facade.ts';
 
 type Field = 'consistency' | 'since' | 'after' | 'before';
 

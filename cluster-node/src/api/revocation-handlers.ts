@@ -1,5 +1,5 @@
 import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
-import type { NodeFacade } from '../node-facade.ts';
+import type { NodeFacade } from '../node/node-facade.ts';
 import type { Handlers } from './dispatcher.ts';
 
 export function revocationHandlers(service: NodeFacade): Handlers<'revoke' | 'listRevocations' | 'followRevocations'> {

@@ -8,8 +8,8 @@ import type {
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { LRUCache } from 'lru-cache';
-import type { PublishOutcome, WriteConcern } from '../publisher.ts';
-import type { EntryDraft } from '../replication/core/entry-draft.ts';
+import type { PublishOutcome, WriteConcern } from '../publishing/publisher.ts';
+import type { EntryDraft } from '../replication/wire/entry-draft.ts';
 import { schemaRecord } from '../storage/views/schema-record.ts';
 import type { SchemaVersion, TopicSchemas } from '../storage/views/topic-schemas.ts';
 import type { Validator } from './compile-schema.ts';

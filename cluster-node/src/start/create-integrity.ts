@@ -1,13 +1,13 @@
 import { systemClock as clock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom as random } from '@grapevine/shared/ports/random.ts';
 import { requireMember } from '../api/cluster/require-member.ts';
-import type { ClusterNode, Integrity } from '../cluster-node.ts';
 import { Repairer } from '../integrity/damage/repairer.ts';
 import { Repairs } from '../integrity/damage/repairs.ts';
 import { Scrubber } from '../integrity/damage/scrubber.ts';
 import { type AdoptParts, AdoptRun } from '../integrity/forks/adopt-run.ts';
 import { ForkWatch } from '../integrity/forks/fork-watch.ts';
 import { setAsideFolder } from '../integrity/forks/set-aside.ts';
+import type { ClusterNode, Integrity } from '../node/cluster-node.ts';
 import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { type PeerAccess, PeerClient } from '../replication/peers/peer-client.ts';

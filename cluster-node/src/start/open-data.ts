@@ -1,4 +1,5 @@
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { signLastCommit } from '../integrity/unsigned-commit.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { type OwnOrigin, openOwnOrigin, retireCopiedOrigin } from '../replication/own-origin.ts';
 import type { Archive } from '../storage/archive/archive.ts';
@@ -15,7 +16,6 @@ import type { DiskReserve } from '../storage/disk-reserve.ts';
 import { type NodeStore, openNodeStore } from '../storage/open-node-store.ts';
 import { observeDiskSpace } from '../storage/store/disk-metrics.ts';
 import { StoreHealth } from '../storage/store-health.ts';
-import { signLastCommit } from '../storage/unsigned-commit.ts';
 import { waitForRoom } from '../storage/wait-for-room.ts';
 import type { Startup } from './startup.ts';
 import { watchReserve } from './watch-reserve.ts';

@@ -5,7 +5,7 @@ import type { StartedService } from '@grapevine/shared/service/run-service.ts';
 import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
 import type { Logger } from 'pino';
 import { type NodeHttpOptions, startNodeHttp } from '../api/server.ts';
-import type { ClusterNode } from '../cluster-node.ts';
+import type { ClusterNode } from '../node/cluster-node.ts';
 import { DepthLimits } from '../queues/driver/depth-limits.ts';
 import { type OpenQueues, openQueues } from '../queues/driver/open-queues.ts';
 import { observeQueues } from '../queues/driver/queue-metrics.ts';

@@ -1,8 +1,8 @@
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import { BackgroundTask } from '../background-task.ts';
-import type { ClusterNode } from '../cluster-node.ts';
+import { BackgroundTask } from '../background/background-task.ts';
 import { appendMessages, setAsideFolder } from '../integrity/forks/set-aside.ts';
 import { scrapedMetrics } from '../metrics/scraped-metrics.ts';
+import type { ClusterNode } from '../node/cluster-node.ts';
 import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { httpUrl } from '../replication/membership-report.ts';

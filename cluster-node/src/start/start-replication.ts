@@ -1,9 +1,9 @@
 import type { NodeConfig } from '@grapevine/shared/config/schema.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
-import { ClusterNode } from '../cluster-node.ts';
-import { timeArrivals } from '../metrics/arrival-times.ts';
-import { observeNode } from '../metrics/node-metrics.ts';
+import { ClusterNode } from '../node/cluster-node.ts';
+import { observeNode } from '../node/node-metrics.ts';
+import { timeArrivals } from '../replication/arrival-times.ts';
 import { observeClockDifferences, reportClockDifferences } from '../replication/clock-differences.ts';
 import type { ReplicaOptions } from '../replication/core/replica.ts';
 import { AheadVerifier } from '../replication/crypto/ahead-verifier.ts';

@@ -1,10 +1,10 @@
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import type { ClusterNode } from '../cluster-node.ts';
+import type { ClusterNode } from '../node/cluster-node.ts';
 import type { OpenQueues } from '../queues/driver/open-queues.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { expiredRevocations } from '../revocations/expired-revocations.ts';
 import { signOuts } from '../revocations/sign-outs.ts';
-import type { CommonHistory } from '../storage/pruning/common-history.ts';
+import type { CommonHistory } from '../storage/retention/common-history.ts';
 import { endedKeys } from '../storage/retention/ended-keys.ts';
 import { finishedErasures } from '../storage/retention/finished-erasures.ts';
 import { oldCuts } from '../storage/retention/old-cuts.ts';

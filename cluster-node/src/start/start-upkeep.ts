@@ -1,8 +1,8 @@
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import type { ClusterNode } from '../cluster-node.ts';
+import type { ClusterNode } from '../node/cluster-node.ts';
 import type { OpenQueues } from '../queues/driver/open-queues.ts';
-import { LogCloser } from '../replication/closed-logs/log-closer.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
+import { LogCloser } from '../replication/log-closer.ts';
 import { observeArchive } from '../storage/archive/archive-metrics.ts';
 import { Archiver } from '../storage/archive/archiver.ts';
 import { Eraser } from '../storage/retention/eraser.ts';

@@ -1,5 +1,5 @@
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import type { ClusterNode } from '../cluster-node.ts';
+import type { ClusterNode } from '../node/cluster-node.ts';
 import { UsageMeter } from '../storage/usage/usage-meter.ts';
 import type { NodeData } from './open-data.ts';
 import type { Startup } from './startup.ts';

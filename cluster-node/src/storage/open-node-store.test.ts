@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { after, describe, test } from 'node:test';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
-import { fsck } from '../fsck.ts';
+import { fsck } from '../integrity/fsck/fsck.ts';
 import { openNodeStore } from './open-node-store.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'grapevine-node-store-'));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fsck } from '@grapevine/cluster-node/fsck.ts';
+import { fsck } from '@grapevine/cluster-node/integrity/fsck/fsck.ts';
 import { scopes } from '@grapevine/shared/contracts/scopes.ts';
 import { until } from '../../fixtures/until.ts';
 import { startQueueNodes } from './queue-nodes.ts';

@@ -1,4 +1,4 @@
-import type { PublishOutcome } from '@grapevine/cluster-node/publisher.ts';
+import type { PublishOutcome } from '@grapevine/cluster-node/publishing/publisher.ts';
 import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
 import { DataDamage } from '@grapevine/cluster-node/storage/store/damage.ts';
 import type { StoredEntry } from '@grapevine/cluster-node/storage/views/stored-entry.ts';

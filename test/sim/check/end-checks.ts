@@ -1,4 +1,4 @@
-import { checkData } from '@grapevine/cluster-node/fsck.ts';
+import { checkData } from '@grapevine/cluster-node/integrity/fsck/fsck.ts';
 import { Problems } from '@grapevine/cluster-node/integrity/fsck/problems.ts';
 import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
 import { decodeSegment } from '@grapevine/cluster-node/replication/wire/segment.ts';

@@ -86,7 +86,7 @@ export const mutants: readonly Mutant[] = [
     name: 'returns its own message although another one owns the key',
     patches: [
       {
-        file: 'cluster-node/src/publisher.ts',
+        file: 'cluster-node/src/publishing/publisher.ts',
         find: 'owner === undefined || owner.id === result.id ? undefined : owner',
         replace: 'undefined',
       },
@@ -195,7 +195,7 @@ export const mutants: readonly Mutant[] = [
         replace: 'if (!isReady) return true;',
       },
     ],
-    caughtBy: { test: 'cluster-node/src/cluster-node.test.ts' },
+    caughtBy: { test: 'cluster-node/src/node/cluster-node.test.ts' },
   },
   {
     name: 'dates entries by the wall clock alone',

@@ -6,7 +6,7 @@ import type { HeadVerifier } from '@grapevine/shared/log/head.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { findForkAt } from '../../integrity/forks/find-fork-at.ts';
 import { headFromJson } from '../../integrity/forks/signed-head.ts';
-import type { NodeFacade } from '../../node-facade.ts';
+import type { NodeFacade } from '../../node/node-facade.ts';
 import { type PeerAccess, PeerClient } from '../../replication/peers/peer-client.ts';
 import { requireLog } from './require-log.ts';
 

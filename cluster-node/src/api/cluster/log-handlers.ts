@@ -1,6 +1,6 @@
 import { headsAfter } from '@grapevine/shared/contracts/cluster/audit.ts';
 import { emptyRoot, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import type { NodeFacade } from '../../node-facade.ts';
+import type { NodeFacade } from '../../node/node-facade.ts';
 import type { Handlers } from '../dispatcher.ts';
 import { requireLog } from './require-log.ts';
 

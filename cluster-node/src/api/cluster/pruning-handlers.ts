@@ -1,5 +1,5 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { NodeFacade } from '../../node-facade.ts';
+import type { NodeFacade } from '../../node/node-facade.ts';
 import type { Handlers } from '../dispatcher.ts';
 
 /** What other nodes ask before they prune, and after they have missed entries that are pruned. */

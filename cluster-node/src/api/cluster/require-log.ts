@@ -1,7 +1,7 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { ProvenTree } from '../../integrity/damage/proven-tree.ts';
-import type { NodeFacade } from '../../node-facade.ts';
+import type { NodeFacade } from '../../node/node-facade.ts';
 
 /** Returns the log of `origin`. Throws `NOT_FOUND` if it has fewer than `size` entries. */
 export function requireLog(service: NodeFacade, treeHash: TreeHash, origin: string, size: number): ProvenTree {

@@ -1,6 +1,6 @@
 import type { Member } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { NodeFacade } from '../../node-facade.ts';
+import type { NodeFacade } from '../../node/node-facade.ts';
 
 /** Returns the member with this name, in any state. Throws `NOT_FOUND` if this node does not know it. */
 export function requireMember(service: NodeFacade, name: string): Member {

@@ -4,7 +4,7 @@ import { pipeline } from 'node:stream/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { NodeFacade } from '../../node-facade.ts';
+import type { NodeFacade } from '../../node/node-facade.ts';
 import { segmentHeadSize } from '../../replication/wire/segment.ts';
 import { encodeFrames } from '../../replication/wire/segment-frames.ts';
 

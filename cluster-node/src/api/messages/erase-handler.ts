@@ -4,7 +4,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { mayPost } from '@grapevine/shared/identity/publish-rules.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
-import type { NodeFacade } from '../../node-facade.ts';
+import type { NodeFacade } from '../../node/node-facade.ts';
 import { eraseVersions } from '../../storage/retention/version-eraser.ts';
 import { type Versions, versionsBefore } from '../../storage/views/erased-versions.ts';
 import type { TopicPlace } from '../../storage/views/postings.ts';

@@ -5,7 +5,7 @@ import type { HistoryKind } from '@grapevine/shared/contracts/positions/expired-
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import type { NodeFacade } from '../../node-facade.ts';
+import type { NodeFacade } from '../../node/node-facade.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { messageJson } from '../../storage/views/message-json.ts';
 import { type ReadableViews, readableViews } from '../../storage/views/readable-views.ts';

@@ -2,7 +2,7 @@ import type { MessageProof } from '@grapevine/shared/contracts/cluster/proof.ts'
 import { type Entry, encodeEntry } from '@grapevine/shared/log/entry.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { headToJson } from '../../integrity/forks/signed-head.ts';
-import type { NodeFacade } from '../../node-facade.ts';
+import type { NodeFacade } from '../../node/node-facade.ts';
 import { requireLog } from '../cluster/require-log.ts';
 
 /** The position of a message. `entry` is undefined if it has been erased. */

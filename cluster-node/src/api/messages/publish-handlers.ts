@@ -6,7 +6,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Identity, requireScope } from '@grapevine/shared/identity/identity.ts';
 import { draftAs } from '@grapevine/shared/identity/publish-rules.ts';
 import { traced } from '@grapevine/shared/telemetry/tracing/current-span.ts';
-import type { NodeFacade } from '../../node-facade.ts';
+import type { NodeFacade } from '../../node/node-facade.ts';
 import { decodeBody, type Handlers } from '../dispatcher.ts';
 import { type BatchRoute, type RequestBatchOptions, respondToEach } from '../request-batch.ts';
 import { requireNoCronKey } from './cron-keys.ts';

@@ -4,8 +4,8 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
-import type { NodeFacade } from '../../node-facade.ts';
-import { requireBodySize } from '../../publisher.ts';
+import type { NodeFacade } from '../../node/node-facade.ts';
+import { requireBodySize } from '../../publishing/publisher.ts';
 import type { SchemaVersion } from '../../storage/views/topic-schemas.ts';
 import type { Handlers } from '../dispatcher.ts';
 

@@ -8,7 +8,7 @@ import type { Topic } from '@grapevine/shared/contracts/node-api.ts';
 import { decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { NodeFacade } from '../../node-facade.ts';
+import type { NodeFacade } from '../../node/node-facade.ts';
 import type { MessageFilter } from '../../storage/views/message-filter.ts';
 import { messageJson } from '../../storage/views/message-json.ts';
 import { viewsFor } from '../authorize.ts';

@@ -1,7 +1,7 @@
 import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
-import type { NodeFacade } from '../../node-facade.ts';
+import type { NodeFacade } from '../../node/node-facade.ts';
 import type { Relay } from '../../relay/relay.ts';
 import { requireAllTopics } from '../authorize.ts';
 import type { SegmentStreams } from '../cluster/segment-streams.ts';

@@ -3,7 +3,7 @@ import { streamKeepAliveMs } from '@grapevine/shared/contracts/node-api.ts';
 import { decodeToken, encodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { erasuresTopic } from '@grapevine/shared/log/internal-topics.ts';
-import type { NodeFacade } from '../../node-facade.ts';
+import type { NodeFacade } from '../../node/node-facade.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
 import { type ReadableViews, readableViews } from '../../storage/views/readable-views.ts';
 import type { CompleteEntry, StoredEntry } from '../../storage/views/stored-entry.ts';

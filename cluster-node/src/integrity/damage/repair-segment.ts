@@ -6,9 +6,8 @@ import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import { withSegment } from '../../replication/core/grow-tree.ts';
 import { leadsToHead } from '../../replication/wire/gap.ts';
 import { decodeSegment, type Gap, isAllErased, isGap } from '../../replication/wire/segment.ts';
-import { noteErasure } from '../../storage/pruning/erased-blocks.ts';
-import { noteMissed, noteRepaired } from '../../storage/pruning/missed-entries.ts';
-import { provenGap, storeGap } from '../../storage/pruning/stored-gaps.ts';
+import { noteErasure } from '../../storage/notes/erased-blocks.ts';
+import { noteMissed, noteRepaired } from '../../storage/notes/missed-entries.ts';
 import { postpone } from '../../storage/retention/progress.ts';
 import { lacksBodies } from '../../storage/store/archived-segment.ts';
 import type { Batch } from '../../storage/store/batch.ts';
@@ -24,6 +23,7 @@ import { writeNodes } from '../../storage/store/tree-changes.ts';
 import { forgetErased } from '../../storage/views/erasure.ts';
 import { settleDuplicates, showReturned } from '../../storage/views/projection.ts';
 import { checkSegmentViews, repairSegmentViews } from '../../storage/views/segment-views.ts';
+import { provenGap, storeGap } from '../../storage/views/stored-gaps.ts';
 import { type FoundSegment, type LogChecks, readSegment } from './read-segment.ts';
 
 /**

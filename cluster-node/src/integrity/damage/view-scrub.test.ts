@@ -4,7 +4,6 @@ import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog, startHlc, type TestMessage } from '@grapevine/test/fixtures/origin-log.ts';
-import { checkData } from '../../fsck.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import type { KeyValue, Table } from '../../storage/store/key-value.ts';
@@ -12,6 +11,7 @@ import { everything, metaKey, postingKey, seqKey, topicKey } from '../../storage
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import { allRecords, decodeRecord } from '../../storage/views/state-records.ts';
+import { checkData } from '../fsck/fsck.ts';
 import { Problems } from '../fsck/problems.ts';
 import { Repairer } from './repairer.ts';
 import { createScrubber } from './scrubber.fixture.ts';

@@ -8,7 +8,6 @@ import type { Member } from '@grapevine/shared/contracts/node-api.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog, startHlc, type TestMessage } from '@grapevine/test/fixtures/origin-log.ts';
-import { checkData } from '../../fsck.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { FrameDecoder } from '../../replication/wire/segment-frames.ts';
@@ -20,6 +19,7 @@ import type { CheckedSegment, Maintenance } from '../../storage/store/log-store.
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import type { CopySource } from '../damage/repairer.ts';
 import { segmentsOf } from '../damage/scrubber.fixture.ts';
+import { checkData } from '../fsck/fsck.ts';
 import { Problems } from '../fsck/problems.ts';
 import { type AdoptParts, AdoptRun } from './adopt-run.ts';
 import { createForkWatch, historyOf } from './fork-watch.fixture.ts';

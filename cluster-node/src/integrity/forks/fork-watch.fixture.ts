@@ -5,7 +5,7 @@ import { consistencyProof } from '@grapevine/shared/merkle/tree-reader.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
-import type { NodeFacade } from '../../node-facade.ts';
+import type { NodeFacade } from '../../node/node-facade.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import type { DataDamage } from '../../storage/store/damage.ts';

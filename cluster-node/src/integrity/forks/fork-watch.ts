@@ -5,7 +5,7 @@ import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
-import type { NodeFacade } from '../../node-facade.ts';
+import type { NodeFacade } from '../../node/node-facade.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
 import type { LogStore } from '../../storage/store/log-store.ts';
 import { ProvenTree } from '../damage/proven-tree.ts';

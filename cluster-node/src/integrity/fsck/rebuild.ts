@@ -2,8 +2,8 @@
 import { hashesInTile, leavesOfTile } from '@grapevine/shared/merkle/tiles.ts';
 import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import { maxSegmentRecords } from '../../replication/wire/segment.ts';
-import { pruningNotes } from '../../storage/pruning/notes.ts';
-import { archiveNotes } from '../../storage/retention/archived-remains.ts';
+import { archiveNotes } from '../../storage/notes/archived-remains.ts';
+import { pruningNotes } from '../../storage/notes/pruning-notes.ts';
 import { Batch } from '../../storage/store/batch.ts';
 import { changesLength } from '../../storage/store/changes.ts';
 import { readStored, unlessDamaged } from '../../storage/store/damage.ts';
@@ -32,7 +32,6 @@ import {
 import type { Stretch } from '../../storage/store/quarantine.ts';
 import { completeViews, gapsMark, hasLaterViews, mayHaveGaps, requireSchema } from '../../storage/store/schema.ts';
 import { originsIn, storedLeaves, treeOf } from '../../storage/store/stored-log.ts';
-import { unsignedPlace } from '../../storage/unsigned-commit.ts';
 import { postedBytes, postedRecords } from '../../storage/views/postings.ts';
 import { projectSegment } from '../../storage/views/projection.ts';
 import { allRecords, decodeRecord } from '../../storage/views/state-records.ts';
@@ -42,6 +41,7 @@ import { applyFinding } from '../damage/apply-finding.ts';
 import { OriginScrub } from '../damage/origin-scrub.ts';
 import type { FoundSegment, LogChecks } from '../damage/read-segment.ts';
 import { recoverLogs } from '../damage/recover.ts';
+import { unsignedPlace } from '../unsigned-commit.ts';
 
 /**
  * Bytes of keys and values in one transaction when copying. Larger transactions need more memory and hardly save any

@@ -1,4 +1,4 @@
-import type { EntryDraft } from '../../replication/core/entry-draft.ts';
+import type { EntryDraft } from '../../replication/wire/entry-draft.ts';
 import { archiveFailure } from '../../storage/archive/archive-failure.ts';
 import type { Bodies } from '../../storage/archive/bodies.ts';
 import { type CompleteEntry, isComplete, type StoredEntry } from '../../storage/views/stored-entry.ts';

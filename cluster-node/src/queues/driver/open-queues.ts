@@ -1,7 +1,7 @@
 import type { NodeConfig } from '@grapevine/shared/config/schema.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import type { Logger } from 'pino';
-import type { ClusterNode } from '../../cluster-node.ts';
+import type { ClusterNode } from '../../node/cluster-node.ts';
 import { httpUrl } from '../../replication/membership-report.ts';
 import { type PeerAccess, PeerClient } from '../../replication/peers/peer-client.ts';
 import { hasLostVotes, votesRecovered } from '../../storage/data-folder/voter-state.ts';

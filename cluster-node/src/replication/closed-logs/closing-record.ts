@@ -3,8 +3,8 @@ import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 
 import { originLength } from '@grapevine/shared/log/head.ts';
 import { closedLogsTopic, recordMark } from '@grapevine/shared/log/internal-topics.ts';
-import type { EntryDraft, LogPosition } from '../core/entry-draft.ts';
 import type { LocalEntry } from '../wire/archived-record.ts';
+import type { EntryDraft, LogPosition } from '../wire/entry-draft.ts';
 import type { OriginSize } from '../wire/messages.ts';
 
 const version = 1;

@@ -1,7 +1,7 @@
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
+import type { EntryDraft, LogPosition } from '../wire/entry-draft.ts';
 import type { Address, MemberDigest, NodeMessage } from '../wire/messages.ts';
 import type { Segment } from '../wire/segment.ts';
-import type { EntryDraft, LogPosition } from './entry-draft.ts';
 import type { RefusalReason } from './log-tips.ts';
 import type { Placement } from './writer.ts';
 

@@ -1,11 +1,11 @@
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { HybridClock, hlcFromHex, hlcMs, isFarAhead } from '@grapevine/shared/log/hlc.ts';
+import type { LogPosition } from '../wire/entry-draft.ts';
 import type { MemberDigest, NodeMessage } from '../wire/messages.ts';
 import type { Gap } from '../wire/segment.ts';
 import { AckTracker, type Cluster } from './acks.ts';
 import { CatchUpCoordinator, type CatchUpCounts, type CatchUpProgress } from './catch-up.ts';
 import { CommitPipeline } from './commit-pipeline.ts';
-import type { LogPosition } from './entry-draft.ts';
 import { ErasureGuard } from './erasure-guard.ts';
 import type {
   HoldersOrder,

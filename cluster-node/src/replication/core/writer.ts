@@ -4,8 +4,8 @@ import type { HeadSigner } from '@grapevine/shared/log/head.ts';
 import { type HybridClock, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
+import type { EntryDraft } from '../wire/entry-draft.ts';
 import { maxSegmentRecords } from '../wire/segment.ts';
-import type { EntryDraft } from './entry-draft.ts';
 import type { LogTips } from './log-tips.ts';
 import { signSegment } from './sign-segment.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { checkData } from '../../fsck.ts';
 import { checkArchive } from '../../integrity/fsck/check-archive.ts';
+import { checkData } from '../../integrity/fsck/fsck.ts';
 import { Problems } from '../../integrity/fsck/problems.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';

@@ -3,7 +3,7 @@ import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeTreeHash as hash } from '../../replication/crypto/node-tree-hash.ts';
-import { noteRemains } from '../retention/remains.ts';
+import { noteRemains } from '../notes/remains.ts';
 import { Slice } from '../retention/slice.ts';
 import { noWork } from '../retention/unfinished-work.ts';
 import { segmentAt } from '../store/stored-log.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
-import { checkData } from '../../fsck.ts';
+import { checkData } from '../../integrity/fsck/fsck.ts';
 import { Problems } from '../../integrity/fsck/problems.ts';
 import { tipsOver } from '../../replication/core/origin.fixture.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';

@@ -5,10 +5,10 @@ import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { type Fault, faultKinds, type Relay, randomFault } from '@grapevine/test/fixtures/relay.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { nodeTreeHash as hash } from '../../replication/crypto/node-tree-hash.ts';
+import { objectsOf } from '../store/archive-blocks.ts';
 import type { Archive } from './archive.ts';
 import { ArchiveReader } from './archive-reader.ts';
 import { archivingNode } from './archiving-node.fixture.ts';
-import { objectsOf } from './blocks.ts';
 import { removeOrphans } from './orphans.ts';
 
 const bodyOf = (seq: number): string => `note ${seq} `.padEnd(60, '.');

@@ -8,10 +8,10 @@ import {
   type NotePlace,
   type UrgentNote,
   urgentNotes,
-} from '../retention/archived-remains.ts';
+} from '../notes/archived-remains.ts';
+import { blockName, largeNameAt, objectNamed, sharedNameAt } from '../store/archive-blocks.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { allOf } from './all-of.ts';
-import { blockName, largeNameAt, objectNamed, sharedNameAt } from './blocks.ts';
 import type { ObjectUpdater } from './object-updater.ts';
 
 /** Time between two passes over the urgent notes, in milliseconds. Erasures that follow each other share a write. */

@@ -1,9 +1,9 @@
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Logger } from 'pino';
+import type { ArchivedObject } from '../store/archive-blocks.ts';
 import { DataDamage } from '../store/damage.ts';
 import { type Archive, absentName } from './archive.ts';
 import { isArchiveFailure } from './archive-failure.ts';
-import type { ArchivedObject } from './blocks.ts';
 import type { BrokenObjects } from './broken-objects.ts';
 import { type Goal, hasKind, type UpdatedObject, updateObject } from './objects.ts';
 

@@ -4,10 +4,10 @@ import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { decodeSegment, encodeSegment, type Segment, type SegmentRecord } from '../../replication/wire/segment.ts';
 import { encodeFrames } from '../../replication/wire/segment-frames.ts';
+import type { ArchivedObject } from '../store/archive-blocks.ts';
 import { encodeStoredSegment } from '../store/archived-segment.ts';
 import type { Archive, StoredObject } from './archive.ts';
 import { archiveFailure } from './archive-failure.ts';
-import type { ArchivedObject } from './blocks.ts';
 
 /** The segments of an object by their first entries. They are not verified. */
 export type Segments = ReadonlyMap<number, Segment>;

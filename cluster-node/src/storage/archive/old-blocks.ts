@@ -1,12 +1,12 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { segmentFirstHlc } from '../../replication/wire/segment.ts';
+import { blockEntries, blockStart } from '../store/archive-blocks.ts';
 import { lacksBodies } from '../store/archived-segment.ts';
 import { DataDamage } from '../store/damage.ts';
 import { readHeads, sizeOf } from '../store/head-record.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { seqOfKey, seqsFrom } from '../store/keys.ts';
 import { decodeStoredSegment } from '../store/stored-log.ts';
-import { blockEntries, blockStart } from './blocks.ts';
 
 /** Segments to look at before other work of the node continues: a few milliseconds. */
 const sliceSegments = 512;

@@ -6,9 +6,9 @@
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { type ArchivedObject, blockStart, objectsOf } from '../store/archive-blocks.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import type { Archive, Orphan } from './archive.ts';
-import { type ArchivedObject, blockStart, objectsOf } from './blocks.ts';
 import { decodeObject, type Segments, updateObject, withBodies } from './objects.ts';
 
 /**

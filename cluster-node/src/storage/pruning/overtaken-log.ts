@@ -17,9 +17,9 @@ import type { LogStore } from '../store/log-store.ts';
 import type { Stretch } from '../store/quarantine.ts';
 import { isQuarantined } from '../store/quarantine.ts';
 import { entriesLeftIn, segmentAt, treeOf } from '../store/stored-log.ts';
+import { pruneSegments } from '../views/stored-gaps.ts';
 import type { Leftovers } from './leftovers.ts';
 import { RollCall, type RollCallParts } from './roll-call.ts';
-import { pruneSegments } from './stored-gaps.ts';
 
 export interface OvertakenParts extends RollCallParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;

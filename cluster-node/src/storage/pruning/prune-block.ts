@@ -1,15 +1,15 @@
 import type { LogChecks } from '../../integrity/damage/read-segment.ts';
 import { isAllErased, isGap, type Segment } from '../../replication/wire/segment.ts';
-import { blockEntries } from '../archive/blocks.ts';
-import { hasNotes, usesArchive } from '../retention/archived-remains.ts';
+import { hasNotes, usesArchive } from '../notes/archived-remains.ts';
+import type { ErasedBlock } from '../notes/erased-blocks.ts';
+import type { CommonHistory } from '../retention/common-history.ts';
 import type { Slice } from '../retention/slice.ts';
+import { blockEntries } from '../store/archive-blocks.ts';
 import { unlessDamaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { seqKey, seqOfKey } from '../store/keys.ts';
 import { decodeStoredSegment, gapAt, segmentAt } from '../store/stored-log.ts';
-import type { CommonHistory } from './common-history.ts';
-import type { ErasedBlock } from './erased-blocks.ts';
-import { pruneSegments } from './stored-gaps.ts';
+import { pruneSegments } from '../views/stored-gaps.ts';
 
 /** What became of a block. */
 export interface PrunedBlock {

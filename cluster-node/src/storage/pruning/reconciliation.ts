@@ -1,6 +1,7 @@
 import type { Holdings } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
+import { beginComparison, endComparison, forgetMissedSince } from '../notes/missed-entries.ts';
 import type { Batch } from '../store/batch.ts';
 import { readHeads } from '../store/head-record.ts';
 import type { LogStore } from '../store/log-store.ts';
@@ -8,7 +9,6 @@ import { quarantinedAt } from '../store/quarantine.ts';
 import { entriesLeftIn } from '../store/stored-log.ts';
 import { nextSegments } from './holdings.ts';
 import type { Leftover, Leftovers } from './leftovers.ts';
-import { beginComparison, endComparison, forgetMissedSince } from './missed-entries.ts';
 import { RollCall, type RollCallParts, type Standing } from './roll-call.ts';
 
 export interface ReconciliationParts extends RollCallParts {

@@ -1,7 +1,7 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { noteKey, notesUnder } from '../notes/pruning-notes.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import type { LogStore } from '../store/log-store.ts';
-import { noteKey, notesUnder } from './notes.ts';
 
 const prefix = noteKey('member ');
 

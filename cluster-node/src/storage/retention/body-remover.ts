@@ -4,11 +4,11 @@ import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import { withoutBody } from '../../replication/wire/archived-record.ts';
 import type { Segment, SegmentRecord } from '../../replication/wire/segment.ts';
+import { shortenSegment } from '../notes/loose-blocks.ts';
 import { archivedRecordBytes, encodeStoredSegment } from '../store/archived-segment.ts';
 import type { Batch } from '../store/batch.ts';
 import { seqKey } from '../store/keys.ts';
 import { entryIn } from '../store/stored-log.ts';
-import { shortenSegment } from './loose-blocks.ts';
 import type { UnfinishedWork } from './unfinished-work.ts';
 
 type Work = Pick<UnfinishedWork, 'isNeeded'>;

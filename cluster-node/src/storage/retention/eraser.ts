@@ -2,8 +2,9 @@ import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
-import { BackgroundTask } from '../../background-task.ts';
+import { BackgroundTask } from '../../background/background-task.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
+import { forgetRemains, noteRemains, remains } from '../notes/remains.ts';
 import type { Batch } from '../store/batch.ts';
 import type { DataDamage } from '../store/damage.ts';
 import type { Indexes } from '../store/indexes.ts';
@@ -14,7 +15,6 @@ import { entryIn, segmentAt } from '../store/stored-log.ts';
 import { resultPlaces } from '../views/job-results.ts';
 import { locate } from '../views/locate.ts';
 import type { DueErasure, RequestedErasures } from '../views/requested-erasures.ts';
-import { forgetRemains, noteRemains, remains } from './remains.ts';
 import { Slice } from './slice.ts';
 
 /** Time between two passes in milliseconds, for wiping the files and for what has failed. */

@@ -1,6 +1,6 @@
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
-import type { CommonHistory } from '../pruning/common-history.ts';
 import type { TopicPlace } from '../views/postings.ts';
+import type { CommonHistory } from './common-history.ts';
 
 /** How long a node that prunes keeps records, such as erasures, that a node without pruning keeps for ever. */
 export interface GracePeriod {

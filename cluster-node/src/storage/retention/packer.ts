@@ -1,10 +1,10 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
-import { BackgroundTask } from '../../background-task.ts';
+import { BackgroundTask } from '../../background/background-task.ts';
+import { forgetBlock, type LooseBlock, nextDueBlock, segmentsOf } from '../notes/loose-blocks.ts';
 import type { KeyRange, Table } from '../store/key-value.ts';
 import type { LogStore } from '../store/log-store.ts';
-import { forgetBlock, type LooseBlock, nextDueBlock, segmentsOf } from './loose-blocks.ts';
 
 /**
  * Time between two passes, in milliseconds. It is longer than the time between passes of retention, so a block whose

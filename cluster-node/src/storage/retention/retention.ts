@@ -2,7 +2,7 @@ import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
-import { BackgroundTask } from '../../background-task.ts';
+import { BackgroundTask } from '../../background/background-task.ts';
 import type { Batch } from '../store/batch.ts';
 import type { DataDamage } from '../store/damage.ts';
 import type { Indexes } from '../store/indexes.ts';

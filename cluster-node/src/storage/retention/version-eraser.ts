@@ -2,8 +2,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
-import { BackgroundTask } from '../../background-task.ts';
-import type { NodeFacade } from '../../node-facade.ts';
+import { BackgroundTask } from '../../background/background-task.ts';
+import type { NodeFacade } from '../../node/node-facade.ts';
 import { type ErasedVersions, includesAuthor, type Versions } from '../views/erased-versions.ts';
 import type { TopicPlace } from '../views/postings.ts';
 

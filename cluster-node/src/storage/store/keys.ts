@@ -3,11 +3,11 @@
  *
  * ```
  * meta      name                                     → see the readers of each name
- * meta      "archive …"                             → see retention/archived-remains.ts and archive/
- * meta      "loose …"                               → see retention/loose-blocks.ts
- * meta      "pruning …"                             → see pruning/
+ * meta      "archive …"                             → see notes/archived-remains.ts and archive/
+ * meta      "loose …"                               → see notes/loose-blocks.ts
+ * meta      "pruning …"                             → see notes/pruning-notes.ts
  * meta      "scrub"                                 → see damage/scrub-position.ts
- * meta      "unsigned"                              → see unsigned-commit.ts
+ * meta      "unsigned"                              → see integrity/unsigned-commit.ts
  * meta      1 to 3 · topic · 0 · …                   → see views/state-records.ts
  * heads     origin 16                                → ordinal u16 · head, see head-record.ts
  * origins   ordinal u16                              → origin 16

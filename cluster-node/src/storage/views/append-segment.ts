@@ -2,9 +2,8 @@ import { TileWriter } from '@grapevine/shared/merkle/tiles.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { joinGaps, treeAfterGap } from '../../replication/wire/gap.ts';
 import { isGap } from '../../replication/wire/segment.ts';
-import { noteErasure } from '../pruning/erased-blocks.ts';
-import { noteMissed } from '../pruning/missed-entries.ts';
-import { storeGap } from '../pruning/stored-gaps.ts';
+import { noteErasure } from '../notes/erased-blocks.ts';
+import { noteMissed } from '../notes/missed-entries.ts';
 import { encodeStoredSegment } from '../store/archived-segment.ts';
 import type { Batch } from '../store/batch.ts';
 import { encodeHeadRecord, readHead, sizeOf } from '../store/head-record.ts';
@@ -15,6 +14,7 @@ import { gapAt } from '../store/stored-log.ts';
 import { writeNodes } from '../store/tree-changes.ts';
 import { noteUnseen } from './horizons.ts';
 import { projectSegment } from './projection.ts';
+import { storeGap } from './stored-gaps.ts';
 
 /**
  * Appends a segment to its log, and updates the tree and the views. Throws `UNAVAILABLE` if there is no room for a new

@@ -1,7 +1,7 @@
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hashAt, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
-import { noteRemains } from '../retention/remains.ts';
+import { noteRemains } from '../notes/remains.ts';
 import { Batch } from '../store/batch.ts';
 import { unlessDamaged } from '../store/damage.ts';
 import type { Indexes } from '../store/indexes.ts';

@@ -13,9 +13,9 @@ import {
   type SegmentRecord,
   segmentFirstHlc,
 } from '../../replication/wire/segment.ts';
-import { isPruning, noteErasure } from '../pruning/erased-blocks.ts';
-import { noteArchived } from '../retention/archived-remains.ts';
-import { shortenSegment } from '../retention/loose-blocks.ts';
+import { noteArchived } from '../notes/archived-remains.ts';
+import { isPruning, noteErasure } from '../notes/erased-blocks.ts';
+import { shortenSegment } from '../notes/loose-blocks.ts';
 import { encodeStoredSegment } from '../store/archived-segment.ts';
 import type { Batch } from '../store/batch.ts';
 import { damaged, unlessDamaged } from '../store/damage.ts';

@@ -16,7 +16,7 @@ import type { TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
-import { hasRemains } from '../retention/remains.ts';
+import { hasRemains } from '../notes/remains.ts';
 import type { Batch } from '../store/batch.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { metaKey } from '../store/keys.ts';

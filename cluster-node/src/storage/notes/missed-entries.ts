@@ -13,7 +13,7 @@ import { isGap, type Segment, segmentFirstHlc } from '../../replication/wire/seg
 import type { Batch } from '../store/batch.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { hasEverPruned } from './kept-since.ts';
-import { decodeNote, encodeNote, noteKey } from './notes.ts';
+import { decodeNote, encodeNote, noteKey } from './pruning-notes.ts';
 
 const missedKey = noteKey('missed');
 const comparingKey = noteKey('comparing');

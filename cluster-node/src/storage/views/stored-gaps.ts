@@ -4,7 +4,8 @@ import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import type { LogChecks } from '../../integrity/damage/read-segment.ts';
 import { gapOf } from '../../replication/wire/gap.ts';
 import { type Gap, isGap, type Segment } from '../../replication/wire/segment.ts';
-import { forgetBlocksIn } from '../retention/loose-blocks.ts';
+import { countDeadRecords } from '../notes/dead-records.ts';
+import { forgetBlocksIn } from '../notes/loose-blocks.ts';
 import type { Batch } from '../store/batch.ts';
 import { damaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
@@ -12,7 +13,6 @@ import { seqKey } from '../store/keys.ts';
 import { gapsMark, mayHaveGaps } from '../store/schema.ts';
 import { treeOf } from '../store/stored-log.ts';
 import { pruneTiles } from '../store/tree-changes.ts';
-import { countDeadRecords } from './dead-records.ts';
 
 /**
  * The gap from `firstSeq` to `head`. Throws `DataDamage` unless the stored tree leads to a head with a valid signature.

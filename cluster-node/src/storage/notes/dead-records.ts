@@ -11,7 +11,7 @@ import { readManifest } from '../store/run-manifest.ts';
 import { recordsPerChunk } from '../store/run-search.ts';
 import { continueFullMerge, isInFullMerge, startFullMerge } from '../store/sorted-runs.ts';
 import { gapAt } from '../store/stored-log.ts';
-import { decodeNote, encodeNote, noteKey } from './notes.ts';
+import { decodeNote, encodeNote, noteKey } from './pruning-notes.ts';
 
 /** The key of a note with the number of entries that were pruned since the last full merge began. */
 const deadKey = noteKey('dead');

@@ -5,7 +5,7 @@
 import type { KeyValueReader } from '../store/key-value.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { mayHaveGaps } from '../store/schema.ts';
-import { decodeNote, encodeNote, noteKey } from './notes.ts';
+import { decodeNote, encodeNote, noteKey } from './pruning-notes.ts';
 
 const key = noteKey('kept since');
 

@@ -10,7 +10,7 @@
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
-import { blockEntries, blockStart, isLarge } from '../archive/blocks.ts';
+import { blockEntries, blockStart, isLarge } from '../store/archive-blocks.ts';
 import type { Batch } from '../store/batch.ts';
 import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
 import { afterPrefix, metaKey, seqKey, seqOfKey, successor } from '../store/keys.ts';

@@ -11,15 +11,15 @@ import type {
 } from '@grapevine/shared/contracts/node-api.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Head, SignedHead } from '@grapevine/shared/log/head.ts';
-import type { MessageSchemas } from './message-schemas/message-schemas.ts';
-import type { PublishOutcome, WriteConcern } from './publisher.ts';
-import type { Revocations } from './revocations/revocations.ts';
-import type { Bodies } from './storage/archive/bodies.ts';
-import type { Pruning } from './storage/pruning/pruning.ts';
-import type { DataDamage } from './storage/store/damage.ts';
-import type { LogStore } from './storage/store/log-store.ts';
-import type { Versions } from './storage/views/erased-versions.ts';
-import type { Views } from './storage/views/views.ts';
+import type { MessageSchemas } from '../message-schemas/message-schemas.ts';
+import type { PublishOutcome, WriteConcern } from '../publishing/publisher.ts';
+import type { Revocations } from '../revocations/revocations.ts';
+import type { Bodies } from '../storage/archive/bodies.ts';
+import type { Pruning } from '../storage/pruning/pruning.ts';
+import type { DataDamage } from '../storage/store/damage.ts';
+import type { LogStore } from '../storage/store/log-store.ts';
+import type { Versions } from '../storage/views/erased-versions.ts';
+import type { Views } from '../storage/views/views.ts';
 
 /** The interface of a running node for the HTTP layer. */
 export interface NodeFacade {

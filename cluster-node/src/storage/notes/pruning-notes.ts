@@ -5,7 +5,7 @@
  * "pruning on", "pruning block …", "pruning queue …"    see erased-blocks.ts
  * "pruning missed", "pruning comparing"                 see missed-entries.ts
  * "pruning kept since"                                  see kept-since.ts
- * "pruning member …"                                    see roster.ts
+ * "pruning member …"                                    see pruning/roster.ts
  * "pruning dead"                                        see dead-records.ts
  * ```
  */

@@ -4,10 +4,10 @@ import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-t
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { requirePublishable } from '@grapevine/shared/log/entry.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
+import type { PublishOrder, ReplicaEffect, ReplicaEvent } from '../replication/core/events.ts';
+import type { EntryDraft } from '../replication/wire/entry-draft.ts';
+import type { Views } from '../storage/views/views.ts';
 import type { Admission } from './admission.ts';
-import type { EntryDraft } from './replication/core/entry-draft.ts';
-import type { PublishOrder, ReplicaEffect, ReplicaEvent } from './replication/core/events.ts';
-import type { Views } from './storage/views/views.ts';
 
 type WriteEffect = Extract<ReplicaEffect, { type: 'settled' | 'rejected' }>;
 

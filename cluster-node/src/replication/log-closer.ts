@@ -1,10 +1,10 @@
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
-import { BackgroundTask } from '../../background-task.ts';
-import type { EntryDraft } from '../core/entry-draft.ts';
-import type { Replica } from '../core/replica.ts';
-import type { ClosedLogs } from './closed-logs.ts';
-import { type ClosingRecord, closingRecord, maxLogsPerClosing } from './closing-record.ts';
+import { BackgroundTask } from '../background/background-task.ts';
+import type { ClosedLogs } from './closed-logs/closed-logs.ts';
+import { type ClosingRecord, closingRecord, maxLogsPerClosing } from './closed-logs/closing-record.ts';
+import type { Replica } from './core/replica.ts';
+import type { EntryDraft } from './wire/entry-draft.ts';
 
 /** Time between two searches for logs to close, in milliseconds. */
 const everyMs = 5_000;

@@ -11,11 +11,11 @@
  */
 import { ByteReader, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
-import { blockStart } from '../archive/blocks.ts';
+import { blockStart } from '../store/archive-blocks.ts';
 import type { Batch } from '../store/batch.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { seqKey } from '../store/keys.ts';
-import { decodeNote, encodeNote, noteKey, notesUnder } from './notes.ts';
+import { decodeNote, encodeNote, noteKey, notesUnder } from './pruning-notes.ts';
 
 const mark = noteKey('on');
 const queuePrefix = noteKey('queue ');

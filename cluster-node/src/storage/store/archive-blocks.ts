@@ -7,11 +7,11 @@
  */
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { entryLength, isGap, maxSharedRecordBytes, type Segment } from '../../replication/wire/segment.ts';
-import { unlessDamaged } from '../store/damage.ts';
-import { sizeOf } from '../store/head-record.ts';
-import type { KeyValueReader } from '../store/key-value.ts';
-import { seqKey, seqOfKey } from '../store/keys.ts';
-import { decodeStoredSegment, gapAt, segmentAt } from '../store/stored-log.ts';
+import { unlessDamaged } from './damage.ts';
+import { sizeOf } from './head-record.ts';
+import type { KeyValueReader } from './key-value.ts';
+import { seqKey, seqOfKey } from './keys.ts';
+import { decodeStoredSegment, gapAt, segmentAt } from './stored-log.ts';
 
 export const blockEntries = 256;
 

@@ -1,8 +1,8 @@
 import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
 import { jobAuthorHeader, jobAuthorOf, redrivenLetterId } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { Bodies } from './storage/archive/bodies.ts';
-import type { Views } from './storage/views/views.ts';
+import type { Bodies } from '../storage/archive/bodies.ts';
+import type { Views } from '../storage/views/views.ts';
 
 interface Stored {
   readonly views: Pick<Views, 'message'>;

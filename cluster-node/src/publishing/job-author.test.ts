@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { redriveKey } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
+import { MemoryLogStore } from '../storage/views/memory-log-store.fixture.ts';
 import { withoutFalseAuthor } from './job-author.ts';
-import { nodeTreeHash } from './replication/crypto/node-tree-hash.ts';
-import { MemoryLogStore } from './storage/views/memory-log-store.fixture.ts';
 
 const { log } = await MemoryLogStore.open(nodeTreeHash);
 const origin = new OriginLog('a');
