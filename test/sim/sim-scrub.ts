@@ -1,11 +1,11 @@
 import { applyFinding } from '@grapevine/cluster-node/integrity/damage/apply-finding.ts';
 import { OriginScrub } from '@grapevine/cluster-node/integrity/damage/origin-scrub.ts';
-import type { LogChecks } from '@grapevine/cluster-node/integrity/damage/read-segment.ts';
 import { repairSegment } from '@grapevine/cluster-node/integrity/damage/repair-segment.ts';
 import { DataDamage } from '@grapevine/cluster-node/storage/store/damage.ts';
 import { readHeads } from '@grapevine/cluster-node/storage/store/head-record.ts';
 import type { LogStore } from '@grapevine/cluster-node/storage/store/log-store.ts';
 import { listQuarantined, type Stretch } from '@grapevine/cluster-node/storage/store/quarantine.ts';
+import type { LogChecks } from '@grapevine/cluster-node/storage/store/stored-log.ts';
 import type { SituationCounts } from './check/situations.ts';
 
 /** What a scrub needs of its node. */

@@ -22,7 +22,6 @@ import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import { release } from '@grapevine/shared/process/release.ts';
 import type { Logger } from 'pino';
 import { signCheckpoint } from '../integrity/checkpoint.ts';
-import type { CopySource } from '../integrity/damage/repairer.ts';
 import type { Repairs } from '../integrity/damage/repairs.ts';
 import type { Scrubber } from '../integrity/damage/scrubber.ts';
 import type { ForkWatch } from '../integrity/forks/fork-watch.ts';
@@ -42,6 +41,7 @@ import { type CatchUpEffect, CatchUpStream, type SegmentSource } from '../replic
 import type { SealedTransport } from '../replication/transport/sealed-transport.ts';
 import type { EntryDraft } from '../replication/wire/entry-draft.ts';
 import type { Address } from '../replication/wire/messages.ts';
+import type { CopySource } from '../replication/wire/segment-copies.ts';
 import { Revocations } from '../revocations/revocations.ts';
 import type { Bodies } from '../storage/archive/bodies.ts';
 import type { DiskReserve } from '../storage/disk-reserve.ts';

@@ -1,12 +1,11 @@
 import { accessSync, constants } from 'node:fs';
-import { join } from 'node:path';
 import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { recoverLogs } from '../integrity/damage/recover.ts';
 import { unsignedPlace } from '../integrity/unsigned-commit.ts';
-import type { EntryReader } from '../queues/driver/message-positions.ts';
 import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
+import { databaseFolder } from './data-folder/database-identity.ts';
 import { lockFolder } from './data-folder/folder-lock.ts';
 import { isSystemError, unusable } from './store/disk-trouble.ts';
 import { JournaledKeyValue } from './store/journaled-key-value.ts';
@@ -18,6 +17,7 @@ import type { ErasedVersions } from './views/erased-versions.ts';
 import { IndexedLogStore } from './views/indexed-log-store.ts';
 import type { LoggedRevocations } from './views/logged-revocations.ts';
 import type { RequestedErasures } from './views/requested-erasures.ts';
+import type { EntryReader } from './views/stored-entry.ts';
 import type { TopicSchemas } from './views/topic-schemas.ts';
 import type { Views } from './views/views.ts';
 
@@ -48,11 +48,6 @@ export interface NodeStore {
   readonly recovered: readonly string[];
   /** Waits for pending commits, then releases the folder. */
   close(): Promise<void>;
-}
-
-/** The folder of the database within a data folder. */
-export function databaseFolder(dataDir: string): string {
-  return join(dataDir, 'db');
 }
 
 /**

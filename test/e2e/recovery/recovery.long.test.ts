@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { databaseFolder } from '@grapevine/cluster-node/storage/open-node-store.ts';
+import { databaseFolder } from '@grapevine/cluster-node/storage/data-folder/database-identity.ts';
 import { everything } from '@grapevine/cluster-node/storage/store/keys.ts';
 import { LmdbKeyValue } from '@grapevine/cluster-node/storage/store/lmdb-key-value.ts';
 import { snapshotFolder } from '../../fixtures/snapshot-folder.ts';

@@ -6,15 +6,16 @@ import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import { withLeaves, withSegment } from '../../replication/core/grow-tree.ts';
 import { treeBeforeGap } from '../../replication/wire/gap.ts';
+import type { NodeRun } from '../../replication/wire/grown-tree.ts';
 import { isGap } from '../../replication/wire/segment.ts';
 import { DataDamage, unlessDamaged } from '../../storage/store/damage.ts';
 import { sizeOf } from '../../storage/store/head-record.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { seqKey, seqOfKey, seqsFrom } from '../../storage/store/keys.ts';
-import type { NodeRun } from '../../storage/store/log-store.ts';
 import { readQuarantined, type Stretch } from '../../storage/store/quarantine.ts';
+import type { LogChecks } from '../../storage/store/stored-log.ts';
 import { gapAt, storedLeaves, treeOf } from '../../storage/store/stored-log.ts';
-import { type FoundSegment, type LogChecks, readSegment } from './read-segment.ts';
+import { type FoundSegment, readSegment } from './read-segment.ts';
 
 /** Damage in a log. */
 export type Finding =

@@ -1,15 +1,8 @@
-import type { HeadVerifier } from '@grapevine/shared/log/head.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { checkSegmentContent, leafOf, type Segment } from '../../replication/wire/segment.ts';
 import { damaged } from '../../storage/store/damage.ts';
 import { decodeStoredSegment } from '../../storage/store/stored-log.ts';
-
-/** The hash function and the signature check for logs. */
-export interface LogChecks {
-  readonly hash: TreeHash;
-  readonly verifier: HeadVerifier;
-}
 
 /** A decoded segment that has the expected origin and position. */
 export interface FoundSegment {

@@ -6,10 +6,11 @@ import { DataDamage, unlessDamaged } from '../../storage/store/damage.ts';
 import { encodeHeadRecord, ordinalOf, readHead } from '../../storage/store/head-record.ts';
 import type { KeyValueReader, KeyValueStore } from '../../storage/store/key-value.ts';
 import { ordinalKey, originKey, seqOfKey, seqsDownFrom } from '../../storage/store/keys.ts';
+import type { LogChecks } from '../../storage/store/stored-log.ts';
 import { originsIn, treeOf } from '../../storage/store/stored-log.ts';
 import { applyFinding } from './apply-finding.ts';
 import { OriginScrub } from './origin-scrub.ts';
-import { type LogChecks, readSegment } from './read-segment.ts';
+import { readSegment } from './read-segment.ts';
 
 /** Greater than every sequence number. */
 const endOfLog = 2 ** 48 - 1;

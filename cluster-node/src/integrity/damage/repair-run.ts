@@ -3,8 +3,8 @@ import { maxRangesListed, type OriginRepair, type RepairRequest } from '@grapevi
 import type { Fork } from '@grapevine/shared/contracts/node-api.ts';
 import { readHeads } from '../../storage/store/head-record.ts';
 import type { LogStore } from '../../storage/store/log-store.ts';
+import type { LogChecks } from '../../storage/store/stored-log.ts';
 import { type Finding, OriginScrub } from './origin-scrub.ts';
-import type { LogChecks } from './read-segment.ts';
 import type { RepairTask } from './repair-task.ts';
 import { nodesIn, type Repairer } from './repairer.ts';
 

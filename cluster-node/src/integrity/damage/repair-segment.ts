@@ -18,13 +18,14 @@ import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { seqKey } from '../../storage/store/keys.ts';
 import { putQuarantined, type Quarantined, readQuarantined, type Stretch } from '../../storage/store/quarantine.ts';
 import { mayHaveGaps } from '../../storage/store/schema.ts';
+import type { LogChecks } from '../../storage/store/stored-log.ts';
 import { segmentAt, treeOf } from '../../storage/store/stored-log.ts';
 import { writeNodes } from '../../storage/store/tree-changes.ts';
 import { forgetErased } from '../../storage/views/erasure.ts';
 import { settleDuplicates, showReturned } from '../../storage/views/projection.ts';
 import { checkSegmentViews, repairSegmentViews } from '../../storage/views/segment-views.ts';
 import { provenGap, storeGap } from '../../storage/views/stored-gaps.ts';
-import { type FoundSegment, type LogChecks, readSegment } from './read-segment.ts';
+import { type FoundSegment, readSegment } from './read-segment.ts';
 
 /**
  * Puts `bytes`, a peer's copy of the first segment of a quarantined stretch, back into the log. The copy must be signed

@@ -4,34 +4,18 @@ import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Logger } from 'pino';
 import { decodeSegment, segmentFirstSeq, segmentHeadSize } from '../../replication/wire/segment.ts';
+import type { Copy, CopySource } from '../../replication/wire/segment-copies.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
 import { readHead } from '../../storage/store/head-record.ts';
 import { seqKey } from '../../storage/store/keys.ts';
 import type { LogStore, Maintenance } from '../../storage/store/log-store.ts';
 import { listQuarantined, type Quarantined, type Stretch } from '../../storage/store/quarantine.ts';
+import type { LogChecks } from '../../storage/store/stored-log.ts';
 import { checkSegmentViews, repairSegmentViews, type ViewFinding } from '../../storage/views/segment-views.ts';
 import { applyFinding } from './apply-finding.ts';
 import type { Finding } from './origin-scrub.ts';
-import type { FoundSegment, LogChecks } from './read-segment.ts';
+import type { FoundSegment } from './read-segment.ts';
 import { repairSegment } from './repair-segment.ts';
-
-/**
- * Fetches copies of the segment of `origin` that contains entry `seq`, from one node after another, until the caller
- * stops iterating. With `from`, only the member of this name is asked.
- */
-export type CopySource = (origin: string, seq: number, from?: string) => AsyncIterable<Copy | NoCopy>;
-
-/** A peer's copy of the segment, not verified yet. */
-export interface Copy {
-  readonly peer: string;
-  readonly bytes: Uint8Array;
-}
-
-/** The reason why a peer returned no copy: a sentence that names the peer. */
-export interface NoCopy {
-  readonly peer: string;
-  readonly refusal: string;
-}
 
 export interface RepairerParts {
   readonly store: LogStore;

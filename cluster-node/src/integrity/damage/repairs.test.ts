@@ -9,11 +9,11 @@ import type { Fork } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import type { CopySource } from '../../replication/wire/segment-copies.ts';
 import type { Table } from '../../storage/store/key-value.ts';
 import { everything, seqKey } from '../../storage/store/keys.ts';
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
-import type { CopySource } from './repairer.ts';
 import type { Repairs } from './repairs.ts';
 import { createRepairs, segmentsOf } from './scrubber.fixture.ts';
 

@@ -3,8 +3,8 @@ import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { foldPeaks } from '@grapevine/shared/merkle/frontier.ts';
 import { type DistantTree, locateDifference, WrongTree } from '@grapevine/shared/merkle/locate-difference.ts';
 import { verifyConsistency } from '@grapevine/shared/merkle/verify.ts';
+import type { LogChecks } from '../../storage/store/stored-log.ts';
 import type { ProvenTree } from '../damage/proven-tree.ts';
-import type { LogChecks } from '../damage/read-segment.ts';
 
 /** The tree of one origin's log at a peer. */
 export interface PeerTree extends Omit<DistantTree, 'root'> {

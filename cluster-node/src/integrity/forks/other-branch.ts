@@ -2,12 +2,13 @@ import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { withSegment } from '../../replication/core/grow-tree.ts';
 import { decodeSegment, type Segment } from '../../replication/wire/segment.ts';
+import type { CopySource } from '../../replication/wire/segment-copies.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
-import { type FoundSegment, type LogChecks, readSegment } from '../damage/read-segment.ts';
+import type { LogChecks } from '../../storage/store/stored-log.ts';
+import { type FoundSegment, readSegment } from '../damage/read-segment.ts';
 import { treeBefore } from '../damage/repair-segment.ts';
-import type { CopySource } from '../damage/repairer.ts';
 import { requireSegment } from './cut-log.ts';
 
 /** The start of the other branch of a forked log. */

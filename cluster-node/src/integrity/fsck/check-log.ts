@@ -9,9 +9,10 @@ import { readHead, sizeOf } from '../../storage/store/head-record.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { ordinalKey, originKey, seqOfKey, seqsDownFrom, tileOfKey, tilesOf } from '../../storage/store/keys.ts';
 import { listQuarantined, type Quarantined } from '../../storage/store/quarantine.ts';
+import type { LogChecks } from '../../storage/store/stored-log.ts';
 import { decodeStoredSegment, treeOf } from '../../storage/store/stored-log.ts';
 import { type Finding, OriginScrub } from '../damage/origin-scrub.ts';
-import type { FoundSegment, LogChecks } from '../damage/read-segment.ts';
+import type { FoundSegment } from '../damage/read-segment.ts';
 import type { Problems } from './problems.ts';
 
 export interface OriginReport {

@@ -1,14 +1,14 @@
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import type { Archive } from '../../storage/archive/archive.ts';
+import { databaseFolder } from '../../storage/data-folder/database-identity.ts';
 import { lockFolder } from '../../storage/data-folder/folder-lock.ts';
-import { databaseFolder } from '../../storage/open-node-store.ts';
 import { readJournaled } from '../../storage/store/journaled-key-value.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { LmdbKeyValue, requireDatabase } from '../../storage/store/lmdb-key-value.ts';
 import { checkSchema } from '../../storage/store/schema.ts';
+import type { LogChecks } from '../../storage/store/stored-log.ts';
 import { originsIn } from '../../storage/store/stored-log.ts';
-import type { LogChecks } from '../damage/read-segment.ts';
 import { readUnsigned } from '../unsigned-commit.ts';
 import { checkArchive } from './check-archive.ts';
 import { checkLog, type OriginReport } from './check-log.ts';

@@ -4,12 +4,12 @@ import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import {
+  databaseFolder,
   databaseIdentity,
   readOriginDatabase,
   recordOriginDatabase,
 } from '../../storage/data-folder/database-identity.ts';
 import { lockFolder } from '../../storage/data-folder/folder-lock.ts';
-import { databaseFolder } from '../../storage/open-node-store.ts';
 import { renameDurably } from '../../storage/store/durable-file.ts';
 import { readJournaled } from '../../storage/store/journaled-key-value.ts';
 import { dataFile, LmdbKeyValue, requireDatabase } from '../../storage/store/lmdb-key-value.ts';

@@ -31,6 +31,7 @@ import {
 } from '../../storage/store/keys.ts';
 import type { Stretch } from '../../storage/store/quarantine.ts';
 import { completeViews, gapsMark, hasLaterViews, mayHaveGaps, requireSchema } from '../../storage/store/schema.ts';
+import type { LogChecks } from '../../storage/store/stored-log.ts';
 import { originsIn, storedLeaves, treeOf } from '../../storage/store/stored-log.ts';
 import { postedBytes, postedRecords } from '../../storage/views/postings.ts';
 import { projectSegment } from '../../storage/views/projection.ts';
@@ -39,7 +40,7 @@ import { addPosting, Posting } from '../../storage/views/topic-postings.ts';
 import { addKeyed } from '../../storage/views/topic-state.ts';
 import { applyFinding } from '../damage/apply-finding.ts';
 import { OriginScrub } from '../damage/origin-scrub.ts';
-import type { FoundSegment, LogChecks } from '../damage/read-segment.ts';
+import type { FoundSegment } from '../damage/read-segment.ts';
 import { recoverLogs } from '../damage/recover.ts';
 import { unsignedPlace } from '../unsigned-commit.ts';
 

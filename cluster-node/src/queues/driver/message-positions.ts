@@ -17,14 +17,12 @@ import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { segmentAt } from '../../storage/store/stored-log.ts';
 import { isHidden } from '../../storage/views/duplicates.ts';
 import { compareMessages, type PostedMessage, type TopicPlace, walkBackward } from '../../storage/views/postings.ts';
+import type { EntryReader } from '../../storage/views/stored-entry.ts';
 import { isSkippedBy } from '../core/groups/job-filter.ts';
 import type { MessagePosition, MessageReader } from '../core/message.ts';
 import type { Place } from '../core/records/records.ts';
 import type { RecentMessages } from './recent-messages.ts';
 import { entriesBefore, startAfter, topicAmong, walkUnsettled } from './topic-walk.ts';
-
-/** Returns an entry by its place and the start of its segment; undefined if it has been erased. Throws `DataDamage`. */
-export type EntryReader = (origin: string, firstSeq: number, seq: number) => LocalEntry | undefined;
 
 /**
  * The most messages that are searched, backwards, for the group's previous message in the same log. A longer search

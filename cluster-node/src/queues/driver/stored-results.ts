@@ -7,11 +7,11 @@ import { DataDamage, unlessDamaged } from '../../storage/store/damage.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { gapAt, treeOf } from '../../storage/store/stored-log.ts';
 import { resultPlaces } from '../../storage/views/job-results.ts';
+import type { EntryReader } from '../../storage/views/stored-entry.ts';
 import type { Views } from '../../storage/views/views.ts';
 import type { Ending, JobResult, ResultReader } from '../core/jobs/job-result.ts';
 import type { Place } from '../core/records/records.ts';
 import { decodeResult, encodeResult } from '../core/records/result-bytes.ts';
-import type { EntryReader } from './message-positions.ts';
 
 export interface StoredResultsParts {
   /** Everything that is flushed. */

@@ -1,8 +1,9 @@
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import type { CheckedSegment, GrownTree, NodeRun } from '../../storage/store/log-store.ts';
+import type { CheckedSegment } from '../../storage/store/log-store.ts';
 import { treeAfterGap, treeBeforeGap } from '../wire/gap.ts';
+import type { GrownTree, NodeRun } from '../wire/grown-tree.ts';
 import { isGap } from '../wire/segment.ts';
 
 /** Appends leaf hashes, concatenated, to a copy of a tree. */

@@ -1,7 +1,7 @@
 import type { Member, MemberState } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
-import type { CopySource } from '../../integrity/damage/repairer.ts';
+import type { CopySource } from '../wire/segment-copies.ts';
 import { type PeerAccess, PeerClient } from './peer-client.ts';
 
 /** Time limit for one segment from one peer, in milliseconds. A segment has at most about 1 MiB. */

@@ -9,7 +9,7 @@ import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import { peaks, subtreesBetween } from '@grapevine/shared/merkle/geometry.ts';
 import { hashAt, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
-import type { GrownTree, NodeRun } from '../../storage/store/log-store.ts';
+import type { GrownTree, NodeRun } from './grown-tree.ts';
 import { encodeGap, type Gap, gapNodes } from './segment.ts';
 
 /** The gap from `firstSeq` to `head`, with hashes from `tree`. Undefined if they do not lead to the root of `head`. */

@@ -1,8 +1,8 @@
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Logger } from 'pino';
-import type { CopySource } from '../../integrity/damage/repairer.ts';
 import { decodeSegment, type Segment } from '../../replication/wire/segment.ts';
+import type { CopySource } from '../../replication/wire/segment-copies.ts';
 import { objectNamed } from '../store/archive-blocks.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import type { BrokenObjects } from './broken-objects.ts';

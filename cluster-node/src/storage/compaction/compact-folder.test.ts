@@ -4,9 +4,14 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { open } from 'lmdb';
-import { databaseIdentity, readOriginDatabase, recordOriginDatabase } from '../data-folder/database-identity.ts';
+import {
+  databaseFolder,
+  databaseIdentity,
+  readOriginDatabase,
+  recordOriginDatabase,
+} from '../data-folder/database-identity.ts';
 import { hasLostVotes, votesRecovered } from '../data-folder/voter-state.ts';
-import { databaseFolder, openNodeStore } from '../open-node-store.ts';
+import { openNodeStore } from '../open-node-store.ts';
 import { tables } from '../store/key-value.ts';
 import { everything } from '../store/keys.ts';
 import { dataFile, LmdbKeyValue } from '../store/lmdb-key-value.ts';

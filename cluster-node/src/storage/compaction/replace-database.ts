@@ -5,9 +5,13 @@
  */
 import { existsSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { databaseIdentity, fileIdentity, originDatabaseFile } from '../data-folder/database-identity.ts';
+import {
+  databaseFolder,
+  databaseIdentity,
+  fileIdentity,
+  originDatabaseFile,
+} from '../data-folder/database-identity.ts';
 import { votesFile } from '../data-folder/voter-state.ts';
-import { databaseFolder } from '../open-node-store.ts';
 import { isSystemError, unusable } from '../store/disk-trouble.ts';
 import { flushPath, readIfPresent, renameDurably } from '../store/durable-file.ts';
 import { dataFile } from '../store/lmdb-key-value.ts';

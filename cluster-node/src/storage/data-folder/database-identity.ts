@@ -1,9 +1,13 @@
 import { statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { databaseFolder } from '../open-node-store.ts';
 import { unusable } from '../store/disk-trouble.ts';
 import { readIfPresent } from '../store/durable-file.ts';
 import { dataFile } from '../store/lmdb-key-value.ts';
+
+/** The folder of the database within a data folder. */
+export function databaseFolder(dataDir: string): string {
+  return join(dataDir, 'db');
+}
 
 /** Names the database file to which the origin in `origin.key` writes. */
 export function originDatabaseFile(dataDir: string): string {

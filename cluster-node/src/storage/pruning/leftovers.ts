@@ -1,7 +1,6 @@
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { erasuresTopic, queuesTopic, resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { LogChecks } from '../../integrity/damage/read-segment.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { isAllErased, type Segment } from '../../replication/wire/segment.ts';
 import { noteRemains } from '../notes/remains.ts';
@@ -9,6 +8,7 @@ import { hasExpired } from '../retention/by-age.ts';
 import type { RetentionRules } from '../retention/rules.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import type { LogStore } from '../store/log-store.ts';
+import type { LogChecks } from '../store/stored-log.ts';
 import { entryIn, segmentAt, treeOf } from '../store/stored-log.ts';
 import { eraseEntries } from '../views/erasure.ts';
 import type { RequestedErasures } from '../views/requested-erasures.ts';

@@ -7,7 +7,6 @@
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
-import type { LogChecks } from '../../integrity/damage/read-segment.ts';
 import { requireSegment } from '../../integrity/forks/cut-log.ts';
 import { joinGaps, treeBeforeGap } from '../../replication/wire/gap.ts';
 import { type Gap, isAllErased, isGap, type Segment } from '../../replication/wire/segment.ts';
@@ -16,6 +15,7 @@ import type { KeyValueReader } from '../store/key-value.ts';
 import type { LogStore } from '../store/log-store.ts';
 import type { Stretch } from '../store/quarantine.ts';
 import { isQuarantined } from '../store/quarantine.ts';
+import type { LogChecks } from '../store/stored-log.ts';
 import { entriesLeftIn, segmentAt, treeOf } from '../store/stored-log.ts';
 import { pruneSegments } from '../views/stored-gaps.ts';
 import type { Leftovers } from './leftovers.ts';

@@ -1,4 +1,3 @@
-import type { LogChecks } from '../../integrity/damage/read-segment.ts';
 import { isAllErased, isGap, type Segment } from '../../replication/wire/segment.ts';
 import { hasNotes, usesArchive } from '../notes/archived-remains.ts';
 import type { ErasedBlock } from '../notes/erased-blocks.ts';
@@ -8,6 +7,7 @@ import { blockEntries } from '../store/archive-blocks.ts';
 import { unlessDamaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { seqKey, seqOfKey } from '../store/keys.ts';
+import type { LogChecks } from '../store/stored-log.ts';
 import { decodeStoredSegment, gapAt, segmentAt } from '../store/stored-log.ts';
 import { pruneSegments } from '../views/stored-gaps.ts';
 

@@ -1,7 +1,6 @@
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { LogChecks } from '../../integrity/damage/read-segment.ts';
 import { dropDeadRecords } from '../notes/dead-records.ts';
 import { dequeue, firstErasedBlock, isQueued, noteErasure, requeue, setPruning } from '../notes/erased-blocks.ts';
 import type { CommonHistory } from '../retention/common-history.ts';
@@ -10,6 +9,7 @@ import { blockEntries, blockStart } from '../store/archive-blocks.ts';
 import type { DataDamage } from '../store/damage.ts';
 import { firstKey, lastKey, seqKey, seqOfKey } from '../store/keys.ts';
 import type { LogStore } from '../store/log-store.ts';
+import type { LogChecks } from '../store/stored-log.ts';
 import { pruneBlock } from './prune-block.ts';
 
 export interface PrunerParts {

@@ -1,29 +1,13 @@
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
-import type { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import type { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
+import type { NodeRun } from '../../replication/wire/grown-tree.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
 import type { Batch } from './batch.ts';
 import type { DataDamage } from './damage.ts';
 import type { Indexes } from './indexes.ts';
 import type { KeyValueReader } from './key-value.ts';
-
-/**
- * Neighbouring tree nodes of one level, starting with number `first`, that were completed together. `hashes` contains
- * their hashes, concatenated.
- */
-export interface NodeRun {
-  readonly level: number;
-  readonly first: number;
-  readonly hashes: Uint8Array;
-}
-
-/** A tree after a segment was appended, and the nodes that this has completed. */
-export interface GrownTree {
-  readonly frontier: Frontier;
-  readonly nodes: NodeRun[];
-}
 
 /** A segment whose signature, sequence and root were verified against its log. Only such segments may be committed. */
 export interface CheckedSegment {

@@ -2,9 +2,10 @@
 
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { originLength } from '@grapevine/shared/log/head.ts';
+import { type HeadVerifier, originLength } from '@grapevine/shared/log/head.ts';
 import { half, type NodeId } from '@grapevine/shared/merkle/geometry.ts';
 import { hashIn, locate, TileReader, tileWidth } from '@grapevine/shared/merkle/tiles.ts';
+import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import {
@@ -24,6 +25,12 @@ import type { KeyValueReader } from './key-value.ts';
 import { afterPrefix, everything, seqKey, seqOfKey, seqsDownFrom, seqsFrom, tileKey, tileOfKey } from './keys.ts';
 import type { Stretch } from './quarantine.ts';
 import { mayHaveGaps } from './schema.ts';
+
+/** The hash function and the signature check for logs. */
+export interface LogChecks {
+  readonly hash: TreeHash;
+  readonly verifier: HeadVerifier;
+}
 
 /** The origins in the keys of `table`, in order. */
 export function* originsIn(reader: KeyValueReader, table: 'heads' | 'segments' | 'tiles'): Generator<string> {

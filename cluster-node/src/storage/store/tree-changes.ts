@@ -2,11 +2,11 @@
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { leavesOfTile, locate, tileWidth, withHash, withoutNodesBetween } from '@grapevine/shared/merkle/tiles.ts';
 import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { NodeRun } from '../../replication/wire/grown-tree.ts';
 import type { Gap } from '../../replication/wire/segment.ts';
 import type { Batch } from './batch.ts';
 import { sizeOf } from './head-record.ts';
 import { tileKey } from './keys.ts';
-import type { NodeRun } from './log-store.ts';
 
 /** Writes these nodes into the stored tree of `origin`. */
 export function writeNodes(batch: Batch, origin: string, runs: readonly NodeRun[]): void {

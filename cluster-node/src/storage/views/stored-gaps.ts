@@ -1,7 +1,6 @@
 /** Makes gaps from this node's own tree, and puts them in the place of segments. */
 
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
-import type { LogChecks } from '../../integrity/damage/read-segment.ts';
 import { gapOf } from '../../replication/wire/gap.ts';
 import { type Gap, isGap, type Segment } from '../../replication/wire/segment.ts';
 import { countDeadRecords } from '../notes/dead-records.ts';
@@ -11,6 +10,7 @@ import { damaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { seqKey } from '../store/keys.ts';
 import { gapsMark, mayHaveGaps } from '../store/schema.ts';
+import type { LogChecks } from '../store/stored-log.ts';
 import { treeOf } from '../store/stored-log.ts';
 import { pruneTiles } from '../store/tree-changes.ts';
 
