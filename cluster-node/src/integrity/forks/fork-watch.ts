@@ -1,11 +1,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Fork, Member, SignedHeadJson } from '@grapevine/shared/contracts/node-api.ts';
+import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
-import type { NodeFacade } from '../../node/node-facade.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
 import type { LogStore } from '../../storage/store/log-store.ts';
 import type { LogChecks } from '../../storage/store/stored-log.ts';
@@ -23,8 +23,18 @@ export interface PeerHistory {
   treeOf(origin: string): PeerTree;
 }
 
+/** The node whose logs are compared with those of its peers. */
+interface WatchedNode {
+  readonly name: string;
+  readonly log: Pick<LogStore, 'tree'>;
+  head(origin: string): SignedHead | undefined;
+  members(): readonly Member[];
+  root(): { readonly root: string };
+  suspect(damage: DataDamage): void;
+}
+
 export interface ForkWatchParts {
-  readonly node: Pick<NodeFacade, 'name' | 'head' | 'members' | 'root' | 'log' | 'suspect'>;
+  readonly node: WatchedNode;
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly checks: LogChecks;
   readonly historyOf: (peer: Member) => PeerHistory;

@@ -15,8 +15,10 @@ import type { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
 import type { PeerTree } from '../../integrity/forks/find-fork.ts';
-import type { Vote, VoteQuestion } from '../../queues/driver/voters.ts';
 import { FrameDecoder } from '../wire/segment-frames.ts';
+
+type VoteCall = Omit<RequestOf<'vote'>, 'claims'> & { readonly claims: Readonly<RequestOf<'vote'>['claims']> };
+type PeerVote = Omit<ResponseOf<'vote'>, 'vector'> & { readonly vector: Vector };
 
 /** Maximum size of a JSON response, in bytes. The heads of 1,024 origins take less than 512 KiB. */
 const maxResponseBytes = 1024 * 1024;
@@ -134,7 +136,7 @@ export class PeerClient {
   }
 
   /** Returns the peer's vote on claims to groups. Returns undefined if its work queues are off. */
-  async vote(request: VoteQuestion): Promise<Vote | undefined> {
+  async vote(request: VoteCall): Promise<PeerVote | undefined> {
     const body = await this.#call('vote', { ...request, claims: [...request.claims] });
     return body && { ...body, vector: decodeToken(body.vector) };
   }

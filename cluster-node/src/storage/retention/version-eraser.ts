@@ -3,11 +3,15 @@ import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
 import { BackgroundTask } from '../../background/background-task.ts';
-import type { NodeFacade } from '../../node/node-facade.ts';
 import { type ErasedVersions, includesAuthor, type Versions } from '../views/erased-versions.ts';
 import type { TopicPlace } from '../views/postings.ts';
+import type { Views } from '../views/views.ts';
 
-type Node = Pick<NodeFacade, 'views' | 'erase'>;
+interface Node {
+  readonly views: Views;
+  /** Requests that all nodes erase the messages `ids`. */
+  erase(requester: string, ids: readonly string[], concern: { acks: number; timeoutMs: number }): Promise<unknown>;
+}
 
 /**
  * Time until due versions are erased, in milliseconds. Meanwhile the erasure of a node that noticed them earlier may
