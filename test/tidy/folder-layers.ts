@@ -1,9 +1,10 @@
+import { posix } from 'node:path';
 import { isProduct, type SourceTree } from './source-tree.ts';
 
-const source = 'shared/src/';
+/** Folders, lowest layer first. A folder imports only from itself and from earlier lines. */
+type Layers = readonly (readonly string[])[];
 
-/** The folders of `shared/src`, lowest layer first. A folder imports only from itself and from earlier lines. */
-const layers: readonly (readonly string[])[] = [
+const shared: Layers = [
   ['errors', 'ports', 'process', 'http-client'],
   ['encoding', 'files', 'resilience', 'telemetry', 'web-sockets'],
   ['merkle', 'registry'],
@@ -16,32 +17,69 @@ const layers: readonly (readonly string[])[] = [
   ['bff', 'redis'],
 ];
 
-/** The folders of `shared/src` form layers, and only the BFFs import the one that is named after them. */
+const node: Layers = [
+  ['background', 'metrics', 'relay', 'replication/crypto', 'replication/registry', 'replication/wire'],
+  ['replication/closed-logs', 'replication/transport'],
+  ['storage/store'],
+  ['replication/core', 'storage/data-folder', 'storage/notes', 'storage/usage'],
+  ['queues/core', 'replication', 'storage/compaction', 'storage/views'],
+  ['storage/retention'],
+  ['storage/archive'],
+  ['integrity', 'publishing'],
+  ['message-schemas', 'replication/peers', 'revocations', 'storage', 'storage/pruning'],
+  ['node'],
+  ['queues/driver'],
+  ['api'],
+  ['start'],
+  ['.'],
+];
+
+/**
+ * Each subfolder of a folder in `divided` has a layer of its own. The name of such a folder, like `.` for the root,
+ * stands for the files directly in it.
+ */
+const trees = [
+  { root: 'shared/src/', layers: shared, divided: [] as string[] },
+  { root: 'cluster-node/src/', layers: node, divided: ['queues', 'replication', 'storage'] },
+];
+
+interface Folder {
+  readonly root: string;
+  readonly name: string;
+  /** -1 if the folder is in no layer. */
+  readonly layer: number;
+}
+
+/** The folders of `shared/src` and of `cluster-node/src` form layers, and only the BFFs import `shared/src/bff`. */
 export function checkFolderLayers(tree: SourceTree): string[] {
   const problems: string[] = [];
   for (const { path, imports } of tree.values()) {
     if (!isProduct(path)) continue;
     const folder = folderOf(path);
-    if (folder !== undefined && layerOf(folder) === -1) {
-      problems.push(`${path}: ${folder} is in no layer; add it to test/tidy/folder-layers.ts`);
+    if (folder?.layer === -1) {
+      problems.push(`${path}: ${folder.name} is in no layer; add it to test/tidy/folder-layers.ts`);
       continue;
     }
     for (const { target = '', line } of imports) {
       const other = folderOf(target);
-      if (other === undefined || other === folder) continue;
+      if (other === undefined) continue;
       const isAllowed =
-        folder === undefined ? other !== 'bff' || path.startsWith('bff-') : layerOf(other) < layerOf(folder);
-      if (!isAllowed) problems.push(`${path}:${line}: must not import from ${other}; move that code to a lower layer`);
+        other.root === folder?.root
+          ? other.name === folder.name || other.layer < folder.layer
+          : other.name !== 'bff' || path.startsWith('bff-');
+      if (isAllowed) continue;
+      problems.push(`${path}:${line}: must not import from ${other.name}; move that code to a lower layer`);
     }
   }
   return problems;
 }
 
-/** Undefined outside `shared/src`. */
-function folderOf(path: string): string | undefined {
-  return path.startsWith(source) ? path.slice(source.length).split('/')[0] : undefined;
-}
-
-function layerOf(folder: string): number {
-  return layers.findIndex((layer) => layer.includes(folder));
+/** Undefined outside the trees that have layers. */
+function folderOf(path: string): Folder | undefined {
+  const tree = trees.find(({ root }) => path.startsWith(root));
+  if (tree === undefined) return undefined;
+  const { root, layers, divided } = tree;
+  const [first = '.', second] = posix.dirname(path.slice(root.length)).split('/');
+  const name = second !== undefined && divided.includes(first) ? `${first}/${second}` : first;
+  return { root, name, layer: layers.findIndex((layer) => layer.includes(name)) };
 }
