@@ -71,9 +71,9 @@ const bannedInCores: readonly { readonly pattern: RegExp; readonly instead: stri
   },
   {
     pattern: /\bset(Timeout|Interval|Immediate)\b|\bqueueMicrotask\b/,
-    instead: 'return an effect; cluster-node.ts sets the timers',
+    instead: 'return an effect; the driver sets the timers',
   },
-  { pattern: /\bfetch\(|\bconsole\.\w/, instead: 'return an effect; cluster-node.ts carries it out' },
+  { pattern: /\bfetch\(|\bconsole\.\w/, instead: 'return an effect; the driver carries it out' },
 ];
 
 /**

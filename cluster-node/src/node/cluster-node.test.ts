@@ -272,7 +272,7 @@ describe('a node', () => {
     assert.ok(a !== undefined && b !== undefined);
     const alone = await startNode(network, a, []);
     const other = await startNode(network, b, []);
-    alone.node.applySeeds([b]);
+    alone.node.driver.applySeeds([b]);
     await until(() => other.node.members().length === 2 && alone.node.members().length === 2);
   });
 
@@ -447,7 +447,7 @@ describe("an end user's erasure", () => {
       await far.publish(version('later'));
       await eraseHandler(near.node).erase({ ids: [results[0].id], acks: 1, timeoutMs: 0 }, ada);
 
-      near.node.applySeeds([addresses[1]]);
+      near.node.driver.applySeeds([addresses[1]]);
       const left = ['another key', 'moderated', 'later'];
       await until('the versions are gone', () => nodes.every((one) => `${bodiesAt(one)}` === `${left}`));
     });
@@ -470,7 +470,7 @@ describe("an end user's erasure", () => {
     const moderator = { identity: { subject: 'mod', scopes: ['messages:erase'] }, response: {} };
     await eraseHandler(near.node).erase({ ids: [results[0].id], allVersions: true, acks: 1, timeoutMs: 0 }, moderator);
 
-    near.node.applySeeds([addresses[1]]);
+    near.node.driver.applySeeds([addresses[1]]);
     await until('the versions are gone', () => nodes.every((one) => `${bodiesAt(one)}` === 'another key'));
   });
 });

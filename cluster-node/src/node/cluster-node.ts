@@ -1,4 +1,3 @@
-import { EventEmitter } from 'node:events';
 import type { Checkpoint, FullStatement } from '@grapevine/shared/contracts/cluster/audit.ts';
 import type { MissingLog } from '@grapevine/shared/contracts/cluster/forget.ts';
 import type { DiskUsage } from '@grapevine/shared/contracts/cluster/node-space.ts';
@@ -17,10 +16,8 @@ import { encodeToken, type Vector } from '@grapevine/shared/contracts/positions/
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Head, SignedHead } from '@grapevine/shared/log/head.ts';
-import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import { release } from '@grapevine/shared/process/release.ts';
-import type { Logger } from 'pino';
 import { signCheckpoint } from '../integrity/checkpoint.ts';
 import type { Repairs } from '../integrity/damage/repairs.ts';
 import type { Scrubber } from '../integrity/damage/scrubber.ts';
@@ -29,26 +26,17 @@ import { headToJson } from '../integrity/forks/signed-head.ts';
 import { MessageSchemas } from '../message-schemas/message-schemas.ts';
 import type { Admission } from '../publishing/admission.ts';
 import { namesJobAuthor, withoutFalseAuthor } from '../publishing/job-author.ts';
-import type { PublishOutcome } from '../publishing/publisher.ts';
-import { Publisher, type WriteConcern } from '../publishing/publisher.ts';
-import type { ReplicaEffect, ReplicaEvent } from '../replication/core/events.ts';
-import type { CorePorts } from '../replication/core/ports.ts';
-import { Replica, type ReplicaOptions, supersededBy } from '../replication/core/replica.ts';
-import type { AheadVerifier } from '../replication/crypto/ahead-verifier.ts';
-import { logNotice, type OwnReport, reportMembers, reportMembership } from '../replication/membership-report.ts';
-import { clockSetBack } from '../replication/own-origin.ts';
-import { type CatchUpEffect, CatchUpStream, type SegmentSource } from '../replication/peers/catch-up-stream.ts';
-import type { SealedTransport } from '../replication/transport/sealed-transport.ts';
+import type { Publisher, PublishOutcome, WriteConcern } from '../publishing/publisher.ts';
+import type { Replica } from '../replication/core/replica.ts';
+import { type OwnReport, reportMembers, reportMembership } from '../replication/membership-report.ts';
 import type { EntryDraft } from '../replication/wire/entry-draft.ts';
-import type { Address } from '../replication/wire/messages.ts';
 import type { CopySource } from '../replication/wire/segment-copies.ts';
 import { Revocations } from '../revocations/revocations.ts';
 import type { Bodies } from '../storage/archive/bodies.ts';
 import type { DiskReserve } from '../storage/disk-reserve.ts';
 import type { Pruning } from '../storage/pruning/pruning.ts';
 import type { DataDamage } from '../storage/store/damage.ts';
-import type { CheckedSegment, LogStore } from '../storage/store/log-store.ts';
-import type { StoreHealth } from '../storage/store-health.ts';
+import type { LogStore } from '../storage/store/log-store.ts';
 import { endRecord } from '../storage/views/ended-repetitions.ts';
 import { type Versions, versionsRecord } from '../storage/views/erased-versions.ts';
 import type { LoggedRevocations } from '../storage/views/logged-revocations.ts';
@@ -56,6 +44,7 @@ import { erasureRecord, withCopies } from '../storage/views/requested-erasures.t
 import type { TopicSchemas } from '../storage/views/topic-schemas.ts';
 import type { Views } from '../storage/views/views.ts';
 import type { NodeFacade } from './node-facade.ts';
+import { ReplicaDriver, type ReplicaDriverParts } from './replica-driver.ts';
 
 /** What finds and repairs damage and forks in a node's logs. */
 export interface Integrity {
@@ -66,53 +55,20 @@ export interface Integrity {
   readonly copies: CopySource;
 }
 
-interface NodeEvents {
-  /** A commit has been flushed. The replica learns of it afterwards. */
-  committed: [segments: readonly CheckedSegment[]];
-  /** The replica has processed an event. */
-  stepped: [];
-  /** See `resumeLog`. */
-  logReplaced: [origin: string, adopted: readonly CheckedSegment[]];
-  /** The node has stopped writing for good, and needs a new origin. */
-  retired: [reason: string];
-}
-
-export interface ClusterNodeParts {
-  readonly options: ReplicaOptions;
-  readonly ports: Omit<CorePorts, 'log' | 'verifier'>;
-  readonly verifier: AheadVerifier;
-  /** Streams a peer's segments for a catch-up. */
-  readonly segments: SegmentSource;
-  readonly store: LogStore;
+export interface ClusterNodeParts extends ReplicaDriverParts {
   readonly views: Views;
   readonly bodies: Bodies;
   readonly schemas: TopicSchemas;
   readonly revocations: LoggedRevocations;
   /** Called once, before the node's first step. */
   readonly integrity: (node: ClusterNode) => Integrity;
-  /** The health of the store's disk. Absent if the store has none. */
-  readonly disk?: StoreHealth;
   /** Absent if the store has no disk. */
   readonly reserve?: DiskReserve;
-  readonly transport: SealedTransport;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  /** Makes the boot epoch of every later start greater than `epoch`. */
-  readonly raiseBootEpoch: (epoch: number) => void;
   /** Largest message body in bytes. */
   readonly maxBodyBytes: number;
 }
 
-/** Maximum number of reads that wait for this node to catch up. Further ones do not wait. */
-const maxWaiters = 10_000;
-
-interface Waiter {
-  readonly required: Vector;
-  readonly resolve: (reached: boolean) => void;
-  readonly timer: NodeJS.Timeout;
-}
-
-/** A running node. Connects the replica core to a store, a transport and a clock, and serves the HTTP layer. */
+/** A running node, as the HTTP layer, the work queues and the background tasks use it. */
 export class ClusterNode implements NodeFacade, Stoppable {
   readonly name: string;
   readonly origin: string;
@@ -121,9 +77,9 @@ export class ClusterNode implements NodeFacade, Stoppable {
   readonly bodies: Bodies;
   readonly schemas: MessageSchemas;
   readonly revocations: Revocations;
+  readonly driver: ReplicaDriver;
   readonly replica: Replica;
   readonly integrity: Integrity;
-  readonly events = new EventEmitter<NodeEvents>();
   /** Set by the work queues, which are opened after the node. */
   admission: Admission | undefined;
   /** Set once the node exists, because it needs the replica. */
@@ -134,16 +90,9 @@ export class ClusterNode implements NodeFacade, Stoppable {
   readonly #publisher: Publisher;
   /** The start on the monotonic clock. */
   readonly #startedMs: number;
-  readonly #listeners = new Set<() => void>();
-  readonly #waiters = new Set<Waiter>();
-  #timer: NodeJS.Timeout | undefined;
-  #timerAtMs = Number.POSITIVE_INFINITY;
-  #catchUp: CatchUpStream | undefined;
-  #stopping = false;
-  #retired: string | undefined;
 
   constructor(parts: ClusterNodeParts) {
-    const { options, ports, verifier, store, views, transport } = parts;
+    const { options, ports, store, views } = parts;
     this.#parts = parts;
     this.#startedMs = parts.clock.monotonicMs();
     this.name = options.self.name;
@@ -151,7 +100,6 @@ export class ClusterNode implements NodeFacade, Stoppable {
     this.log = store;
     this.views = views;
     this.bodies = parts.bodies;
-    this.replica = new Replica(options, { ...ports, verifier, log: store });
     this.schemas = new MessageSchemas(parts.schemas, (record, concern) => this.#writeRecord(record, concern));
     this.revocations = new Revocations(parts.revocations, {
       write: (record, concern) => this.#writeRecord(record, concern),
@@ -159,24 +107,12 @@ export class ClusterNode implements NodeFacade, Stoppable {
       isFarBehind: () => this.catchUp() !== null || (!this.replica.hasJoined && views.count() === 0),
       clock: parts.clock,
     });
-    this.#publisher = new Publisher({
-      origin: this.origin,
-      views,
-      maxBodyBytes: parts.maxBodyBytes,
-      schemas: this.schemas,
-      step: (event) => this.#step(event),
-      after: (delayMs, run) => {
-        // Node keeps its list of such timers when the last one is cleared, and need not build another for the next
-        // publish.
-        const timer = setTimeout(run, delayMs).unref();
-        return () => clearTimeout(timer);
-      },
-    });
+    const publishing = { origin: this.origin, views, maxBodyBytes: parts.maxBodyBytes, schemas: this.schemas };
+    this.driver = new ReplicaDriver(parts, publishing, (peer) => this.integrity.forks.suspect(peer));
+    this.replica = this.driver.replica;
+    this.#publisher = this.driver.publisher;
     this.integrity = parts.integrity(this);
-    transport.onMessage((message, sender) => this.#step({ type: 'message', sender, message }));
-    transport.onForeignVersion((version, sender) => this.#step({ type: 'foreign-version', sender, version }));
-    parts.disk?.onRecovered(() => this.#step({ type: 'store-recovered' }));
-    this.#step({ type: 'wake' });
+    this.driver.start();
   }
 
   async publish(author: string, request: PublishRequest): Promise<PublishOutcome> {
@@ -214,18 +150,11 @@ export class ClusterNode implements NodeFacade, Stoppable {
   }
 
   waitFor(required: Vector, timeoutMs: number): Promise<boolean> {
-    if (this.#covers(required)) return Promise.resolve(true);
-    if (timeoutMs <= 0 || this.#stopping || this.#waiters.size >= maxWaiters) return Promise.resolve(false);
-    return new Promise((resolve) => {
-      const timer = setTimeout(() => this.#release(waiter, false), timeoutMs);
-      const waiter = { required, resolve, timer };
-      this.#waiters.add(waiter);
-    });
+    return this.driver.waiters.waitFor(required, timeoutMs);
   }
 
   onCommit(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    return this.driver.waiters.onCommit(listener);
   }
 
   members(): readonly Member[] {
@@ -243,7 +172,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
   }
 
   forget(name: string): void {
-    this.#step({ type: 'forget', name });
+    this.driver.forget(name);
   }
 
   /** Returns the progress of the current catch-up, or null. */
@@ -291,12 +220,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
   unready(): string | undefined {
     const trouble = this.#diskTrouble();
     if (trouble !== undefined) return `This node cannot write to its disk: ${trouble}`;
-    return this.#rejectionReason();
-  }
-
-  /** Replaces the seeds after the registry has changed. */
-  applySeeds(seeds: readonly Address[]): void {
-    this.#step({ type: 'seeds', seeds });
+    return this.driver.rejectionReason();
   }
 
   suspect(damage: DataDamage): void {
@@ -312,38 +236,9 @@ export class ClusterNode implements NodeFacade, Stoppable {
     return this.integrity.forks.list();
   }
 
-  /** Accepts no segments for the log of `origin` until `resumeLog` is called. The log must be another node's. */
-  holdLog(origin: string): void {
-    this.#step({ type: 'hold-log', origin });
-  }
-
-  /**
-   * Continues a log that was held, in its current state in the store, which ends with `adopted`. No commit of it may be
-   * in progress.
-   */
-  resumeLog(origin: string, adopted: readonly CheckedSegment[]): void {
-    this.#step({ type: 'log-replaced', origin });
-    this.events.emit('logReplaced', origin, adopted);
-  }
-
-  /** Stops writing to this node's log for good. Publishes are rejected with `reason`. */
-  retire(reason: string): void {
-    if (this.#retired !== undefined) return;
-    this.#retired = reason;
-    this.#step({ type: 'retire', reason });
-    this.events.emit('retired', reason);
-  }
-
-  /**
-   * Stops accepting publishes, tells the peers that this node leaves, and waits until pending publishes are flushed.
-   * The store and the transport stay open.
-   */
-  async stop(): Promise<void> {
-    this.#stopping = true;
-    for (const waiter of this.#waiters) this.#release(waiter, false);
-    this.#step({ type: 'leave' });
-    await this.#publisher.drain();
-    clearTimeout(this.#timer);
+  /** See `ReplicaDriver.stop`. */
+  stop(): Promise<void> {
+    return this.driver.stop();
   }
 
   async #writeRecord(record: EntryDraft, concern: WriteConcern): Promise<PublishOutcome> {
@@ -356,7 +251,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
   }
 
   #requireWritable(): void {
-    const reason = this.#rejectionReason();
+    const reason = this.driver.rejectionReason();
     if (reason !== undefined) throw new GrapevineError('UNAVAILABLE', reason, { retryAfterSeconds: 1 });
     this.#requireDisk();
   }
@@ -364,15 +259,6 @@ export class ClusterNode implements NodeFacade, Stoppable {
   #requireDisk(): void {
     const refusal = this.#parts.disk?.refusal;
     if (refusal !== undefined) throw new GrapevineError(refusal.code, refusal.message, { retryAfterSeconds: 1 });
-  }
-
-  /** Returns why publishes are rejected, apart from problems with the disk. */
-  #rejectionReason(): string | undefined {
-    if (this.#stopping) return 'This node is stopping.';
-    if (this.#retired !== undefined) return `This node no longer accepts writes: ${this.#retired}.`;
-    const { superseded } = this.replica.membership;
-    if (superseded !== undefined) return `This node no longer accepts writes: ${supersededBy(superseded)}.`;
-    return this.replica.hasJoined ? undefined : 'This node is asking its peers whether its log is complete.';
   }
 
   #ownReport(): OwnReport & Pick<Member, 'disk' | 'pruning'> {
@@ -393,109 +279,5 @@ export class ClusterNode implements NodeFacade, Stoppable {
       disk: this.diskUsage,
       pruning: this.pruning?.report(),
     };
-  }
-
-  #step(event: ReplicaEvent): void {
-    const { clock } = this.#parts;
-    const now = { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() };
-    for (const effect of this.replica.step(event, now)) this.#apply(effect);
-    this.#scheduleWake(this.replica.wakeAtMs, now.monotonicMs);
-    this.events.emit('stepped');
-  }
-
-  /**
-   * Sets a timer only if it is due earlier than the current one. A timer that fires too early is harmless, and a new
-   * timer for every datagram would cost more than most datagrams do.
-   */
-  #scheduleWake(atMs: number, nowMs: number): void {
-    if (this.#stopping || atMs >= this.#timerAtMs) return;
-    clearTimeout(this.#timer);
-    this.#timerAtMs = atMs;
-    const wake = (): void => {
-      this.#timerAtMs = Number.POSITIVE_INFINITY;
-      this.#step({ type: 'wake' });
-    };
-    this.#timer = setTimeout(wake, Math.max(0, Math.ceil(atMs - nowMs)));
-  }
-
-  #apply(effect: ReplicaEffect): void {
-    switch (effect.type) {
-      case 'send':
-        this.#parts.transport.send(effect.to, effect.message, effect.version);
-        break;
-      case 'commit':
-        this.#commit(effect);
-        break;
-      case 'advanced':
-        this.#advanced();
-        break;
-      case 'settled':
-      case 'rejected':
-        this.#publisher.finish(effect);
-        break;
-      case 'catch-up':
-        this.#catchUp = this.#openStream(effect);
-        break;
-      case 'catch-up-next':
-        this.#catchUp?.next();
-        break;
-      case 'catch-up-end':
-        this.#catchUp?.end();
-        break;
-      case 'refused-segment':
-        this.#parts.logger.warn({ sender: effect.sender, reason: effect.reason }, 'refused a segment');
-        // The signature does not tell whether this is a fork, so compare the logs.
-        this.integrity.forks.suspect(effect.sender);
-        break;
-      case 'contradicted':
-        this.integrity.forks.suspect(effect.peer);
-        break;
-      case 'clock-set-back':
-        this.retire(clockSetBack(effect.lastMs));
-        break;
-      case 'notice':
-        logNotice(effect.notice, this.#parts.logger);
-        if (effect.notice.kind === 'outbid') this.#parts.raiseBootEpoch(effect.notice.bootEpoch);
-        break;
-    }
-  }
-
-  #commit({ commitId, segments }: Extract<ReplicaEffect, { type: 'commit' }>): void {
-    this.#parts.store.commit(segments).then(
-      () => {
-        this.events.emit('committed', segments);
-        this.#step({ type: 'committed', commitId });
-      },
-      (error: unknown) => {
-        const reason = error instanceof Error ? error.message : String(error);
-        // Problems of the disk have already been logged.
-        if (this.#parts.disk?.trouble === undefined) this.#parts.logger.error({ err: error }, 'a commit failed');
-        this.#step({ type: 'commit-failed', commitId, reason });
-      },
-    );
-  }
-
-  #openStream(effect: CatchUpEffect): CatchUpStream {
-    const { verifier, segments: source, logger } = this.#parts;
-    logger.info({ peer: effect.peer.name, origins: effect.origins.length }, 'catching up');
-    return new CatchUpStream(effect, { source, verifier, logger, step: (event) => this.#step(event) });
-  }
-
-  #advanced(): void {
-    for (const waiter of this.#waiters) {
-      if (this.#covers(waiter.required)) this.#release(waiter, true);
-    }
-    for (const listener of this.#listeners) listener();
-  }
-
-  /** Whether this node has flushed everything that `required` covers. */
-  #covers(required: Vector): boolean {
-    return this.log.closedLogs.covers(this.replica.flushed.vector, required);
-  }
-
-  #release(waiter: Waiter, reached: boolean): void {
-    clearTimeout(waiter.timer);
-    this.#waiters.delete(waiter);
-    waiter.resolve(reached);
   }
 }

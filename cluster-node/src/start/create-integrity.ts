@@ -34,7 +34,7 @@ export function createIntegrity({ config, logger }: Startup, node: ClusterNode, 
     intervalMs: scrub.compareMs,
     random,
     onFork: ({ origin, seq, endedMs }) => {
-      if (origin === node.origin && endedMs === null) node.retire(`its log forked at entry ${seq}`);
+      if (origin === node.origin && endedMs === null) node.driver.retire(`its log forked at entry ${seq}`);
     },
   });
   const adoption: AdoptParts = {
@@ -46,11 +46,11 @@ export function createIntegrity({ config, logger }: Startup, node: ClusterNode, 
     holder: {
       hold: (origin) => {
         scrubber.logReplaced(origin);
-        node.holdLog(origin);
+        node.driver.holdLog(origin);
       },
       release: (origin, adopted) => {
         scrubber.logReplaced(origin);
-        node.resumeLog(origin, adopted);
+        node.driver.resumeLog(origin, adopted);
       },
     },
     folder: setAsideFolder(dataDir),

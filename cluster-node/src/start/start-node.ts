@@ -65,7 +65,7 @@ export async function startNode(config: Config, logger: Logger): Promise<Started
  */
 function endWhenRetired({ config, logger }: Startup, node: ClusterNode): Promise<string> {
   return new Promise((end) => {
-    node.events.once('retired', (reason) => {
+    node.driver.events.once('retired', (reason) => {
       retireOriginKey(config.node.dataDir, node.origin);
       logger.error({ origin: node.origin, reason }, 'retired this origin; restarting with a new one');
       end(`moving to a new origin: ${reason}`);
@@ -91,10 +91,10 @@ function startQueues(
     onError: (error) => logger.warn({ err: error }, 'the unsettled messages of a group were not counted'),
   });
   node.admission = depthLimits;
-  node.events.on('committed', (segments) => depthLimits.committed(segments));
-  node.events.on('committed', (segments) => driver.committed(segments));
-  node.events.on('logReplaced', (origin, adopted) => driver.logReplaced(origin, adopted));
-  node.events.on('stepped', () => driver.review());
+  node.driver.events.on('committed', (segments) => depthLimits.committed(segments));
+  node.driver.events.on('committed', (segments) => driver.committed(segments));
+  node.driver.events.on('logReplaced', (origin, adopted) => driver.logReplaced(origin, adopted));
+  node.driver.events.on('stepped', () => driver.review());
   opened.defer(() => driver.stop());
   observeQueues(metrics, driver, queues.backlogs, depthLimits);
   return queues;

@@ -50,7 +50,7 @@ export function startPruning(
       await appendMessages(setAsideFolder(dataDir), file, messages);
       logger.warn({ messages: messages.length, file }, 'set messages aside that the other nodes have erased');
     },
-    retire: (reason) => node.retire(reason),
+    retire: (reason) => node.driver.retire(reason),
     onDamage: (damage) => node.suspect(damage),
   });
   const prune = async (): Promise<number | undefined> => {

@@ -44,9 +44,9 @@ export function startReplication(startup: Startup, data: NodeData, network: Node
     maxBodyBytes: config.node.maxBodyBytes,
   });
   opened.defer(() => node.stop());
-  network.registry.onChange((seeds) => node.applySeeds(seeds));
-  node.events.on('committed', timeArrivals(metrics, systemClock, signer.origin));
-  node.events.on('committed', reportClockDifferences(systemClock, logger));
+  network.registry.onChange((seeds) => node.driver.applySeeds(seeds));
+  node.driver.events.on('committed', timeArrivals(metrics, systemClock, signer.origin));
+  node.driver.events.on('committed', reportClockDifferences(systemClock, logger));
   const { scrubber, forks } = node.integrity;
   observeNode(metrics, node, scrubber.counts, forks.counts, transport.counts, network.udpCounts);
   observeClockDifferences(metrics, node.replica, systemClock);

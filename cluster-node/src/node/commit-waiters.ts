@@ -1,0 +1,60 @@
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+
+/** Maximum number of reads that wait for this node to catch up. Further ones do not wait. */
+const maxWaiters = 10_000;
+
+interface Waiter {
+  readonly required: Vector;
+  readonly resolve: (reached: boolean) => void;
+  readonly timer: NodeJS.Timeout;
+}
+
+/** The reads and streams that wait until this node has flushed more. */
+export class CommitWaiters {
+  readonly #covers: (required: Vector) => boolean;
+  readonly #listeners = new Set<() => void>();
+  readonly #waiters = new Set<Waiter>();
+  #stopping = false;
+
+  /** `covers` tells whether this node has flushed everything that a vector covers. */
+  constructor(covers: (required: Vector) => boolean) {
+    this.#covers = covers;
+  }
+
+  /** Resolves to true once this node has everything that `required` covers, or to false after `timeoutMs`. */
+  waitFor(required: Vector, timeoutMs: number): Promise<boolean> {
+    if (this.#covers(required)) return Promise.resolve(true);
+    if (timeoutMs <= 0 || this.#stopping || this.#waiters.size >= maxWaiters) return Promise.resolve(false);
+    return new Promise((resolve) => {
+      const timer = setTimeout(() => this.#release(waiter, false), timeoutMs);
+      const waiter = { required, resolve, timer };
+      this.#waiters.add(waiter);
+    });
+  }
+
+  /** Calls back after every commit until the returned function is called. */
+  onCommit(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Call it after every commit. */
+  advanced(): void {
+    for (const waiter of this.#waiters) {
+      if (this.#covers(waiter.required)) this.#release(waiter, true);
+    }
+    for (const listener of this.#listeners) listener();
+  }
+
+  /** Ends the wait of all reads with false. Later reads do not wait. */
+  stop(): void {
+    this.#stopping = true;
+    for (const waiter of this.#waiters) this.#release(waiter, false);
+  }
+
+  #release(waiter: Waiter, reached: boolean): void {
+    clearTimeout(waiter.timer);
+    this.#waiters.delete(waiter);
+    waiter.resolve(reached);
+  }
+}

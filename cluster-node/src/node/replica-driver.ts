@@ -1,0 +1,229 @@
+import { EventEmitter } from 'node:events';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Logger } from 'pino';
+import { Publisher, type PublisherParts } from '../publishing/publisher.ts';
+import type { ReplicaEffect, ReplicaEvent } from '../replication/core/events.ts';
+import type { CorePorts } from '../replication/core/ports.ts';
+import { Replica, type ReplicaOptions, supersededBy } from '../replication/core/replica.ts';
+import type { AheadVerifier } from '../replication/crypto/ahead-verifier.ts';
+import { logNotice } from '../replication/membership-report.ts';
+import { clockSetBack } from '../replication/own-origin.ts';
+import { type CatchUpEffect, CatchUpStream, type SegmentSource } from '../replication/peers/catch-up-stream.ts';
+import type { SealedTransport } from '../replication/transport/sealed-transport.ts';
+import type { Address } from '../replication/wire/messages.ts';
+import type { CheckedSegment, LogStore } from '../storage/store/log-store.ts';
+import type { StoreHealth } from '../storage/store-health.ts';
+import { CommitWaiters } from './commit-waiters.ts';
+
+interface NodeEvents {
+  /** A commit has been flushed. The replica learns of it afterwards. */
+  committed: [segments: readonly CheckedSegment[]];
+  /** The replica has processed an event. */
+  stepped: [];
+  /** See `resumeLog`. */
+  logReplaced: [origin: string, adopted: readonly CheckedSegment[]];
+  /** The node has stopped writing for good, and needs a new origin. */
+  retired: [reason: string];
+}
+
+export interface ReplicaDriverParts {
+  readonly options: ReplicaOptions;
+  readonly ports: Omit<CorePorts, 'log' | 'verifier'>;
+  readonly verifier: AheadVerifier;
+  /** Streams a peer's segments for a catch-up. */
+  readonly segments: SegmentSource;
+  readonly store: LogStore;
+  /** The health of the store's disk. Absent if the store has none. */
+  readonly disk?: StoreHealth;
+  readonly transport: SealedTransport;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Makes the boot epoch of every later start greater than `epoch`. */
+  readonly raiseBootEpoch: (epoch: number) => void;
+}
+
+/** Connects the replica core to a store, a transport and a clock: passes events in, and carries out its effects. */
+export class ReplicaDriver {
+  readonly replica: Replica;
+  readonly publisher: Publisher;
+  readonly waiters: CommitWaiters;
+  readonly events = new EventEmitter<NodeEvents>();
+  readonly #parts: ReplicaDriverParts;
+  readonly #suspectFork: (peer: string) => void;
+  #timer: NodeJS.Timeout | undefined;
+  #timerAtMs = Number.POSITIVE_INFINITY;
+  #catchUp: CatchUpStream | undefined;
+  #stopping = false;
+  #retired: string | undefined;
+
+  /** `suspectFork` is called for a peer whose logs seem to contradict those of this node. */
+  constructor(
+    parts: ReplicaDriverParts,
+    publishing: Omit<PublisherParts, 'step' | 'after'>,
+    suspectFork: (peer: string) => void,
+  ) {
+    const { options, ports, verifier, store } = parts;
+    this.#parts = parts;
+    this.#suspectFork = suspectFork;
+    this.replica = new Replica(options, { ...ports, verifier, log: store });
+    this.waiters = new CommitWaiters((required) => store.closedLogs.covers(this.replica.flushed.vector, required));
+    this.publisher = new Publisher({
+      ...publishing,
+      step: (event) => this.#step(event),
+      after: (delayMs, run) => {
+        // Node keeps its list of such timers when the last one is cleared, and need not build another for the next
+        // publish.
+        const timer = setTimeout(run, delayMs).unref();
+        return () => clearTimeout(timer);
+      },
+    });
+  }
+
+  /** Begins to receive datagrams and to gossip. Call it once. */
+  start(): void {
+    const { transport, disk } = this.#parts;
+    transport.onMessage((message, sender) => this.#step({ type: 'message', sender, message }));
+    transport.onForeignVersion((version, sender) => this.#step({ type: 'foreign-version', sender, version }));
+    disk?.onRecovered(() => this.#step({ type: 'store-recovered' }));
+    this.#step({ type: 'wake' });
+  }
+
+  /** Replaces the seeds after the registry has changed. */
+  applySeeds(seeds: readonly Address[]): void {
+    this.#step({ type: 'seeds', seeds });
+  }
+
+  /** Removes a member that is dead or has left from the member lists of all nodes. */
+  forget(name: string): void {
+    this.#step({ type: 'forget', name });
+  }
+
+  /** Accepts no segments for the log of `origin` until `resumeLog` is called. The log must be another node's. */
+  holdLog(origin: string): void {
+    this.#step({ type: 'hold-log', origin });
+  }
+
+  /**
+   * Continues a log that was held, in its current state in the store, which ends with `adopted`. No commit of it may be
+   * in progress.
+   */
+  resumeLog(origin: string, adopted: readonly CheckedSegment[]): void {
+    this.#step({ type: 'log-replaced', origin });
+    this.events.emit('logReplaced', origin, adopted);
+  }
+
+  /** Stops writing to this node's log for good. Publishes are rejected with `reason`. */
+  retire(reason: string): void {
+    if (this.#retired !== undefined) return;
+    this.#retired = reason;
+    this.#step({ type: 'retire', reason });
+    this.events.emit('retired', reason);
+  }
+
+  /** Returns why publishes are rejected, apart from problems with the disk. */
+  rejectionReason(): string | undefined {
+    if (this.#stopping) return 'This node is stopping.';
+    if (this.#retired !== undefined) return `This node no longer accepts writes: ${this.#retired}.`;
+    const { superseded } = this.replica.membership;
+    if (superseded !== undefined) return `This node no longer accepts writes: ${supersededBy(superseded)}.`;
+    return this.replica.hasJoined ? undefined : 'This node is asking its peers whether its log is complete.';
+  }
+
+  /**
+   * Stops accepting publishes, tells the peers that this node leaves, and waits until pending publishes are flushed.
+   * The store and the transport stay open.
+   */
+  async stop(): Promise<void> {
+    this.#stopping = true;
+    this.waiters.stop();
+    this.#step({ type: 'leave' });
+    await this.publisher.drain();
+    clearTimeout(this.#timer);
+  }
+
+  #step(event: ReplicaEvent): void {
+    const { clock } = this.#parts;
+    const now = { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() };
+    for (const effect of this.replica.step(event, now)) this.#apply(effect);
+    this.#scheduleWake(this.replica.wakeAtMs, now.monotonicMs);
+    this.events.emit('stepped');
+  }
+
+  /**
+   * Sets a timer only if it is due earlier than the current one. A timer that fires too early is harmless, and a new
+   * timer for every datagram would cost more than most datagrams do.
+   */
+  #scheduleWake(atMs: number, nowMs: number): void {
+    if (this.#stopping || atMs >= this.#timerAtMs) return;
+    clearTimeout(this.#timer);
+    this.#timerAtMs = atMs;
+    const wake = (): void => {
+      this.#timerAtMs = Number.POSITIVE_INFINITY;
+      this.#step({ type: 'wake' });
+    };
+    this.#timer = setTimeout(wake, Math.max(0, Math.ceil(atMs - nowMs)));
+  }
+
+  #apply(effect: ReplicaEffect): void {
+    switch (effect.type) {
+      case 'send':
+        this.#parts.transport.send(effect.to, effect.message, effect.version);
+        break;
+      case 'commit':
+        this.#commit(effect);
+        break;
+      case 'advanced':
+        this.waiters.advanced();
+        break;
+      case 'settled':
+      case 'rejected':
+        this.publisher.finish(effect);
+        break;
+      case 'catch-up':
+        this.#catchUp = this.#openStream(effect);
+        break;
+      case 'catch-up-next':
+        this.#catchUp?.next();
+        break;
+      case 'catch-up-end':
+        this.#catchUp?.end();
+        break;
+      case 'refused-segment':
+        this.#parts.logger.warn({ sender: effect.sender, reason: effect.reason }, 'refused a segment');
+        // The signature does not tell whether this is a fork, so compare the logs.
+        this.#suspectFork(effect.sender);
+        break;
+      case 'contradicted':
+        this.#suspectFork(effect.peer);
+        break;
+      case 'clock-set-back':
+        this.retire(clockSetBack(effect.lastMs));
+        break;
+      case 'notice':
+        logNotice(effect.notice, this.#parts.logger);
+        if (effect.notice.kind === 'outbid') this.#parts.raiseBootEpoch(effect.notice.bootEpoch);
+        break;
+    }
+  }
+
+  #commit({ commitId, segments }: Extract<ReplicaEffect, { type: 'commit' }>): void {
+    this.#parts.store.commit(segments).then(
+      () => {
+        this.events.emit('committed', segments);
+        this.#step({ type: 'committed', commitId });
+      },
+      (error: unknown) => {
+        const reason = error instanceof Error ? error.message : String(error);
+        // Problems of the disk have already been logged.
+        if (this.#parts.disk?.trouble === undefined) this.#parts.logger.error({ err: error }, 'a commit failed');
+        this.#step({ type: 'commit-failed', commitId, reason });
+      },
+    );
+  }
+
+  #openStream(effect: CatchUpEffect): CatchUpStream {
+    const { verifier, segments: source, logger } = this.#parts;
+    logger.info({ peer: effect.peer.name, origins: effect.origins.length }, 'catching up');
+    return new CatchUpStream(effect, { source, verifier, logger, step: (event) => this.#step(event) });
+  }
+}
