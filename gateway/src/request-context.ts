@@ -160,6 +160,6 @@ export interface EdgeResponse {
 /**
  * Express middleware for one aspect of a request: it calls `next`, sends a response, or throws the error for the
  * client. A step that has waited calls `next` only if the request is not `finished`: what later steps count would never
- * be released. `server.ts` lists all steps.
+ * be released. `open-generation.ts` lists all steps.
  */
 export type Step = (request: EdgeRequest, response: EdgeResponse, next: () => void) => void | Promise<void>;

@@ -4,10 +4,11 @@ import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import { startAdmin } from '../admin/admin.ts';
 import { exposeCounting } from '../admin/gateway-metrics.ts';
 import { readinessOf } from '../admin/readiness.ts';
+import type { GatewayDependencies } from '../dependencies.ts';
 import type { PointSource } from '../limits/point-store.ts';
 import { ConfigReload } from '../reload/config-reload.ts';
 import { watchConfig } from '../reload/watch-config.ts';
-import { type GatewayDependencies, startGateway } from '../server.ts';
+import { startGateway } from '../server.ts';
 
 export interface SingleProcessGateway extends Stoppable {
   readonly port: number;

@@ -1,0 +1,32 @@
+import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
+import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
+import type { Logger } from 'pino';
+import type { Registry } from 'prom-client';
+import type { OpenCredentials } from './auth/open-credentials.ts';
+import type { NotifyWorkers } from './cache/replication.ts';
+import type { OpenPointStore } from './limits/point-store.ts';
+
+export interface GatewayDependencies {
+  readonly config: GatewayConfig;
+  /** Opens the credentials that callers are checked against. */
+  openCredentials(auth: GatewayConfig['auth']): Promise<OpenCredentials>;
+  /** Keys that sign callers' identities for the BFFs. */
+  readonly edgeKeys: IdentityKeys;
+  /** `secrets.rotateAfterMs`, for the edge keys of cells. */
+  readonly rotateAfterMs: number;
+  /** Whether routes marked `developmentOnly` are served. */
+  readonly development: boolean;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly metrics: Registry;
+  /** Undefined when tracing is off. */
+  readonly tracing: Tracing | undefined;
+  /** Sends messages to the caches of the other workers that listen on the same port; undefined if there are none. */
+  readonly notifyWorkers?: NotifyWorkers;
+  /** Opens the stores that count rates. */
+  readonly openPoints: OpenPointStore;
+}
