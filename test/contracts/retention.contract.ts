@@ -7,7 +7,7 @@ import { Retention } from '@grapevine/cluster-node/storage/retention/retention.t
 import { RetentionRules } from '@grapevine/cluster-node/storage/retention/rules.ts';
 import type { CheckedSegment, LogStore } from '@grapevine/cluster-node/storage/store/log-store.ts';
 import { MemoryLogStore } from '@grapevine/cluster-node/storage/views/memory-log-store.fixture.ts';
-import type { RetentionRule } from '@grapevine/shared/config/schema.ts';
+import type { RetentionRule } from '@grapevine/shared/config/node-schema.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { packHlc } from '@grapevine/shared/log/hlc.ts';
 import { inclusionProof, rootAt } from '@grapevine/shared/merkle/tree-reader.ts';

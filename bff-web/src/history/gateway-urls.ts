@@ -1,4 +1,5 @@
-import { type Config, maxGateways } from '@grapevine/shared/config/schema.ts';
+import { maxGateways } from '@grapevine/shared/config/bff-schema.ts';
+import type { Config } from '@grapevine/shared/config/schema.ts';
 import { DnsRegistry } from '@grapevine/shared/registry/dns-registry.ts';
 import type { Logger } from 'pino';
 

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import type { RetentionRule } from '@grapevine/shared/config/schema.ts';
+import type { RetentionRule } from '@grapevine/shared/config/node-schema.ts';
 import { matchesTopic } from '@grapevine/shared/contracts/messages/topic-pattern.ts';
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 
