@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { chmod, copyFile, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { chmod, cp, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
@@ -16,8 +16,8 @@ const brokenNpm = 'echo "npm error code ECONNREFUSED"; exit 1';
 /** A project of its own, with `programs` as all that is on PATH besides the shell's basics. */
 async function projectWith(folder: string, programs: Readonly<Record<string, string>>) {
   await mkdir(join(folder, 'bin'));
-  for (const name of ['setup.js', 'grapevine.js']) {
-    await copyFile(join(import.meta.dirname, name), join(folder, 'bin', name));
+  for (const name of ['setup.js', 'setup', 'grapevine.js']) {
+    await cp(join(import.meta.dirname, name), join(folder, 'bin', name), { recursive: true });
   }
   await writeFile(join(folder, 'package.json'), '{"type": "module"}');
   await writeFile(join(folder, 'package-lock.json'), '{"lockfileVersion": 3}');
