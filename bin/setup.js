@@ -1,12 +1,13 @@
 #!/usr/bin/env node
-import { spawnSync } from 'node:child_process';
-import { join } from 'node:path';
 /**
  * Makes this folder ready to run: `node bin/setup.js` brings node_modules in line with package-lock.json and builds the
  * console when its sources have changed, and `--package` also builds what `npm pack` packs. It installs nothing outside
  * this folder. Plain JavaScript without dependencies, because it runs before anything is installed, on whatever Node
  * the machine has.
  */
+
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
 import { buildConsole } from './setup/build-console.js';
 import { root, runtime } from './setup/checkout.js';
 import { fail, lastLines } from './setup/failure.js';
