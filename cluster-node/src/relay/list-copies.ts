@@ -1,13 +1,16 @@
 import {
   type Claim,
   type ListEntry,
+  listedMembers,
   listLifeMs,
   type MemberList,
   type RelayedMember,
   type RelayUpdate,
 } from '@grapevine/shared/contracts/cluster/relay.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { listedOf } from './listed-members.ts';
+
+/** Sessions of one principal that are listed before further ones of any: a person has a few devices and tabs. */
+const placesPerPrincipal = 5;
 
 /** A BFF has one copy, and for a few seconds two. Each BFF limits the length of its list. */
 const maxCopies = 1_024;
@@ -148,4 +151,23 @@ function newestOf(claims: Iterable<Claim>): Claim | undefined {
   let newest: Claim | undefined;
   for (const claim of claims) if (newest === undefined || claim.madeMs >= newest.madeMs) newest = claim;
   return newest;
+}
+
+/**
+ * Returns the members that a list shows, in the order in which they joined. One principal with many sessions cannot
+ * hide the others.
+ */
+function listedOf(members: ReadonlyMap<string, RelayedMember>): RelayedMember[] {
+  if (members.size <= listedMembers) return [...members.values()];
+  const places = new Map<string, number>();
+  const seen: { readonly member: RelayedMember; readonly hasPlace: boolean }[] = [];
+  let free = listedMembers;
+  for (const member of members.values()) {
+    const taken = places.get(member.author) ?? 0;
+    const hasPlace = taken < placesPerPrincipal;
+    places.set(member.author, taken + 1);
+    seen.push({ member, hasPlace });
+    if (hasPlace && --free === 0) break;
+  }
+  return seen.filter(({ hasPlace }) => hasPlace || free-- > 0).map(({ member }) => member);
 }

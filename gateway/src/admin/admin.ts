@@ -1,4 +1,5 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { GatewayRouteConfig } from '@grapevine/shared/config/route-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type ListeningServer, listen } from '@grapevine/shared/http/listen.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
@@ -16,7 +17,6 @@ import { RouteTable } from '../routes/route-table.ts';
 import type { UpstreamStatus } from '../upstreams/upstream-pool.ts';
 import { isAdminHost } from './admin-host.ts';
 import type { Readiness } from './readiness.ts';
-import { shownRoute } from './shown-route.ts';
 
 /** What the admin listener reads: status of one process, or of all workers together. */
 export interface AdminSources {
@@ -137,4 +137,19 @@ function sendMetrics(response: ServerResponse, text: string): void {
 
 function sendReadiness(response: ServerResponse, readiness: Readiness): void {
   sendJson(response, readiness.status === 'ready' ? 200 : 503, { ...readiness, ...release() });
+}
+
+/**
+ * Returns a route without the values of request headers, which may be keys: those that it sets, and those that it
+ * expects.
+ */
+function shownRoute(route: GatewayRouteConfig): GatewayRouteConfig {
+  const hidden = '(hidden)';
+  const { requestHeaders, headers } = route;
+  const set = Object.fromEntries(Object.keys(requestHeaders.set).map((name) => [name, hidden]));
+  const conditions = Object.entries(headers).map(([name, condition]) => {
+    if (typeof condition === 'string' || name === 'accept') return [name, condition] as const;
+    return [name, 'equals' in condition ? { equals: hidden } : { contains: hidden }] as const;
+  });
+  return { ...route, headers: Object.fromEntries(conditions), requestHeaders: { ...requestHeaders, set } };
 }

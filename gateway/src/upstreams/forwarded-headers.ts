@@ -11,10 +11,14 @@ import {
 import { requestIdHeader } from '@grapevine/shared/http/problem-handler.ts';
 import { traceparentHeader, tracestateHeader } from '@grapevine/shared/telemetry/tracing/traceparent.ts';
 import { withoutBearer } from '../auth/bearer-subprotocol.ts';
+import type { Caller } from '../auth/caller.ts';
+import { claimAt } from '../auth/claims.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { HeaderRules } from '../routes/route.ts';
 import { withoutOwnCookies, withoutOwnSetCookies } from '../sign-in/cookies.ts';
-import { claimHeaders } from './claim-headers.ts';
+
+/** What a header cannot contain, what parsers trim, the separator of lists, and the escape character itself. */
+const unsafeInClaims = /[^\x21-\x7e]|[,%]/gu;
 
 /**
  * Headers that belong to one connection (RFC 9110 section 7.6.1), that the engines set themselves, or that only the
@@ -162,4 +166,21 @@ function isForwarded(name: string): boolean {
 function namedByConnection(connection: string | undefined): readonly string[] {
   if (connection === undefined || connection === 'keep-alive') return [];
   return connection.split(',').map((name) => name.trim().toLowerCase());
+}
+
+/**
+ * Returns headers with claims of the caller, as alternating names and values. `claimsByHeader` names them; `sub` is the
+ * principal, because the claim itself is unique only within one issuer. Values are percent-encoded, and the members of
+ * a list are separated by commas.
+ */
+function claimHeaders(claimsByHeader: Readonly<Record<string, string>>, caller: Caller): string[] {
+  return Object.entries(claimsByHeader).flatMap(([header, claim]) => {
+    const value = claim === 'sub' ? caller.subject : claimAt(caller.claims, claim);
+    return value === undefined || value === null ? [] : [header, [value].flat().map(encodeClaim).join(',')];
+  });
+}
+
+function encodeClaim(value: unknown): string {
+  const text = typeof value === 'string' ? value : JSON.stringify(value);
+  return text.toWellFormed().replace(unsafeInClaims, encodeURIComponent);
 }

@@ -3,20 +3,22 @@ import { namedTopics, parseSelection, selects, selectsTopic } from '@grapevine/s
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { HistoryKind } from '@grapevine/shared/contracts/positions/expired-history.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeFacade } from '../../node/node-facade.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { messageJson } from '../../storage/views/message-json.ts';
 import { type ReadableViews, readableViews } from '../../storage/views/readable-views.ts';
+import { erasedBy } from '../../storage/views/requested-erasures.ts';
 import type { StoredEntry } from '../../storage/views/stored-entry.ts';
+import type { Views } from '../../storage/views/views.ts';
 import { viewsFor } from '../authorize.ts';
 import { isUnchanged } from '../conditional.ts';
 import { awaitPlace, resumeVector } from '../consistency.ts';
 import { type Handlers, responded } from '../dispatcher.ts';
 import { messageProof, type ProvablePlace } from './message-proof.ts';
 import { countThatFits } from './response-size.ts';
-import { visibleErasure } from './visible-erasure.ts';
 
 export function messageHandlers(
   service: NodeFacade,
@@ -108,4 +110,19 @@ function requirePlace(views: ReadableViews, node: string, id: string): Pick<Prov
   const place = views.locate(id);
   if (place === undefined) throw new GrapevineError('NOT_FOUND', `Node ${node} has no message ${id}.`);
   return place;
+}
+
+/**
+ * Returns the record that erases the message. It names the requester, such as a moderator, and can name messages of
+ * other topics. So only the requester gets it, and callers that may erase in all these topics or read every topic.
+ */
+function visibleErasure(views: Views, identity: Identity, id: string): StoredEntry | undefined {
+  const record = views.erasureOf(id);
+  if (record === undefined) return undefined;
+  const erased = erasedBy(record.entry);
+  // After a fork was resolved, another entry can be in the place of the record.
+  if (!erased.some((message) => message.id === id)) return undefined;
+  if (record.entry.author === identity.subject || topicAccess(identity, 'messages:read').isUnlimited) return record;
+  const erasable = topicAccess(identity, 'messages:erase');
+  return erased.every(({ topic }) => erasable.allows(topic)) ? record : undefined;
 }

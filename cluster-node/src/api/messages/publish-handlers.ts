@@ -1,15 +1,18 @@
+import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
 import type { PublishRequest, PublishResponse } from '@grapevine/shared/contracts/messages/publish.ts';
 import type { PublishInBatch } from '@grapevine/shared/contracts/messages/publish-batch.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { previousRelease } from '@grapevine/shared/contracts/previous-release.ts';
+import { repetitionOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Identity, requireScope } from '@grapevine/shared/identity/identity.ts';
-import { draftAs } from '@grapevine/shared/identity/publish-rules.ts';
+import { draftAs, isSharedKey } from '@grapevine/shared/identity/publish-rules.ts';
 import { traced } from '@grapevine/shared/telemetry/tracing/current-span.ts';
 import type { NodeFacade } from '../../node/node-facade.ts';
+import { keyOfTopic } from '../../storage/views/state-records.ts';
+import type { Views } from '../../storage/views/views.ts';
 import { decodeBody, type Handlers } from '../dispatcher.ts';
 import { type BatchRoute, type RequestBatchOptions, respondToEach } from '../request-batch.ts';
-import { requireNoCronKey } from './cron-keys.ts';
 
 const { path, scope } = operations.publish;
 
@@ -66,4 +69,18 @@ async function publish(
     () => service.publish(identity.subject, { ...request, messages }),
   );
   return { status: acknowledged ? 201 : 202, body: { results: [...results], token } };
+}
+
+/**
+ * Throws `FORBIDDEN` if an end user publishes with the shared key of a cron job. The message would end that job, and
+ * only services may schedule jobs. A node can protect only the cron jobs that have reached it.
+ */
+function requireNoCronKey(views: Pick<Views, 'earlierOfKey'>, identity: Identity, drafts: readonly Draft[]): void {
+  for (const [index, { topic, key }] of drafts.entries()) {
+    if (key === undefined || !isSharedKey(identity, topic, key)) continue;
+    const [newest] = views.earlierOfKey(keyOfTopic(topic, key));
+    if (newest === undefined || repetitionOf(newest.entry.headers) === undefined) continue;
+    const detail = `The key ${JSON.stringify(key)} belongs to a cron job. Replacing it requires the scope messages:write.`;
+    throw new GrapevineError('FORBIDDEN', detail, { extensions: { message: index } });
+  }
 }

@@ -1,8 +1,15 @@
+import type { Holdings, PruningState } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Views } from '../views/views.ts';
-import type { PruningPeer } from './pruning-peer.ts';
 import type { Roster } from './roster.ts';
+
+/** Another member, as pruning uses it. Its methods reject with a `GrapevineError` if it cannot be reached. */
+export interface PruningPeer {
+  /** Undefined if the member is of a release before 0.4.0. */
+  pruningState(): Promise<PruningState | undefined>;
+  holdings(origin: string, from: number): Promise<Holdings>;
+}
 
 export interface RollCallParts {
   readonly roster: Pick<Roster, 'names'>;

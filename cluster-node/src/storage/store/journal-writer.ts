@@ -2,7 +2,6 @@ import { closeSync, constants, fstatSync, fsync, openSync, statSync, write } fro
 import { platform } from 'node:os';
 import { basename, join } from 'node:path';
 import { blockBytes, fileBytes, journalNames, paddedLength, recordHeaderBytes, sealRecord } from './journal-format.ts';
-import { pageAlignedBuffer } from './page-aligned.ts';
 
 interface JournalFile {
   readonly path: string;
@@ -204,4 +203,14 @@ function writeAt(descriptor: number, bytes: Buffer, position: number): Promise<v
 /** A write is only cut short if there is no space for the rest. */
 function partlyWritten(written: number, length: number): Error {
   return Object.assign(new Error(`no space left for more than ${written} of ${length} bytes`), { code: 'ENOSPC' });
+}
+
+/**
+ * Returns memory that starts at a page boundary, as O_DIRECT requires. Buffers start anywhere, but WebAssembly memory
+ * is mapped in pages. Pages that are never used take no space.
+ */
+function pageAlignedBuffer(bytes: number): Buffer {
+  const wasmPageBytes = 65_536;
+  const { buffer } = new WebAssembly.Memory({ initial: Math.ceil(bytes / wasmPageBytes) });
+  return Buffer.from(buffer, 0, bytes);
 }

@@ -1,3 +1,4 @@
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import {
   closedLogsTopic,
@@ -12,19 +13,18 @@ import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { isGap, type Segment, segmentFirstSeq } from '../../replication/wire/segment.ts';
 import { lacksBodies } from '../store/archived-segment.ts';
 import { Batch } from '../store/batch.ts';
-import { DataDamage } from '../store/damage.ts';
+import { DataDamage, unlessDamaged } from '../store/damage.ts';
 import { readHeads, sizeOf } from '../store/head-record.ts';
 import { Indexes } from '../store/indexes.ts';
 import type { KeyValueReader, KeyValueStore } from '../store/key-value.ts';
-import { seqKey } from '../store/keys.ts';
+import { isPostingKey, postingOfKey, seqKey, topicKey } from '../store/keys.ts';
 import type { CheckedSegment, LogStore, Maintenance } from '../store/log-store.ts';
 import { hasLaterViews, requireSchema } from '../store/schema.ts';
-import { decodeStoredSegment, segmentBytesFrom, treeOf } from '../store/stored-log.ts';
+import { decodeStoredSegment, entryIn, segmentAt, segmentBytesFrom, segmentFrom, treeOf } from '../store/stored-log.ts';
 import { WriteQueue } from '../store/write-queue.ts';
 import { appendSegment, fitToLogs } from './append-segment.ts';
 import { buildStates } from './build-states.ts';
 import { eraseAtOnce } from './erase-at-once.ts';
-import { erasedRecords } from './erased-records.ts';
 import { ErasedVersions } from './erased-versions.ts';
 import { LoggedRevocations } from './logged-revocations.ts';
 import { walkForward } from './postings.ts';
@@ -228,4 +228,23 @@ export class IndexedLogStore implements LogStore {
 
 function asError(thrown: unknown): Error {
   return thrown instanceof Error ? thrown : new Error(String(thrown));
+}
+
+/** Returns the entries of `topic` that `change` erases from `before`. Those of a log that is cut do not count. */
+function erasedRecords(topic: string, before: KeyValueReader, change: Batch): LocalEntry[] {
+  const prefix = Uint8Array.of(...topicKey(topic), 0);
+  return [...change.changesTo('postings')]
+    .filter(({ key }) => equalBytes(key.subarray(0, prefix.length), prefix))
+    .flatMap(({ key }) => unlessDamaged(() => erasedIn(key, before, change)) ?? [])
+    .filter((entry) => entry.topic === topic);
+}
+
+function erasedIn(postingKey: Uint8Array, before: KeyValueReader, after: KeyValueReader): LocalEntry[] {
+  // The scrub deletes malformed keys.
+  if (!isPostingKey(postingKey)) return [];
+  const { origin, firstSeq } = postingOfKey(postingKey);
+  const [old, left] = [segmentFrom(before, origin, firstSeq), segmentAt(after, origin, firstSeq)];
+  if (left === undefined) return [];
+  const seqs = old.records.map((_, i) => firstSeq + i);
+  return seqs.filter((seq) => entryIn(left, seq) === undefined).flatMap((seq) => entryIn(old, seq) ?? []);
 }

@@ -1,16 +1,16 @@
 import { hash } from 'node:crypto';
 import type { Registry } from 'prom-client';
+import { RateLimiterMemory } from 'rate-limiter-flexible';
 import type { PresenceConfig } from '../../config/presence-schema.ts';
 import { type Claim, listLifeMs, type MemberList } from '../../contracts/cluster/relay.ts';
 import { parseInput } from '../../contracts/input/parse.ts';
 import { operations } from '../../contracts/operations.ts';
-import { toGrapevineError } from '../../errors/grapevine-error.ts';
+import { GrapevineError, toGrapevineError } from '../../errors/grapevine-error.ts';
 import type { Clock, Timer } from '../../ports/clock.ts';
 import type { Random } from '../../ports/random.ts';
 import { Quota } from '../../shares/quota.ts';
 import type { Caller } from '../cluster-client/caller.ts';
 import { jsonWithin, requireTopic, sessionSchema } from './admission.ts';
-import { CallRate } from './call-rate.ts';
 import { type Added, OwnList } from './own-list.ts';
 import { type PresenceMetrics, presenceMetrics } from './presence-metrics.ts';
 import { Reader } from './reader.ts';
@@ -239,5 +239,22 @@ export class Presence {
       this.#metrics.refusals.inc({ code: toGrapevineError(error).code });
       throw error;
     }
+  }
+}
+
+/** Limits the signals and changes of presence of each principal. */
+class CallRate {
+  readonly #limiter: RateLimiterMemory;
+
+  constructor(perSecond: number) {
+    this.#limiter = new RateLimiterMemory({ points: perSecond, duration: 1 });
+  }
+
+  /** Throws `RATE_LIMITED`. */
+  async count(principal: string): Promise<void> {
+    await this.#limiter.consume(principal).catch(() => {
+      const message = `Expected at most ${this.#limiter.points} signals and changes of presence a second from one principal.`;
+      throw new GrapevineError('RATE_LIMITED', message, { retryAfterSeconds: 1 });
+    });
   }
 }
