@@ -1,6 +1,7 @@
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
+import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { OperationTypeNode } from 'graphql';
-import { Counter, Gauge, type Registry } from 'prom-client';
+import { Counter, type Registry } from 'prom-client';
 
 /** The metrics of this service. */
 export class WebMetrics {
@@ -59,13 +60,6 @@ export class WebMetrics {
   }
 
   #show(name: string, help: string, value: () => number): void {
-    new Gauge({
-      name,
-      help,
-      registers: [this.#registry],
-      collect() {
-        this.set(value());
-      },
-    });
+    exposeGauge(this.#registry, { name, help, samples: () => [[{}, value()]] });
   }
 }

@@ -1,8 +1,9 @@
 import { X509Certificate } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
 import type { Logger } from 'pino';
-import { Gauge, type Registry } from 'prom-client';
+import type { Registry } from 'prom-client';
 import type { Clock } from '../ports/clock.ts';
+import { exposeGauge } from '../telemetry/scraped-metrics.ts';
 
 /** So long before its end a certificate is warned of, in milliseconds: two weeks, as the alert does. */
 const warnBeforeMs = 14 * 86_400_000;
@@ -45,15 +46,12 @@ export function watchCertificateExpiry(
     note();
     shown?.onChange(note);
   }
-  new Gauge({
+  exposeGauge(registry, {
     name: 'grapevine_certificate_seconds_left',
     help: 'Time until a certificate expires that this process shows to others, by the option that names it; infinite without TLS.',
     labelNames: ['option'],
     // Workers of a gateway share their files, but may read a new one at different times.
     aggregator: 'min',
-    registers: [registry],
-    collect() {
-      for (const [option, expiresMs] of expiries) this.set({ option }, (expiresMs - clock.wallMs()) / 1_000);
-    },
+    samples: () => expiries.entries().map(([option, expiresMs]) => [{ option }, (expiresMs - clock.wallMs()) / 1_000]),
   });
 }

@@ -1,6 +1,7 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Gauge, type Registry } from 'prom-client';
+import { exposeGauge } from './scraped-metrics.ts';
 
 interface Statistic {
   readonly help: string;
@@ -43,33 +44,24 @@ export const withoutLagTimer = { eventLoopMonitoringPrecision: 2 ** 31 - 1 };
 export function exposeEventLoopLag(registry: Registry): void {
   const delays = monitorEventLoopDelay({ samplePerIteration: true });
   delays.enable();
-  for (const [name, { help, aggregator, of }] of Object.entries(statistics)) {
-    replace(registry, `nodejs_eventloop_lag_${name}_seconds`, help, aggregator, (gauge) => gauge.set(of(delays) / 1e9));
+  for (const [statistic, { help, aggregator, of }] of Object.entries(statistics)) {
+    const name = `nodejs_eventloop_lag_${statistic}_seconds`;
+    registry.removeSingleMetric(name);
+    exposeGauge(registry, { name, help, aggregator, samples: () => [[{}, of(delays) / 1e9]] });
   }
   // Registered last, so that the others are read before the measurement starts again.
-  replace(registry, 'nodejs_eventloop_lag_seconds', 'Lag of event loop in seconds.', 'average', async (gauge) => {
-    delays.reset();
-    const startedMs = performance.now();
-    await nextTurn();
-    gauge.set((performance.now() - startedMs) / 1_000);
-  });
-}
-
-function replace(
-  registry: Registry,
-  name: string,
-  help: string,
-  aggregator: Statistic['aggregator'],
-  collect: (gauge: Gauge) => void | Promise<void>,
-): void {
+  const name = 'nodejs_eventloop_lag_seconds';
   registry.removeSingleMetric(name);
   new Gauge({
     name,
-    help,
-    aggregator,
+    help: 'Lag of event loop in seconds.',
+    aggregator: 'average',
     registers: [registry],
-    collect() {
-      return collect(this);
+    async collect() {
+      delays.reset();
+      const startedMs = performance.now();
+      await nextTurn();
+      this.set((performance.now() - startedMs) / 1_000);
     },
   });
 }
