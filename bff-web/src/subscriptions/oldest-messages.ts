@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
+import { Reader } from '@grapevine/shared/bff/cluster-client/streams/reader.ts';
 import type { TopicChanges, TopicState } from '@grapevine/shared/bff/cluster-client/streams/topic-changes.ts';
 import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
 import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
@@ -69,44 +70,24 @@ export class OldestMessages {
    * The oldest message of a topic, and then each other one. A slow consumer gets only the latest. A topic that the
    * caller may not read has none. Throws `RATE_LIMITED` if an end user has too many subscriptions.
    */
-  follow({ identity, signal }: Caller, topic: string): AsyncIterableIterator<OldestMessage, undefined> {
+  follow({ identity, signal }: Caller, topic: string): Reader<OldestMessage> {
     const release = isEndUser(identity) ? this.#parts.shares.subscribe(identity.subject) : undefined;
     const watch = topicAccess(identity, 'messages:read').allows(topic) ? this.#watchOf(topic) : newWatch(none);
     let sent: OldestMessage | undefined;
-    let wake = (): void => undefined;
-    const listener = (): void => wake();
+    const take = (): OldestMessage | undefined => {
+      if (watch.oldest?.id === sent?.id) return undefined;
+      sent = watch.oldest;
+      return sent;
+    };
+    const listener = (): void => reader.wake();
     const end = (): void => {
-      if (!watch.listeners.delete(listener)) return;
+      watch.listeners.delete(listener);
       if (watch.listeners.size === 0 && this.#watches.get(topic) === watch) this.#watches.delete(topic);
-      signal?.removeEventListener('abort', end);
       release?.();
-      wake();
     };
     watch.listeners.add(listener);
-    signal?.addEventListener('abort', end);
-    if (signal?.aborted === true) end();
-    return {
-      [Symbol.asyncIterator]() {
-        return this;
-      },
-      async next() {
-        while (watch.listeners.has(listener)) {
-          const { oldest } = watch;
-          if (oldest !== undefined && oldest.id !== sent?.id) {
-            sent = oldest;
-            return { done: false, value: oldest };
-          }
-          await new Promise<void>((resolve) => {
-            wake = resolve;
-          });
-        }
-        return { done: true, value: undefined };
-      },
-      async return() {
-        end();
-        return { done: true, value: undefined };
-      },
-    };
+    const reader = new Reader(take, end, signal);
+    return reader;
   }
 
   #watchOf(topic: string): Watch {

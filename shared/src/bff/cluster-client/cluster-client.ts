@@ -359,7 +359,7 @@ export class ClusterClient implements Stoppable {
   }
 
   /** Reports the messages of a topic as soon as each node shows them; see `sightings`. */
-  async sightings(caller: Caller, topic: string): Promise<AsyncGenerator<Sighting, void, undefined>> {
+  async sightings(caller: Caller, topic: string): Promise<AsyncIterableIterator<Sighting, undefined>> {
     const { members } = await this.call(caller, 'members', {});
     const counted = members.filter(({ state }) => state !== 'left').slice(0, limits.acks);
     const names = counted.map(({ name }) => name);

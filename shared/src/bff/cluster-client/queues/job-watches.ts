@@ -3,6 +3,7 @@ import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Caller } from '../caller.ts';
 import { ReadQueue } from '../feeds/read-queue.ts';
+import { Reader } from '../streams/reader.ts';
 import { JobFollowers, type JobListener, type OwnerCalls } from './job-followers.ts';
 
 /**
@@ -102,7 +103,7 @@ export class JobWatches {
     const { signal } = caller;
     /** The jobs that have not ended, with what was yielded last. */
     const open = new Map<string, string | undefined>(ids.map((id) => [id, undefined]));
-    const due = new DueJobs(ids);
+    const due = new DueJobs(ids, signal);
     /**
      * When the owner first reported a job as `unknown`. That can also happen later in a watch, because a new owner can
      * lack a job that its predecessor had.
@@ -111,7 +112,7 @@ export class JobWatches {
     let unfollow: (() => void) | undefined;
     try {
       while (open.size > 0) {
-        await due.any(signal);
+        await due.any();
         if (signal?.aborted === true) return;
         const statuses = await this.#readInTurn(caller, group, () => due.take().filter((id) => open.has(id)));
         for (const status of statuses) {
@@ -160,16 +161,21 @@ class DueJobs implements JobListener {
   readonly #soon = new Set<string>();
   readonly #reread = setInterval(() => this.changed(this.ids), rereadMs);
   #soonTimer: NodeJS.Timeout | undefined;
-  #wake = (): void => undefined;
+  readonly #reader: Reader<true>;
 
-  constructor(ids: readonly string[]) {
+  constructor(ids: readonly string[], signal: AbortSignal | undefined) {
     this.ids = ids;
     this.#due = new Set(ids);
+    this.#reader = new Reader(
+      () => this.#due.size > 0 || undefined,
+      () => clearInterval(this.#reread),
+      signal,
+    );
   }
 
   changed(ids: Iterable<string>): void {
     for (const id of ids) this.#due.add(id);
-    this.#wake();
+    this.#reader.wake();
   }
 
   addSoon(id: string): void {
@@ -182,14 +188,8 @@ class DueJobs implements JobListener {
   }
 
   /** Resolves as soon as a job has to be read, or `signal` is aborted. */
-  async any(signal: AbortSignal | undefined): Promise<void> {
-    if (this.#due.size > 0 || signal?.aborted === true) return;
-    const { promise, resolve } = Promise.withResolvers<void>();
-    const wake = (): void => resolve();
-    this.#wake = wake;
-    signal?.addEventListener('abort', wake);
-    await promise;
-    signal?.removeEventListener('abort', wake);
+  any(): Promise<unknown> {
+    return this.#reader.next();
   }
 
   take(): string[] {
@@ -199,7 +199,7 @@ class DueJobs implements JobListener {
   }
 
   stop(): void {
-    clearInterval(this.#reread);
+    this.#reader.end();
     clearTimeout(this.#soonTimer);
   }
 }

@@ -4,6 +4,7 @@ import type { Caller } from '../caller.ts';
 import { messages } from '../feeds/feed-kinds.ts';
 import type { ClusterCalls } from '../nodes/cluster-calls.ts';
 import { eventsIn } from './message-stream.ts';
+import { Reader } from './reader.ts';
 
 /** Reports that a node now shows a message. Without an id, reports that the node is being watched from now on. */
 export interface Sighting {
@@ -28,40 +29,21 @@ export function sightings(
   caller: Caller,
   nodes: readonly string[],
   topic: string,
-): AsyncGenerator<Sighting, void, undefined> {
+): Reader<Sighting> {
   const ended = new AbortController();
-  const end = (): void => ended.abort();
-  caller.signal?.addEventListener('abort', end, { once: true });
-  if (caller.signal?.aborted === true) end();
   const waiting: Sighting[] = [];
-  let wake: () => void = () => {};
+  const reader = new Reader(
+    () => waiting.shift(),
+    () => ended.abort(),
+    caller.signal,
+  );
   const take = (node: string, id: string | null): void => {
     waiting.push({ node, id, atMs: calls.clock.monotonicMs() });
     if (waiting.length > maxWaiting) waiting.shift();
-    wake();
+    reader.wake();
   };
   for (const node of nodes) void watchNode({ calls, caller, node, topic, take }, ended.signal);
-  const found = drain();
-  const finish = found.return.bind(found);
-  // `return` of a generator takes effect only after its current wait, so the wait is ended first.
-  found.return = (value) => {
-    caller.signal?.removeEventListener('abort', end);
-    end();
-    wake();
-    return finish(value);
-  };
-  ended.signal.addEventListener('abort', () => wake(), { once: true });
-  return found;
-
-  async function* drain(): AsyncGenerator<Sighting, void, undefined> {
-    while (!ended.signal.aborted) {
-      yield* waiting.splice(0);
-      if (waiting.length > 0 || ended.signal.aborted) continue;
-      await new Promise<void>((resolve) => {
-        wake = resolve;
-      });
-    }
-  }
+  return reader;
 }
 
 interface NodeWatch {
