@@ -107,6 +107,21 @@ test('a queue names its workers, and a redrive of all letters ends although they
   assert.deepEqual(screen.complaints, []);
 });
 
+test('a page explains the response of a proxy, and that of an older server', async (t) => {
+  const screen = await open(t);
+  const { page } = screen;
+  await page.route('**/web/graphql', (route) => {
+    const { query } = route.request().postDataJSON();
+    if (query.includes('messageSchemas')) return route.fulfill({ contentType: 'text/html', body: '<h1>Welcome</h1>' });
+    // A field that this server lacks stands for one that an older server lacks.
+    return route.continue({ postData: { query: query.replace('refusals', 'laterField') } });
+  });
+  await screen.go('#/schemas');
+  await page.getByText('The gateway responded with status 200 and an unknown format.').waitFor();
+  await screen.go('#/limits');
+  await page.getByText('Cannot query field "laterField"').waitFor();
+});
+
 test('an open dialog keeps its action when a colleague has done the same, and stays while it runs', async (t) => {
   const queue = operator.queue('bookings');
   await queue.define({ orderAcrossAuthors: true });

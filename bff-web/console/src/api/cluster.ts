@@ -1,52 +1,10 @@
-import { z } from 'zod';
+import type { DataOf } from './graphql.ts';
 
-export const verdictSchema = z.enum(['equal', 'behind', 'forked', 'unreachable']);
-export type Verdict = z.infer<typeof verdictSchema>;
-
-const pairSchema = z.object({
-  a: z.string(),
-  b: z.string(),
-  state: z.enum(['equal', 'behind', 'ahead', 'diverged', 'forked', 'unreachable']),
-  by: z.number(),
-});
-export type Pair = z.infer<typeof pairSchema>;
+export type Cluster = DataOf<'clusterChanged'>['clusterChanged'];
+export type ClusterNode = Cluster['nodes'][number];
+export type Verdict = Cluster['consistency']['verdict'];
+export type Pair = Cluster['consistency']['pairs'][number];
 export type PairState = Pair['state'];
-
-const nodeSchema = z.object({
-  name: z.string(),
-  origin: z.string(),
-  state: z.string(),
-  reachable: z.boolean(),
-  root: z.string().nullable(),
-  messages: z.number().nullable(),
-  startedAt: z.string(),
-  protocol: z.number(),
-  version: z.string().nullable(),
-  commit: z.string().nullable(),
-  trouble: z.string().nullable(),
-  http: z.string(),
-  udp: z.string(),
-  forks: z.number().nullable(),
-  quarantined: z.number().nullable(),
-  mendedViews: z.number().nullable(),
-  catchUp: z.object({ from: z.string(), entries: z.number(), of: z.number(), bytesPerSecond: z.number() }).nullable(),
-});
-export type ClusterNode = z.infer<typeof nodeSchema>;
-
-export const clusterSchema = z.object({
-  consistency: z.object({ verdict: verdictSchema, pairs: z.array(pairSchema) }),
-  nodes: z.array(nodeSchema),
-});
-export type Cluster = z.infer<typeof clusterSchema>;
-
-export const clusterChangedSchema = z.object({ clusterChanged: clusterSchema });
-export const clusterChanged = `subscription Cluster { clusterChanged {
-  consistency { verdict pairs { a b state by } }
-  nodes {
-    name origin state reachable root messages startedAt protocol version commit trouble http udp forks quarantined mendedViews
-    catchUp { from entries of bytesPerSecond }
-  }
-} }`;
 
 const opposite: Partial<Record<PairState, PairState>> = { behind: 'ahead', ahead: 'behind' };
 

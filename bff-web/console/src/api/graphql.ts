@@ -5,6 +5,8 @@ import { Api } from '@grapevine/client/transport/api.ts';
 import { TransportError } from '@grapevine/client/transport/json-request.ts';
 import { Streams } from '@grapevine/client/transport/streams.ts';
 import { z } from 'zod';
+import { documents } from './documents.ts';
+import type { Operations } from './generated/operations.ts';
 import { token } from './session.ts';
 
 /**
@@ -22,7 +24,10 @@ export interface ApiError {
   readonly retryable: boolean;
 }
 
-export type Variables = Readonly<Record<string, unknown>>;
+/** The name of one of the console's documents. */
+export type Operation = keyof Operations;
+export type VariablesOf<Name extends Operation> = Operations[Name]['variables'];
+export type DataOf<Name extends Operation> = Operations[Name]['data'];
 
 let client: { readonly token: string; readonly api: Api; readonly streams: Streams } | undefined;
 
@@ -36,25 +41,32 @@ function currentClient(): { readonly api: Api; readonly streams: Streams } {
   return client;
 }
 
-/** Returns the data of a query or mutation. `apiErrorOf` explains what it throws. */
-export async function ask<Data>(schema: z.ZodType<Data>, query: string, variables: Variables = {}): Promise<Data> {
-  return schema.parse(await currentClient().api.graphql(query, variables, once));
+/**
+ * Returns the data of a query or mutation. `apiErrorOf` explains what it throws. The data is not checked: a GraphQL
+ * server returns the selected fields, or rejects the document.
+ */
+export function ask<Name extends Operation>(name: Name, variables: VariablesOf<Name>): Promise<DataOf<Name>> {
+  return send(documents[name], variables);
+}
+
+/** Like `ask`, for a document that the library chooses. */
+export function send<Data>(document: string, variables: object): Promise<Data> {
+  return currentClient().api.graphql(document, variables, once);
 }
 
 /** Yields the events of a subscription until it ends or `signal` is aborted. `apiErrorOf` explains what it throws. */
-export async function* subscribe<Data>(
-  schema: z.ZodType<Data>,
-  query: string,
-  variables: Variables,
+export async function* subscribe<Name extends Operation>(
+  name: Name,
+  variables: VariablesOf<Name>,
   signal: AbortSignal,
-): AsyncGenerator<Data, void> {
+): AsyncGenerator<DataOf<Name>, void> {
   try {
-    for await (const results of currentClient().streams.read(query, variables, signal)) {
-      for (const data of results) yield schema.parse(data);
+    for await (const results of currentClient().streams.read<DataOf<Name>>(documents[name], variables, signal)) {
+      yield* results;
     }
   } catch (error) {
     // Browsers do not report why a WebSocket was rejected. An ordinary request fails with the same error.
-    if (error instanceof GrapevineError && error.code === 'CONNECTION_FAILED') await ask(z.unknown(), '{ __typename }');
+    if (error instanceof GrapevineError && error.code === 'CONNECTION_FAILED') await send('{ __typename }', {});
     throw error;
   }
 }

@@ -1,13 +1,15 @@
-import { z } from 'zod';
+/** Returns the cursor of the next page; undefined at the end, and while there is no page. */
+export function nextCursor(info?: {
+  readonly hasNextPage: boolean;
+  readonly endCursor: string | null;
+}): string | undefined {
+  return info?.hasNextPage ? (info.endCursor ?? undefined) : undefined;
+}
 
-/** Decodes `pageInfo { hasNextPage endCursor }` to the cursor of the next page, or undefined at the end. */
-export const forwardSchema = z
-  .object({ hasNextPage: z.boolean(), endCursor: z.string().nullable() })
-  .transform(({ hasNextPage, endCursor }) => ({ next: hasNextPage ? (endCursor ?? undefined) : undefined }));
-
-/** The same for `pageInfo { hasPreviousPage startCursor }`, in a list that is read from its end. */
-export const backwardSchema = z
-  .object({ hasPreviousPage: z.boolean(), startCursor: z.string().nullable() })
-  .transform(({ hasPreviousPage, startCursor }) => ({
-    next: hasPreviousPage ? (startCursor ?? undefined) : undefined,
-  }));
+/** Like `nextCursor`, for a list that is read from its end. */
+export function previousCursor(info?: {
+  readonly hasPreviousPage: boolean;
+  readonly startCursor: string | null;
+}): string | undefined {
+  return info?.hasPreviousPage ? (info.startCursor ?? undefined) : undefined;
+}

@@ -1,21 +1,16 @@
 import { type GrantedScope, isGrantedScope, isTopicScope, type Scope } from '@grapevine/shared/contracts/scopes.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { createContext } from 'preact';
-import { useContext } from 'preact/hooks';
-import { z } from 'zod';
+import { useContext, useMemo } from 'preact/hooks';
 import { useQuery } from './use-query.ts';
-
-const scopesSchema = z.object({
-  cluster: z.object({ callerScopes: z.array(z.string()).transform((all) => all.filter(isGrantedScope)) }),
-});
 
 /** The scopes of the operator's token; none until they are known. */
 export const Scopes = createContext<readonly GrantedScope[]>([]);
 
 /** Reads the scopes of the operator's token. */
 export function useOwnScopes(): readonly GrantedScope[] {
-  const { data } = useQuery(scopesSchema, 'query Scopes { cluster { callerScopes } }');
-  return data?.cluster.callerScopes ?? [];
+  const { data } = useQuery('scopes', {});
+  return useMemo(() => data?.cluster.callerScopes.filter(isGrantedScope) ?? [], [data]);
 }
 
 /** Whether the operator has a scope: for the topic or group `name`, or without it, for any. */

@@ -1,5 +1,4 @@
 import { useRef, useState } from 'preact/hooks';
-import { seenSchema, seenSubscription } from './messages.ts';
 import { useSubscription } from './use-subscription.ts';
 
 /** By node, in milliseconds of the server's clock. */
@@ -22,7 +21,7 @@ export function useArrivals(topic: string): Watch {
   const [arrivals, setArrivals] = useState<Arrivals>(new Map());
   const followed = useRef('');
   const recent = useRef(new Map<string, Arrivals>()).current;
-  useSubscription(seenSchema, seenSubscription, { topic }, ({ messageSeen: { node, id, atMs } }) => {
+  useSubscription('messageSeen', { topic }, ({ messageSeen: { node, id, atMs } }) => {
     if (id === null) return setWatched((before) => new Set(before).add(node));
     if (id === followed.current) return setArrivals((before) => new Map(before).set(node, atMs));
     recent.set(id, new Map(recent.get(id)).set(node, atMs));

@@ -1,5 +1,5 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
-import { type Cluster, clusterChanged, clusterChangedSchema, type Verdict } from './cluster.ts';
+import type { Cluster, Verdict } from './cluster.ts';
 import { type Subscribed, useSubscription } from './use-subscription.ts';
 
 export interface ClusterNews extends Subscribed {
@@ -46,5 +46,5 @@ export function useCluster(): ClusterNews {
     calm.current = setTimeout(() => show(cluster), calmMs);
   }, []);
   useEffect(() => () => clearTimeout(calm.current), []);
-  return { ...heard, ...useSubscription(clusterChangedSchema, clusterChanged, {}, take) };
+  return { ...heard, ...useSubscription('clusterChanged', {}, take) };
 }

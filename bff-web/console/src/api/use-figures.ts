@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import { type Figures, figuresAnswerSchema, figuresQuery, type Service } from './figures.ts';
+import type { Figures, Service } from './figures.ts';
 import { ask } from './graphql.ts';
 
 /** Milliseconds between two requests; equal to the server's sampling interval. */
@@ -23,9 +23,9 @@ export function useFigures(): Sampled {
     let last = 0;
     const load = async (): Promise<void> => {
       const since = last === 0 ? null : new Date(last).toISOString();
-      const { cluster } = await ask(figuresAnswerSchema, figuresQuery, { since });
+      const { cluster } = await ask('figures', { since });
       setServices(cluster.services);
-      const fresh = cluster.figures.filter(({ at }) => at > last);
+      const fresh = cluster.figures.map((one) => ({ ...one, at: Date.parse(one.at) })).filter(({ at }) => at > last);
       last = fresh.at(-1)?.at ?? last;
       if (fresh.length > 0) setFigures((before) => [...before, ...fresh].slice(-maxSamples));
     };

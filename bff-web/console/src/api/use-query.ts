@@ -1,6 +1,5 @@
 import { useCallback, useEffect, useState } from 'preact/hooks';
-import type { z } from 'zod';
-import { type ApiError, apiErrorOf, ask, type Variables } from './graphql.ts';
+import { type ApiError, apiErrorOf, ask, type DataOf, type Operation, type VariablesOf } from './graphql.ts';
 import { rejectsToken, signOut } from './session.ts';
 
 export interface Asked<Data> {
@@ -16,24 +15,25 @@ export interface Asked<Data> {
 const pollMs = 5_000;
 
 /** Runs a query, and again when the variables change or `again` is called. Retries after temporary errors. */
-export function useQuery<Data>(schema: z.ZodType<Data>, document: string, variables: Variables = {}): Asked<Data> {
-  return useRead(() => ask(schema, document, variables), document, variables);
+export function useQuery<Name extends Operation>(name: Name, variables: VariablesOf<Name>): Asked<DataOf<Name>> {
+  return useRead(() => ask(name, variables), name, variables);
 }
 
-/** Like `useQuery`, for data that takes several queries. `read` runs again when `name` or the variables change. */
-export function useRead<Data>(read: () => Promise<Data>, name: string, variables: Variables): Asked<Data> {
+/** Like `useQuery`, with a function that gets the data. `read` runs again when `name` or the variables change. */
+export function useRead<Data>(read: () => Promise<Data>, name: string, variables: object): Asked<Data> {
   const asked = useRequest(read, name, variables);
   usePolling(asked, asked.problem?.retryable === true);
   return asked;
 }
 
 /** Like `useQuery`, and keeps the data up to date. */
-export function usePolledQuery<Data>(
-  schema: z.ZodType<Data>,
-  document: string,
-  variables: Variables = {},
-): Asked<Data> {
-  const asked = useRequest(() => ask(schema, document, variables), document, variables);
+export function usePolledQuery<Name extends Operation>(name: Name, variables: VariablesOf<Name>): Asked<DataOf<Name>> {
+  return usePolledRead(() => ask(name, variables), name, variables);
+}
+
+/** Like `useRead`, and keeps the data up to date. */
+export function usePolledRead<Data>(read: () => Promise<Data>, name: string, variables: object): Asked<Data> {
+  const asked = useRequest(read, name, variables);
   usePolling(asked, true);
   return asked;
 }
@@ -50,7 +50,7 @@ function usePolling({ again, isAsking }: Asked<unknown>, isWanted: boolean): voi
   }, [again, isAsking, isWanted]);
 }
 
-function useRequest<Data>(read: () => Promise<Data>, name: string, variables: Variables): Asked<Data> {
+function useRequest<Data>(read: () => Promise<Data>, name: string, variables: object): Asked<Data> {
   const [result, setResult] = useState<{ key: string; round: number; data?: Data; problem?: ApiError }>({
     key: '',
     round: 0,

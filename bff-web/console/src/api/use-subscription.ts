@@ -1,7 +1,6 @@
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
 import { useEffect, useState } from 'preact/hooks';
-import type { z } from 'zod';
-import { apiErrorOf, subscribe } from './graphql.ts';
+import { apiErrorOf, type DataOf, type Operation, subscribe, type VariablesOf } from './graphql.ts';
 import { rejectsToken, signOut } from './session.ts';
 
 /** `refused` means that a retry would fail too. */
@@ -17,11 +16,10 @@ export interface Subscribed {
 }
 
 /** Keeps a subscription open, reconnecting if necessary, and passes its events on. */
-export function useSubscription<Data>(
-  schema: z.ZodType<Data>,
-  document: string,
-  variables: Readonly<Record<string, unknown>>,
-  take: (data: Data) => void,
+export function useSubscription<Name extends Operation>(
+  name: Name,
+  variables: VariablesOf<Name>,
+  take: (data: DataOf<Name>) => void,
 ): Subscribed {
   const [state, setState] = useState<Subscribed>({ connection: 'connecting', problem: undefined });
   const key = JSON.stringify(variables);
@@ -31,7 +29,7 @@ export function useSubscription<Data>(
       for (let retry = 0; !ended.signal.aborted; ) {
         let problem = 'The server ended the connection.';
         try {
-          for await (const data of subscribe(schema, document, JSON.parse(key), ended.signal)) {
+          for await (const data of subscribe(name, JSON.parse(key), ended.signal)) {
             retry = 0;
             setState((before) => (before.connection === 'live' ? before : { connection: 'live', problem: undefined }));
             take(data);
@@ -50,6 +48,6 @@ export function useSubscription<Data>(
     };
     void follow();
     return () => ended.abort();
-  }, [document, key]);
+  }, [name, key]);
   return state;
 }

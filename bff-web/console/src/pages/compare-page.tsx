@@ -1,6 +1,6 @@
 import type { Cluster } from '../api/cluster.ts';
-import { comparisonQuery, comparisonSchema, type OriginComparison } from '../api/comparison.ts';
-import { useQuery } from '../api/use-query.ts';
+import { type OriginComparison, readComparison } from '../api/comparison.ts';
+import { useRead } from '../api/use-query.ts';
 import { count } from '../format.ts';
 import { Badge } from '../parts/badge.tsx';
 import { DataTable } from '../parts/data-table.tsx';
@@ -70,9 +70,9 @@ interface ResultProps {
 }
 
 function Result({ a, b, cluster }: ResultProps) {
-  const { data, problem, again } = useQuery(comparisonSchema, comparisonQuery, { a, b });
-  const compare = data?.cluster.compare;
-  const evidence = data?.cluster.nodes.flatMap(({ name, forkEvidence }) =>
+  const { data, problem, again } = useRead(() => readComparison(a, b), 'comparison', { a, b });
+  const compare = data?.compare;
+  const evidence = data?.nodes.flatMap(({ name, forkEvidence }) =>
     (forkEvidence ?? [])
       .filter(({ endedAt, peer }) => endedAt === null && isPair(name, peer, a, b))
       .map((fork) => ({ node: name, fork })),

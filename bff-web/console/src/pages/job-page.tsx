@@ -1,10 +1,9 @@
-import { documents } from '@grapevine/client/documents.ts';
 import { deadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { useState } from 'preact/hooks';
 import { ask } from '../api/graphql.ts';
-import { type Message, messageAnswerSchema } from '../api/messages.ts';
+import type { Message } from '../api/messages.ts';
 import { useMay } from '../api/permissions.ts';
-import { cancelSchema, type JobStatus, jobSchema } from '../api/queues.ts';
+import type { JobStatus } from '../api/queues.ts';
 import { usePolledQuery, useQuery } from '../api/use-query.ts';
 import { count, dateAndTime, printable } from '../format.ts';
 import { ActionOutcome } from '../parts/action-outcome.tsx';
@@ -34,13 +33,13 @@ const tones: Readonly<Record<string, string>> = { running: 'behind', done: 'equa
  */
 export function JobPage({ group, id }: JobPageProps) {
   const may = useMay();
-  const { data, problem, again } = usePolledQuery(jobSchema, documents.job, { group, id });
-  const stored = useQuery(messageAnswerSchema, documents.placedMessage, { id });
+  const { data, problem, again } = usePolledQuery('job', { group, id });
+  const stored = useQuery('message', { id });
   const [outcome, setOutcome] = useState('');
   const job = data?.job;
   const message = stored.data?.message ?? undefined;
   const cancel = async (): Promise<void> => {
-    const { state } = (await ask(cancelSchema, documents.cancelJob, { group, id })).cancelJob;
+    const { state } = (await ask('cancelJob', { group, id })).cancelJob;
     setOutcome(state === 'cancelled' ? 'The job is cancelled.' : `The job had ended already: it is ${state}.`);
   };
   const texts = { Body: message?.body, Reason: job?.reason, Progress: job?.progress, Result: job?.result };

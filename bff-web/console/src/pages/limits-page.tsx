@@ -1,4 +1,4 @@
-import { type LimitedPrincipal, limitedQuery, limitedSchema } from '../api/limited.ts';
+import type { DataOf } from '../api/graphql.ts';
 import { usePolledQuery } from '../api/use-query.ts';
 import { count } from '../format.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
@@ -6,9 +6,11 @@ import { Problem } from '../parts/problem.tsx';
 import { Untrusted } from '../parts/untrusted.tsx';
 import { links } from '../route.ts';
 
+type LimitedPrincipal = DataOf<'limited'>['limitedPrincipals'][number];
+
 /** Lists who is being limited. */
 export function LimitsPage() {
-  const { data, problem } = usePolledQuery(limitedSchema, limitedQuery, {});
+  const { data, problem } = usePolledQuery('limited', {});
   const rows = data?.limitedPrincipals;
   return (
     <section class="card" aria-labelledby="limits-title">

@@ -1,9 +1,8 @@
-import { documents } from '@grapevine/client/documents.ts';
 import { readProof } from '@grapevine/client/reading/proofs.ts';
 import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
 import { useMemo, useState } from 'preact/hooks';
-import { ask } from '../api/graphql.ts';
-import { type Message, messageAnswerSchema, proofAnswerSchema } from '../api/messages.ts';
+import { send } from '../api/graphql.ts';
+import type { Message } from '../api/messages.ts';
 import { useMay } from '../api/permissions.ts';
 import { useQuery, useRead } from '../api/use-query.ts';
 import { count, dateAndTime, printable } from '../format.ts';
@@ -18,9 +17,9 @@ import { links } from '../route.ts';
 
 /** Shows a message, and verifies the proof that it is in its origin's signed log. */
 export function MessagePage({ id }: { readonly id: string }) {
-  const { data, problem } = useQuery(messageAnswerSchema, documents.placedMessage, { id });
+  const { data, problem } = useQuery('message', { id });
   const may = useMay();
-  const proof = useRead(() => readProof((query) => ask(proofAnswerSchema, query, { id })), 'proof', { id });
+  const proof = useRead(() => readProof((query) => send(query, { id })), 'proof', { id });
   const document = proof.data;
   const outcome = useMemo(() => {
     if (document == null || (data === undefined && problem === undefined)) return undefined;

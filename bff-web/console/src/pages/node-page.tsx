@@ -1,6 +1,5 @@
 import type { Cluster } from '../api/cluster.ts';
 import { lagOf, pairOf } from '../api/cluster.ts';
-import { headsQuery, headsSchema } from '../api/comparison.ts';
 import type { Figures } from '../api/figures.ts';
 import { useQuery } from '../api/use-query.ts';
 import { age, count, dateAndTime, printable } from '../format.ts';
@@ -23,7 +22,7 @@ interface NodePageProps {
 /** Details of one node. */
 export function NodePage({ name, cluster, figures }: NodePageProps) {
   const node = cluster?.nodes.find((one) => one.name === name);
-  const { data, problem, again } = useQuery(headsSchema, headsQuery);
+  const { data, problem, again } = useQuery('heads', {});
   if (cluster === undefined) return <p class="note">Loading…</p>;
   if (node === undefined) {
     return (

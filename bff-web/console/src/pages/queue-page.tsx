@@ -1,17 +1,9 @@
 import { deadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { useState } from 'preact/hooks';
 import { ask } from '../api/graphql.ts';
+import { nextCursor } from '../api/page-info.ts';
 import { useMay } from '../api/permissions.ts';
-import {
-  type GroupDetails,
-  groupStateQuery,
-  groupStateSchema,
-  pauseMutation,
-  pauseSchema,
-  type QueueGroup,
-  removeGroupMutation,
-  removeGroupSchema,
-} from '../api/queues.ts';
+import type { GroupDetails, QueueGroup } from '../api/queues.ts';
 import { usePages } from '../api/use-pages.ts';
 import { usePolledQuery } from '../api/use-query.ts';
 import { counted, printable } from '../format.ts';
@@ -35,7 +27,7 @@ import { links } from '../route.ts';
 export function QueuePage({ name }: { readonly name: string }) {
   const may = useMay();
   const pages = usePages('jobs');
-  const { data, problem, again } = usePolledQuery(groupStateSchema, groupStateQuery, {
+  const { data, problem, again } = usePolledQuery('groupState', {
     group: name,
     after: pages.cursor,
   });
@@ -78,7 +70,7 @@ export function QueuePage({ name }: { readonly name: string }) {
             )}
             <Pager
               pages={pages}
-              next={data?.unsettledMessages.pageInfo.next}
+              next={nextCursor(data?.unsettledMessages.pageInfo)}
               back="Previous jobs"
               forward="Next jobs"
             />
@@ -118,7 +110,7 @@ function Pause({ group: { name, paused }, onDone }: ActionProps) {
       title={`${paused ? 'Resume' : 'Pause'} ${printable(name)}?`}
       action={paused ? 'Resume' : 'Pause'}
       busy={paused ? 'Resuming…' : 'Pausing…'}
-      run={async () => void (await ask(pauseSchema, pauseMutation, { group: name, paused: !paused }))}
+      run={async () => void (await ask('pause', { group: name, paused: !paused }))}
       onDone={onDone}
     >
       <p>
@@ -138,7 +130,7 @@ function Remove({ group: { name, depth }, onDone }: ActionProps) {
       action="Remove"
       busy="Removing…"
       isDangerous
-      run={async () => void (await ask(removeGroupSchema, removeGroupMutation, { group: name }))}
+      run={async () => void (await ask('removeGroup', { group: name }))}
       onDone={onDone}
     >
       <p>

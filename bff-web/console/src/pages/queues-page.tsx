@@ -1,4 +1,4 @@
-import { groupsQuery, groupsSchema } from '../api/queues.ts';
+import { nextCursor } from '../api/page-info.ts';
 import { usePages } from '../api/use-pages.ts';
 import { usePolledQuery } from '../api/use-query.ts';
 import { Pager } from '../parts/pager.tsx';
@@ -8,7 +8,7 @@ import { GroupTable } from '../parts/queues/group-table.tsx';
 /** Lists the groups of all work queues, and how much each has to do. */
 export function QueuesPage() {
   const pages = usePages('groups');
-  const { data, problem } = usePolledQuery(groupsSchema, groupsQuery, { after: pages.cursor });
+  const { data, problem } = usePolledQuery('groups', { after: pages.cursor });
   const groups = data?.queueGroups.nodes ?? [];
   return (
     <section class="card" aria-labelledby="queues-title">
@@ -27,7 +27,7 @@ export function QueuesPage() {
         </p>
       )}
       {groups.length > 0 && <GroupTable groups={groups} />}
-      <Pager pages={pages} next={data?.queueGroups.pageInfo.next} back="Previous groups" forward="Next groups" />
+      <Pager pages={pages} next={nextCursor(data?.queueGroups.pageInfo)} back="Previous groups" forward="Next groups" />
     </section>
   );
 }

@@ -1,7 +1,6 @@
-import { documents } from '@grapevine/client/documents.ts';
 import { useState } from 'preact/hooks';
+import type { DataOf } from '../api/graphql.ts';
 import { useMay } from '../api/permissions.ts';
-import { type Revocation, revocationsSchema } from '../api/revocations.ts';
 import { usePolledQuery } from '../api/use-query.ts';
 import { count, dateAndTime } from '../format.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
@@ -9,12 +8,14 @@ import { Problem } from '../parts/problem.tsx';
 import { RevokeForm } from '../parts/revoke-form.tsx';
 import { Untrusted } from '../parts/untrusted.tsx';
 
+type Revocation = DataOf<'revocations'>['revocations']['items'][number];
+
 /** Lists the revocations that apply, and adds one. */
 export function RevocationsPage() {
   const may = useMay();
   const [id, setId] = useState('');
   const variables = id === '' ? {} : { id };
-  const { data, problem, again } = usePolledQuery(revocationsSchema, documents.revocations, variables);
+  const { data, problem, again } = usePolledQuery('revocations', variables);
   const { items = [], total = 0 } = data?.revocations ?? {};
   return (
     <>

@@ -1,4 +1,3 @@
-import { schemasQuery, schemasSchema } from '../api/schemas.ts';
 import { useQuery } from '../api/use-query.ts';
 import { dateAndTime, printable } from '../format.ts';
 import { Body } from '../parts/body.tsx';
@@ -7,7 +6,7 @@ import { Untrusted } from '../parts/untrusted.tsx';
 
 /** Lists the JSON Schemas that messages have to match. */
 export function SchemasPage() {
-  const { data, problem } = useQuery(schemasSchema, schemasQuery);
+  const { data, problem } = useQuery('schemas', {});
   const schemas = data?.messageSchemas ?? [];
   return (
     <section class="card" aria-labelledby="schemas-title">

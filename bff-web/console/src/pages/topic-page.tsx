@@ -1,7 +1,7 @@
-import { documents, placedDocuments } from '@grapevine/client/documents.ts';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Cluster } from '../api/cluster.ts';
-import { addedSchema, type Message, type MessageFilter, pageSchema } from '../api/messages.ts';
+import type { Message, MessageFilter } from '../api/messages.ts';
+import { previousCursor } from '../api/page-info.ts';
 import { useMay } from '../api/permissions.ts';
 import { useHistoryState } from '../api/use-history-state.ts';
 import { type Pages, usePages } from '../api/use-pages.ts';
@@ -87,7 +87,7 @@ export function TopicPage({ name, cluster }: TopicPageProps) {
 }
 
 function NewMessages({ topic }: { readonly topic: string }) {
-  const { data, problem, again } = useQuery(pageSchema, placedDocuments().page, { topic, last: pageSize });
+  const { data, problem, again } = useQuery('page', { topic, last: pageSize });
   if (problem !== undefined) return <Problem problem={problem} />;
   if (data === undefined) return <p class="note">Loading…</p>;
   const { edges, consistencyToken: since } = data.messages;
@@ -108,14 +108,9 @@ interface FollowedProps {
 function Followed({ topic, page, since, onLost }: FollowedProps) {
   const [messages, setMessages] = useState(page);
   const newest = useRef(page);
-  const { connection, problem } = useSubscription(
-    addedSchema,
-    placedDocuments().messageAdded,
-    { topic, since },
-    ({ event: { message } }) => {
-      newest.current = [message, ...newest.current.filter(({ id }) => id !== message.id)].slice(0, pageSize);
-    },
-  );
+  const { connection, problem } = useSubscription('messageAdded', { topic, since }, ({ event: { message } }) => {
+    newest.current = [message, ...newest.current.filter(({ id }) => id !== message.id)].slice(0, pageSize);
+  });
   useEffect(() => {
     const timer = setInterval(() => setMessages(newest.current), drawMs);
     return () => clearInterval(timer);
@@ -141,9 +136,9 @@ interface FoundMessagesProps extends Search {
 
 function FoundMessages({ topic, filter, pages }: FoundMessagesProps) {
   const variables = { topic, filter, last: pageSize, before: pages.cursor };
-  const { data, problem } = useQuery(pageSchema, documents.filteredPage, variables);
+  const { data, problem } = useQuery('filteredPage', variables);
   const messages = data?.messages.edges.map(({ node }) => node).reverse() ?? [];
-  const next = data?.messages.pageInfo.next;
+  const next = previousCursor(data?.messages.pageInfo);
   return (
     <>
       <Problem problem={problem} />

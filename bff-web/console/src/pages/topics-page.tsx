@@ -1,4 +1,5 @@
-import { type Topic, topicsQuery, topicsSchema } from '../api/messages.ts';
+import type { Topic } from '../api/messages.ts';
+import { nextCursor } from '../api/page-info.ts';
 import { useHistoryState } from '../api/use-history-state.ts';
 import { usePages } from '../api/use-pages.ts';
 import { usePolledQuery } from '../api/use-query.ts';
@@ -14,7 +15,7 @@ export function TopicsPage() {
   const [typed, setTyped] = useHistoryState('prefix', '');
   const prefix = typed.trim();
   const pages = usePages('topics');
-  const { data, problem } = usePolledQuery(topicsSchema, topicsQuery, { pattern: `${prefix}*`, after: pages.cursor });
+  const { data, problem } = usePolledQuery('topics', { pattern: `${prefix}*`, after: pages.cursor });
   const topics = data?.topics.edges.map(({ node }) => node) ?? [];
   const search = (text: string): void => {
     setTyped(text);
@@ -53,7 +54,7 @@ export function TopicsPage() {
           </p>
         )}
         {topics.length > 0 && <DataTable caption="Topics" columns={columns} rows={topics} keyOf={({ name }) => name} />}
-        <Pager pages={pages} next={data?.topics.pageInfo.next} back="Previous topics" forward="Next topics" />
+        <Pager pages={pages} next={nextCursor(data?.topics.pageInfo)} back="Previous topics" forward="Next topics" />
       </section>
     </>
   );

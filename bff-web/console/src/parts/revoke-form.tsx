@@ -1,6 +1,4 @@
-import { documents } from '@grapevine/client/documents.ts';
 import { useState } from 'preact/hooks';
-import { z } from 'zod';
 import { ask } from '../api/graphql.ts';
 import { printable } from '../format.ts';
 import { ConfirmDialog } from './confirm-dialog.tsx';
@@ -18,7 +16,7 @@ export function RevokeForm({ onRevoked }: { readonly onRevoked: () => void }) {
     event.preventDefault();
     setAsking(true);
   };
-  const revoke = async (): Promise<void> => void (await ask(z.unknown(), documents.revoke, { [target]: value.trim() }));
+  const revoke = async (): Promise<void> => void (await ask('revoke', { [target]: value.trim() }));
   const close = (done: boolean): void => {
     setAsking(false);
     if (!done) return;

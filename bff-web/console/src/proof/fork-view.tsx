@@ -1,7 +1,5 @@
-import { documents } from '@grapevine/client/documents.ts';
 import { useState } from 'preact/hooks';
 import type { Fork, ForkSide, OriginComparison } from '../api/comparison.ts';
-import { messageAnswerSchema } from '../api/messages.ts';
 import { useMay } from '../api/permissions.ts';
 import { useQuery } from '../api/use-query.ts';
 import { count, dateAndTime, printable } from '../format.ts';
@@ -132,7 +130,7 @@ function Side({ node, other, id, size, side, onKeep }: SideProps) {
 }
 
 function Entry({ id }: { readonly id: string }) {
-  const { data, problem } = useQuery(messageAnswerSchema, documents.placedMessage, { id });
+  const { data, problem } = useQuery('message', { id });
   const message = data?.message;
   return (
     <>

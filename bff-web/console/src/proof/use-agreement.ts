@@ -1,14 +1,8 @@
 import { type Statement, type StatementRequest, statementSchema } from '@grapevine/shared/contracts/cluster/audit.ts';
 import { useEffect, useState } from 'preact/hooks';
-import { z } from 'zod';
 import type { Cluster } from '../api/cluster.ts';
 import { ask } from '../api/graphql.ts';
 import { type Agreement, checkAgreement } from './check-agreement.ts';
-
-const responseSchema = z.object({ nodeStatement: statementSchema });
-const query = `query Statement($node: String!, $nonce: String!) { nodeStatement(node: $node, nonce: $nonce) {
-  node origin root publicKey signature members { name origin }
-} }`;
 
 /** Milliseconds between two checks. Each costs every node a signature. */
 const everyMs = 5_000;
@@ -39,5 +33,5 @@ export function useAgreement({ nodes, consistency }: Cluster): Agreement | undef
 }
 
 async function readStatement(request: StatementRequest): Promise<Statement> {
-  return (await ask(responseSchema, query, request)).nodeStatement;
+  return statementSchema.parse((await ask('statement', request)).nodeStatement);
 }

@@ -1,15 +1,14 @@
-import type { DiskUsage, NodeSpace } from '@grapevine/shared/contracts/cluster/node-space.ts';
+import { type DiskUsage, type NodeSpace, nodeSpaceSchema } from '@grapevine/shared/contracts/cluster/node-space.ts';
 import { spaceWarnings, whenFull } from '@grapevine/shared/contracts/cluster/space-words.ts';
-import { spaceQuery, spaceSchema } from '../../api/space.ts';
-import { usePolledQuery } from '../../api/use-query.ts';
+import { ask } from '../../api/graphql.ts';
+import { usePolledRead } from '../../api/use-query.ts';
 import { bytes, count, duration, orDash, printable } from '../../format.ts';
 import { type Column, DataTable } from '../data-table.tsx';
 import { Problem } from '../problem.tsx';
 
 /** What takes the space of each node, when its disk is full, and what holds up pruning. */
 export function DiskSpace() {
-  const { data, problem } = usePolledQuery(spaceSchema, spaceQuery);
-  const nodes = data?.cluster.nodes ?? [];
+  const { data: nodes = [], problem } = usePolledRead(readSpace, 'space', {});
   return (
     <section class="card" aria-labelledby="space-title">
       <h2 id="space-title">Disk space</h2>
@@ -26,6 +25,11 @@ export function DiskSpace() {
       </p>
     </section>
   );
+}
+
+/** In GraphQL, the reason that holds up pruning is any text, but `spaceWarnings` has words only for the known ones. */
+async function readSpace(): Promise<NodeSpace[]> {
+  return nodeSpaceSchema.array().parse((await ask('space', {})).cluster.nodes);
 }
 
 const columns: readonly Column<NodeSpace>[] = [

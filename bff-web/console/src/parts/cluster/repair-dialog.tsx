@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { type RepairReport, repairMutation, repairSchema, type SetAsideReport } from '../../api/comparison.ts';
+import type { RepairReport, SetAsideReport } from '../../api/comparison.ts';
 import { type ApiError, apiErrorOf, ask } from '../../api/graphql.ts';
 import { count, printable } from '../../format.ts';
 import { closingOnlyBy } from '../closing-only-by.ts';
@@ -26,7 +26,7 @@ export function RepairDialog({ onClose, ...chosen }: RepairDialogProps) {
   const [busy, setBusy] = useState(false);
   const close = useRef<HTMLButtonElement>(null);
   const repair = async (dryRun: boolean): Promise<RepairReport> => {
-    const result = await ask(repairSchema, repairMutation, { node, adopt: keep, origin, dryRun });
+    const result = await ask('repair', { node, adopt: keep, origin, dryRun });
     return result.repair;
   };
   const fail = (error: unknown): void => setProblem(apiErrorOf(error));

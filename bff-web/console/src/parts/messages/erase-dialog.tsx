@@ -1,5 +1,3 @@
-import { documents } from '@grapevine/client/documents.ts';
-import { z } from 'zod';
 import { ask } from '../../api/graphql.ts';
 import { ConfirmDialog } from '../confirm-dialog.tsx';
 
@@ -11,7 +9,7 @@ interface EraseDialogProps {
 
 /** Asks for confirmation, and erases a message on all nodes. */
 export function EraseDialog({ id, onClose }: EraseDialogProps) {
-  const erase = async (): Promise<void> => void (await ask(z.unknown(), documents.erase, { id }));
+  const erase = async (): Promise<void> => void (await ask('erase', { id }));
   return (
     <ConfirmDialog
       title="Erase this message?"

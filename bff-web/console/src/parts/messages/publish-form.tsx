@@ -1,6 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { type ApiError, apiErrorOf, ask } from '../../api/graphql.ts';
-import { publishMutation, publishSchema } from '../../api/messages.ts';
 import { useArrivals } from '../../api/use-arrivals.ts';
 import { counted, shortId } from '../../format.ts';
 import { links } from '../../route.ts';
@@ -22,7 +21,7 @@ export function PublishForm({ topic, nodes }: PublishFormProps) {
   useEffect(() => body.current?.focus(), []);
   const publish = async (): Promise<void> => {
     const startedMs = performance.now();
-    const { publish: result } = await ask(publishSchema, publishMutation, { topic, body: body.current?.value ?? '' });
+    const { publish: result } = await ask('publish', { topic, body: body.current?.value ?? '' });
     follow(result.message.id);
     setSent({ id: result.message.id, tookMs: performance.now() - startedMs });
   };

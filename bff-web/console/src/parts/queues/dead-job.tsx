@@ -1,8 +1,7 @@
-import { documents } from '@grapevine/client/documents.ts';
 import { deadLetterHeaders, deadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { useEffect, useState } from 'preact/hooks';
-import { type Message, pageSchema } from '../../api/messages.ts';
-import { jobSchema } from '../../api/queues.ts';
+import type { Message } from '../../api/messages.ts';
+import { previousCursor } from '../../api/page-info.ts';
 import { usePolledQuery } from '../../api/use-query.ts';
 import { links } from '../../route.ts';
 import { ActionOutcome } from '../action-outcome.tsx';
@@ -23,9 +22,9 @@ export function DeadJob({ group, id }: DeadJobProps) {
   const [cursors, setCursors] = useState<readonly string[]>([]);
   const filter = { headers: { [deadLetterHeaders.id]: id } };
   const search = { topic: deadLetterTopic(group), filter, last: 1, before: cursors.at(-1) };
-  const { data, problem } = usePolledQuery(pageSchema, documents.filteredPage, search);
+  const { data, problem } = usePolledQuery('filteredPage', search);
   const letter = data?.messages.edges[0]?.node;
-  const next = letter === undefined && cursors.length < maxPages ? data?.messages.pageInfo.next : undefined;
+  const next = letter === undefined && cursors.length < maxPages ? previousCursor(data?.messages.pageInfo) : undefined;
   useEffect(() => {
     if (next !== undefined) setCursors([...cursors, next]);
   }, [next]);
@@ -40,7 +39,7 @@ export function DeadJob({ group, id }: DeadJobProps) {
 
 function Letter({ group, id, letter }: DeadJobProps & { readonly letter: Message }) {
   // A dead letter is a job of the group that has the name of its topic, until it is redriven or discarded.
-  const { data, problem, again } = usePolledQuery(jobSchema, documents.job, { group: letter.topic, id: letter.id });
+  const { data, problem, again } = usePolledQuery('job', { group: letter.topic, id: letter.id });
   const [outcome, setOutcome] = useState('');
   const isOpen = data?.job.state === 'waiting' || data?.job.state === 'running';
   const show = (text: string): void => {

@@ -1,14 +1,8 @@
 import { useRef, useState } from 'preact/hooks';
 import { ask } from '../../api/graphql.ts';
+import { nextCursor } from '../../api/page-info.ts';
 import { useMay } from '../../api/permissions.ts';
-import {
-  type DeadLetter,
-  deadLettersQuery,
-  deadLettersSchema,
-  type QueueGroup,
-  redriveMutation,
-  redriveSchema,
-} from '../../api/queues.ts';
+import type { DeadLetter, QueueGroup } from '../../api/queues.ts';
 import { usePages } from '../../api/use-pages.ts';
 import { usePolledQuery } from '../../api/use-query.ts';
 import { count, counted, dateAndTime, excerpt, printable, shortId } from '../../format.ts';
@@ -31,7 +25,7 @@ interface DeadLettersProps {
 export function DeadLetters({ group: { name: group, topics, deadLetters: total }, onChange }: DeadLettersProps) {
   const may = useMay();
   const pages = usePages('dead letters');
-  const { data, problem, again } = usePolledQuery(deadLettersSchema, deadLettersQuery, { group, after: pages.cursor });
+  const { data, problem, again } = usePolledQuery('deadLetters', { group, after: pages.cursor });
   const [outcome, setOutcome] = useState('');
   const [isAsking, setAsking] = useState(false);
   const redriven = useRef('');
@@ -64,7 +58,12 @@ export function DeadLetters({ group: { name: group, topics, deadLetters: total }
           keyOf={({ id }) => id}
         />
       )}
-      <Pager pages={pages} next={data?.deadLetters.pageInfo.next} back="Previous letters" forward="Next letters" />
+      <Pager
+        pages={pages}
+        next={nextCursor(data?.deadLetters.pageInfo)}
+        back="Previous letters"
+        forward="Next letters"
+      />
       {letters.length > 0 && mayRedrive(may, group, topics) && (
         <div class="actions">
           <button type="button" onClick={() => setAsking(true)}>
@@ -122,7 +121,7 @@ async function redriveAll(group: string, total: number, stop: AbortSignal): Prom
   const refused = new Map<string, string>();
   let redriven = 0;
   for (;;) {
-    const { redriveDeadLetters: step } = await ask(redriveSchema, redriveMutation, { group });
+    const { redriveDeadLetters: step } = await ask('redrive', { group });
     redriven += step.redriven;
     const news = step.refused.filter(({ id }) => !refused.has(id));
     for (const { id, detail } of news) refused.set(id, detail);

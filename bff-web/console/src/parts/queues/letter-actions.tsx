@@ -1,7 +1,6 @@
 import { deadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { ask } from '../../api/graphql.ts';
 import { type May, useMay } from '../../api/permissions.ts';
-import { discardMutation, discardSchema, redriveOneMutation, redriveOneSchema } from '../../api/queues.ts';
 import { shortId } from '../../format.ts';
 import { ConfirmedAction } from '../confirmed-action.tsx';
 
@@ -37,7 +36,7 @@ export function LetterActions({ group, id, jobId, topic, onDone }: LetterActions
           title="Redrive this dead letter?"
           action="Redrive"
           busy="Redriving…"
-          run={async () => void (await ask(redriveOneSchema, redriveOneMutation, { group, id }))}
+          run={async () => void (await ask('redriveOne', { group, id }))}
           onDone={() => onDone(`Redrove ${job} as a new job.`)}
         >
           <p>It is published to its topic once more, with you as the author. Other groups skip it.</p>
@@ -51,7 +50,7 @@ export function LetterActions({ group, id, jobId, topic, onDone }: LetterActions
           action="Discard"
           busy="Discarding…"
           isDangerous
-          run={async () => void (await ask(discardSchema, discardMutation, { group, id }))}
+          run={async () => void (await ask('discard', { group, id }))}
           onDone={() => onDone(`Discarded ${job}.`)}
         >
           <p>

@@ -1,5 +1,6 @@
 import { needsAttention } from '../../api/group-state.ts';
-import { groupsQuery, groupsSchema, type QueueGroup } from '../../api/queues.ts';
+import { nextCursor } from '../../api/page-info.ts';
+import type { QueueGroup } from '../../api/queues.ts';
 import { usePolledQuery } from '../../api/use-query.ts';
 import { counted, printable } from '../../format.ts';
 import { links } from '../../route.ts';
@@ -10,7 +11,7 @@ const shownGroups = 5;
 
 /** The work queues on the overview: their totals, and the groups that need attention or have the most jobs. */
 export function QueueSummary() {
-  const { data, problem } = usePolledQuery(groupsSchema, groupsQuery);
+  const { data, problem } = usePolledQuery('groups', {});
   const groups = data?.queueGroups.nodes ?? [];
   const urgent = groups.toSorted((a, b) => Number(needsAttention(b)) - Number(needsAttention(a)) || b.depth - a.depth);
   const total = (field: keyof Pick<QueueGroup, 'depth' | 'deadLetters'>): number =>
@@ -24,7 +25,7 @@ export function QueueSummary() {
         <>
           <p class="note">
             {counted(total('depth'), 'unsettled job')} and {counted(total('deadLetters'), 'dead letter')} in{' '}
-            {data?.queueGroups.pageInfo.next !== undefined && 'the first '}
+            {nextCursor(data?.queueGroups.pageInfo) !== undefined && 'the first '}
             <a href={links.queues}>{counted(groups.length, 'group')}</a>.
           </p>
           <GroupTable groups={urgent.slice(0, shownGroups)} />

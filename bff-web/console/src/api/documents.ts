@@ -1,0 +1,87 @@
+import { documents as library, placedDocuments } from '@grapevine/client/documents.ts';
+import { nodeSpaceFields } from '@grapevine/shared/contracts/cluster/node-space.ts';
+
+const headFields = 'origin size root hlc publicKey signature';
+const side = `id root path head { ${headFields} }`;
+const groupFields = `name topics filter { key author headers } ordered maxAttempts maxInFlight rateLimit { jobs perMs } maxDepth paused owner
+  orderAcrossAuthors depth oldestAt inFlight activity { waitingWorkers idleMs doneLastMinute } retrying deadLetters`;
+
+/** The console's GraphQL documents. After a change, `node test/console-types/main.ts` updates their types. */
+export const documents = {
+  clusterChanged: `subscription Cluster { clusterChanged {
+    consistency { verdict pairs { a b state by } }
+    nodes {
+      name origin state reachable root messages startedAt protocol version commit trouble http udp forks quarantined mendedViews
+      catchUp { from entries of bytesPerSecond }
+    }
+  } }`,
+  scopes: 'query Scopes { cluster { callerScopes } }',
+  figures: `query Figures($since: DateTime) { cluster { figures(since: $since) {
+    at verdict publishedPerSecond convergenceMs convergenceHighMs gossipBytesPerSecond duplicateShare pullsPerSecond
+    deliveredJobsPerSecond failedJobsPerSecond unsettledJobs nodes { name memoryBytes databaseBytes diskFreeBytes diskBytes }
+    gateway {
+      requests { route status perSecond } p50Ms p90Ms p99Ms breakers { upstream target state }
+      connections limitedPerSecond shedPerSecond cacheHitShare
+    }
+  } services { kind name url version commit available connections subscribers certificates { option expiresAt } } } }`,
+  space: `query Space { cluster { nodes { name ${nodeSpaceFields} } } }`,
+  heads: `query Heads { cluster { nodes { name heads { ${headFields} } } } }`,
+  comparison: `query Compare($a: ID!, $b: ID!) { cluster {
+    compare(a: $a, b: $b) { verdict behindBy aheadBy origins { origin state sizeA sizeB by fork { seq a b } } }
+    nodes { name forkEvidence { origin seq size own { ${side} } other { ${side} } peer foundAt endedAt } }
+  } }`,
+  statement: `query Statement($node: String!, $nonce: String!) { nodeStatement(node: $node, nonce: $nonce) {
+    node origin root publicKey signature members { name origin }
+  } }`,
+  repair: `mutation Repair($node: ID!, $adopt: ID, $origin: ID, $dryRun: Boolean) {
+    repair(node: $node, adopt: $adopt, origin: $origin, dryRun: $dryRun) {
+      complete dryRun
+      origins { origin state left { firstSeq endSeq damage why } setAside { folder firstSeq endSeq messages { seq id topic author } } }
+    }
+  }`,
+
+  topics: `query Topics($pattern: String, $after: String) { topics(first: 50, pattern: $pattern, after: $after) {
+    edges { node { name count lastMessageAt } } pageInfo { hasNextPage endCursor }
+  } }`,
+  page: placedDocuments().page,
+  filteredPage: library.filteredPage,
+  message: library.placedMessage,
+  messageAdded: placedDocuments().messageAdded,
+  messageSeen: 'subscription Seen($topic: String!) { messageSeen(topic: $topic) { node id atMs } }',
+  publish: `mutation Publish($topic: String!, $body: String!) {
+    publish(input: { topic: $topic, body: $body, contentType: "text/plain" }) { heldBy message { id } }
+  }`,
+  erase: library.erase,
+  schemas: 'query Schemas { messageSchemas { pattern version author createdAt schema } }',
+
+  groups: `query Groups($after: String) { queueGroups(first: 100, after: $after, askOwners: true) {
+    nodes { ${groupFields} } pageInfo { hasNextPage endCursor }
+  } }`,
+  groupState: `query Group($group: String!, $after: String) {
+    unsettledMessages(group: $group, first: 10, after: $after) {
+      group { ${groupFields} activity { workers { principal waiting idleMs doneLastMinute failedLastMinute } } }
+      nodes { id topic key body publishedAt attempts why until reason behind }
+      pageInfo { hasNextPage endCursor }
+    }
+  }`,
+  pause: `mutation Pause($group: String!, $paused: Boolean!) {
+    defineQueueGroup(name: $group, paused: $paused) { paused }
+  }`,
+  removeGroup: 'mutation Remove($group: String!) { removeQueueGroup(name: $group) }',
+  job: library.job,
+  cancelJob: library.cancelJob,
+  deadLetters: `query DeadLetters($group: String!, $after: String) {
+    deadLetters(group: $group, first: 10, after: $after) {
+      nodes { id originalId topic reason attempts failedAt body } pageInfo { hasNextPage endCursor }
+    }
+  }`,
+  redrive: `mutation Redrive($group: String!) {
+    redriveDeadLetters(group: $group) { redriven refused { id detail } remaining }
+  }`,
+  redriveOne: 'mutation RedriveOne($group: String!, $id: ID!) { redriveDeadLetter(group: $group, id: $id) }',
+  discard: 'mutation Discard($group: String!, $id: ID!) { discardDeadLetter(group: $group, id: $id) }',
+
+  limited: '{ limitedPrincipals { principal limit refusals } }',
+  revocations: library.revocations,
+  revoke: library.revoke,
+};
