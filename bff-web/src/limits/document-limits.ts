@@ -1,15 +1,17 @@
 import type { BffWebConfig } from '@grapevine/shared/config/schema.ts';
 import {
+  type ASTVisitor,
   type DocumentNode,
   type FragmentDefinitionNode,
   GraphQLError,
   Kind,
+  type NameNode,
   NoSchemaIntrospectionCustomRule,
   type SelectionSetNode,
+  type ValidationContext,
   type ValidationRule,
   visit,
 } from 'graphql';
-import { noPrototypeNames } from './prototype-names.ts';
 
 export type DocumentLimits = Pick<BffWebConfig, 'mode' | 'maxDepth' | 'maxAliases'>;
 
@@ -32,6 +34,22 @@ export function limitRules(limits: DocumentLimits): readonly ValidationRule[] {
   ];
   if (limits.mode === 'production') rules.push(NoSchemaIntrospectionCustomRule);
   return rules;
+}
+
+/**
+ * A validation rule that rejects aliases and variables with the name `__proto__`. Results and variables are objects, in
+ * which this name sets the prototype, so executors would lose the value. GraphQL reserves names with two leading
+ * underscores anyway.
+ */
+function noPrototypeNames(context: ValidationContext): ASTVisitor {
+  const check = (name: NameNode | undefined): void => {
+    if (name?.value !== '__proto__') return;
+    context.reportError(new GraphQLError('Expected another name than __proto__.', { nodes: name }));
+  };
+  return {
+    Field: ({ alias }) => check(alias),
+    VariableDefinition: ({ variable }) => check(variable.name),
+  };
 }
 
 function atMost(what: string, limit: number, measure: (document: DocumentNode) => number): ValidationRule {
