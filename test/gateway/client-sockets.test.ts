@@ -3,6 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { connect } from 'node:net';
 import { describe, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { sendRaw, statuses } from '@grapevine/gateway/testing/raw-connection.ts';
@@ -20,7 +21,7 @@ const maxMessageBytes = 1_000_000;
 async function start(t, { offersLinks = true, takesLinks = true } = {}) {
   const gateway = await startRunningGateway({ healthCheck: { intervalMs: 100, timeoutMs: 60_000 } }, 'dispatch');
   t.after(() => gateway.stop());
-  const bff = { served: [], links: [], refuses: false, offersInTunnels: false };
+  const bff = { served: [], links: [], refuses: false, offersInTunnels: false, onServed: () => {} };
   const serve = (socket, headers) => {
     const { subject } = gateway.identities.verify(headers[identityHeader]);
     const served = { socket, subject, messages: [], drains: 0, closes: 0 };
@@ -30,6 +31,7 @@ async function start(t, { offersLinks = true, takesLinks = true } = {}) {
       onClose: () => served.closes++,
     });
     bff.served.push(served);
+    bff.onServed(served);
   };
   gateway.web.respondWith((_request, response) => {
     response.writeHead(200, offersLinks ? { [linkHeader]: maxMessageBytes } : {}).end();
@@ -46,7 +48,7 @@ async function start(t, { offersLinks = true, takesLinks = true } = {}) {
         if (bff.refuses) throw new Error('refused');
         serve(accept(headers['sec-websocket-protocol']), headers);
       });
-      bff.links.push({ link, connection });
+      bff.links.push({ link, connection, webSocket });
     });
   });
   // A check begins only after the previous one has ended.
@@ -85,6 +87,21 @@ async function roundTrip(client) {
   await once(client, 'message');
   client.send('yes');
   await until(() => messages.length > count);
+}
+
+/** Returns a request for a WebSocket. `headers` replace or add to those of a valid one. */
+function handshake(token, headers) {
+  const all = {
+    Host: 'a',
+    Connection: 'Upgrade',
+    Upgrade: 'websocket',
+    'Sec-WebSocket-Version': 13,
+    'Sec-WebSocket-Key': 'dGhlIHNhbXBsZSBub25jZQ==',
+    'Sec-WebSocket-Protocol': `chat, bearer.${token}`,
+    ...headers,
+  };
+  const lines = Object.entries(all).map(([name, value]) => `${name}: ${value}\r\n`);
+  return `GET /web/graphql HTTP/1.1\r\n${lines.join('')}\r\n`;
 }
 
 for (const [way, offersLinks] of [
@@ -182,6 +199,20 @@ for (const [way, offersLinks] of [
       await assert.rejects(open(), /Unexpected server response: 403/);
     });
 
+    test("gets the gateway's headers and the supported versions with the 400 for another version", async (t) => {
+      const { gateway } = await start(t, { offersLinks });
+      const { text } = await sendRaw(gateway.port, handshake(await gateway.token(), { 'Sec-WebSocket-Version': 12 }));
+      assert.deepEqual(statuses(text), [400]);
+      assert.match(text, /^sec-websocket-version: 13, 8\r$/im);
+      assert.match(text, /^x-request-id: /im);
+    });
+
+    test('may offer a token that is no valid name of a subprotocol', async (t) => {
+      const { gateway } = await start(t, { offersLinks });
+      const { text } = await sendRaw(gateway.port, handshake(`${await gateway.token()}==`), { responses: 1 });
+      assert.deepEqual(statuses(text), [101]);
+    });
+
     test('is closed with 1001 when the gateway stops', async (t) => {
       const { gateway, open } = await start(t, { offersLinks });
       const client = await open();
@@ -201,6 +232,16 @@ test('what many clients get crosses their link once', async (t) => {
   for (const [i, { served }] of clients.entries()) served.socket.send(`${i} `, 'x'.repeat(10_000), '');
   await until(() => clients.every(({ received }) => received.length === 1));
   assert.ok(connection.bytesWritten - before < 11_000, `${connection.bytesWritten - before} bytes`);
+});
+
+test('a handshake with a body is tunnelled, because the body would be read as frames too', async (t) => {
+  const { gateway, bff } = await start(t);
+  const connection = connect(gateway.port, '127.0.0.1');
+  t.after(() => connection.destroy());
+  connection.on('error', () => {});
+  connection.write(`${handshake(await gateway.token(), { 'Content-Length': 100_000 })}abc`);
+  await until(() => bff.served.length === 1);
+  assert.equal(bff.links.length, 0);
 });
 
 test('clients lose their connections with the link, and the next one gets a new link', async (t) => {

@@ -1,4 +1,6 @@
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { WebSocketServer } from 'ws';
+import { withoutBearer } from '../auth/bearer-subprotocol.ts';
 import { Http1Request } from '../edge/http1-exchange.ts';
 import type { EdgeRequest, EdgeResponse } from '../request-context.ts';
 import type { LinkedSocket } from './linked-socket.ts';
@@ -11,7 +13,7 @@ const closeMs = 2_000;
 const noBytes = Buffer.alloc(0);
 
 /**
- * Completes the handshake of a client whose socket a BFF has accepted, or responds with 400 to an invalid one.
+ * Completes the handshake of a client whose socket a BFF has accepted, or throws `BAD_REQUEST` for an invalid one.
  * `headers` are added to the response, as alternating names and values.
  */
 export function acceptClient(
@@ -34,14 +36,20 @@ export function acceptClient(
   server.on('headers', (lines) => {
     for (let at = 0; at < headers.length; at += 2) lines.push(`${headers[at]}: ${headers[at + 1]}`);
   });
-  let status = 400;
-  server.handleUpgrade(request, request.socket, noBytes, (webSocket) => {
-    status = 101;
-    socket.attach(webSocket, request.socket);
+  // `ws` would respond without the gateway's headers. It reports this before `handleUpgrade` returns.
+  server.on('wsClientError', ({ message }) => {
+    request.context.setResponseHeader('sec-websocket-version', '13, 8');
+    throw new GrapevineError('BAD_REQUEST', `${message}.`);
   });
-  // For the access log and the metrics. `ws` has written the response, and this one is never sent.
-  response.writeHead(status, []);
-  if (status === 101) request.context.beginStream(endOf(socket));
+  // `ws` would reject a token with characters that the name of a subprotocol may not have, such as `=`.
+  request.headers['sec-websocket-protocol'] = withoutBearer(request.headers['sec-websocket-protocol']);
+  // The function is not called if the client has disconnected.
+  server.handleUpgrade(request, request.socket, noBytes, (webSocket) => {
+    socket.attach(webSocket, request.socket);
+    // For the access log and the metrics. `ws` has written the response, and this one is never sent.
+    response.writeHead(101, []);
+    request.context.beginStream(endOf(socket));
+  });
 }
 
 /** Apart from `acceptClient`, so that the function does not keep the server and the headers in memory. */

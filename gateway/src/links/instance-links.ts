@@ -49,13 +49,16 @@ export class InstanceLinks implements LinkOwner {
     this.#maxMessageBytes = Number(headers[linkHeader]) || undefined;
   }
 
-  /** Asks the BFF for a socket. Returns undefined if it takes no links. */
+  /**
+   * Asks the BFF for a socket. Returns undefined if it takes no links, or if the request has a body: the rest of that
+   * would be read as frames too.
+   */
   open(
-    { path, headers: lines }: HttpRequestOptions,
+    { path, headers: lines, body }: HttpRequestOptions,
     outcomes: Pick<SocketRequest, 'onAccepted' | 'onDeclined'>,
   ): LinkedSocket | undefined {
     const maxMessageBytes = this.#maxMessageBytes;
-    if (maxMessageBytes === undefined) return undefined;
+    if (maxMessageBytes === undefined || body !== undefined) return undefined;
     const headers: Record<string, string> = {};
     for (let at = 0; at < lines.length; at += 2) {
       const [name = '', value = ''] = [lines[at], lines[at + 1]];
