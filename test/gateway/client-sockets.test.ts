@@ -213,6 +213,32 @@ for (const [way, offersLinks] of [
       assert.deepEqual(statuses(text), [101]);
     });
 
+    test('gets a pong for a ping that it sent while it was behind', async (t) => {
+      const { open } = await start(t, { offersLinks });
+      const [slow, other] = [await open(), await open()];
+      const pongs = [];
+      slow.on('pong', (data) => pongs.push(String(data)));
+      slow.pause();
+      await fill(slow, other);
+      slow.ping('here');
+      slow.send('after the ping');
+      await until(() => slow.served.messages.length === 1);
+      slow.resume();
+      await until('the pong arrives', () => pongs.includes('here'));
+    });
+
+    test('gets what was sent as soon as it was opened', async (t) => {
+      const { bff, open } = await start(t, { offersLinks });
+      const first = await open();
+      // The link then already has a command with the same text when it accepts the next socket.
+      bff.links[0]?.webSocket.prependOnceListener('message', () => first.served.socket.send('', 'welcome', ''));
+      bff.onServed = ({ socket }) => socket.send('', 'welcome', '');
+      const second = await open();
+      second.served.socket.send('', 'next', '');
+      await until(() => second.received.includes('next'));
+      assert.deepEqual(second.received, ['welcome', 'next']);
+    });
+
     test('is closed with 1001 when the gateway stops', async (t) => {
       const { gateway, open } = await start(t, { offersLinks });
       const client = await open();
@@ -232,6 +258,22 @@ test('what many clients get crosses their link once', async (t) => {
   for (const [i, { served }] of clients.entries()) served.socket.send(`${i} `, 'x'.repeat(10_000), '');
   await until(() => clients.every(({ received }) => received.length === 1));
   assert.ok(connection.bytesWritten - before < 11_000, `${connection.bytesWritten - before} bytes`);
+});
+
+test('the gateway keeps one copy of a large message, although each receiver has another prefix', async (t) => {
+  const { open } = await start(t);
+  const [other, clients] = [await open(), []];
+  for (let i = 0; i < 20; i++) clients.push(await open());
+  const shared = `\u{1F347}${'x'.repeat(6_000_000)}`;
+  for (const client of clients) client.pause();
+  const before = process.memoryUsage().arrayBuffers;
+  for (const [i, { served }] of clients.entries()) served.socket.send(`${i} `, shared, '}');
+  await roundTrip(other);
+  const grown = process.memoryUsage().arrayBuffers - before;
+  assert.ok(grown < 10 * shared.length, `${grown} bytes`);
+  clients[7].resume();
+  await until(() => clients[7].received.length === 1);
+  assert.ok(clients[7].received[0] === `7 ${shared}}`);
 });
 
 test('a handshake with a body is tunnelled, because the body would be read as frames too', async (t) => {

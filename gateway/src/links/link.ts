@@ -5,6 +5,12 @@ import { Heartbeat } from '@grapevine/shared/web-sockets/heartbeat.ts';
 import type { WebSocket } from 'ws';
 import { LinkedSocket, type SocketCarrier, type SocketRequest } from './linked-socket.ts';
 
+/**
+ * Characters from which a shared text is a fragment of its own (RFC 6455 section 5.4), and is not copied behind each
+ * prefix. A message of 1 MiB to 1,000 sockets would otherwise take 1 GiB.
+ */
+const fragmentCharacters = 64 * 1024;
+
 /** What a link tells its instance. */
 export interface LinkOwner {
   readonly clock: Clock;
@@ -117,8 +123,10 @@ export class Link implements SocketCarrier {
   /** All messages of a batch for one socket need only one write. */
   #send([, shared, suffix, ids, prefixes]: Extract<BffCommand, { 0: 'send' }>, corked: LinkedSocket[]): void {
     // Most clients number their subscriptions, so a few prefixes are shared by many.
-    const encoded = new Map<string, Buffer>();
-    const encode = (prefix: string): Buffer => Buffer.from(prefix + shared + suffix);
+    const encoded = new Map<string, Buffer[]>();
+    const rest = shared.length < fragmentCharacters ? undefined : Buffer.from(shared + suffix);
+    const encode = (prefix: string): Buffer[] =>
+      rest === undefined ? [Buffer.from(prefix + shared + suffix)] : [Buffer.from(prefix), rest];
     for (const [i, id] of ids.entries()) {
       const [socket, prefix = ''] = [this.#sockets.get(id), prefixes[i]];
       if (socket === undefined) continue;

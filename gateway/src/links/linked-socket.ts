@@ -32,7 +32,8 @@ interface Client {
   readonly connection: Duplex;
 }
 
-const asText = { binary: false };
+const lastFragment = { binary: false, fin: true };
+const earlierFragment = { binary: false, fin: false };
 
 /** One client's WebSocket on a link: first as a request to the BFF, and after `attach` with the client's connection. */
 export class LinkedSocket implements OutgoingRequest {
@@ -44,6 +45,8 @@ export class LinkedSocket implements OutgoingRequest {
   /** Undefined once the BFF has responded. */
   #request: SocketRequest | undefined;
   #client: Client | undefined;
+  /** The fragments of the messages that arrived before the client was attached: at most a window. */
+  #early: (readonly Buffer[])[] | undefined;
   /** Set once it has ended: what that means for the client, which may be attached later. */
   #ending: ((client: Client) => void) | undefined;
   /** What the BFF has not confirmed yet, and what this side has not. */
@@ -66,6 +69,8 @@ export class LinkedSocket implements OutgoingRequest {
   attach(webSocket: WebSocket, connection: Duplex): void {
     this.#client = { webSocket, connection };
     webSocket.on('error', ignore);
+    for (const fragments of this.#early ?? []) write(webSocket, fragments);
+    this.#early = undefined;
     if (this.#ending !== undefined) {
       this.#ending(this.#client);
       return;
@@ -76,13 +81,20 @@ export class LinkedSocket implements OutgoingRequest {
     const countFrame = (): void => {
       if (!budget.take()) this.end(tryAgainLater, `Expected ${messagesPerSecond} messages a second.`);
     };
+    let unanswered: Buffer | undefined;
     webSocket.on('pong', countFrame).on('ping', (data) => {
       countFrame();
-      // Responses to a client that reads nothing would pile up.
-      if (!connection.writableNeedDrain) webSocket.pong(data);
+      // Responses to a client that reads nothing would pile up. The latest is enough (RFC 6455 section 5.5.3).
+      if (connection.writableNeedDrain) unanswered = data;
+      else webSocket.pong(data);
     });
     webSocket.on('message', (data) => this.#forward(String(data)));
-    connection.on('drain', () => this.#confirmIfRead());
+    connection.on('drain', () => {
+      if (unanswered !== undefined) webSocket.pong(unanswered);
+      unanswered = undefined;
+      this.#confirmIfRead();
+    });
+    this.#confirmIfRead();
   }
 
   /** The client has gone. */
@@ -139,8 +151,9 @@ export class LinkedSocket implements OutgoingRequest {
   }
 
   /** Sends a text message of so many characters to the client. */
-  send(message: Buffer, characters: number): void {
-    this.#client?.webSocket.send(message, asText);
+  send(fragments: readonly Buffer[], characters: number): void {
+    if (this.#client === undefined) this.#early = [...(this.#early ?? []), fragments];
+    else write(this.#client.webSocket, fragments);
     this.#receivedSize += sizeInWindow(characters);
   }
 
@@ -158,7 +171,7 @@ export class LinkedSocket implements OutgoingRequest {
   }
 
   #confirmIfRead(): void {
-    if (this.#receivedSize < confirmedSize || this.#client?.connection.writableNeedDrain) return;
+    if (this.#receivedSize < confirmedSize || this.#client?.connection.writableNeedDrain !== false) return;
     this.#link.command(['read', this.#id, this.#receivedSize]);
     this.#receivedSize = 0;
   }
@@ -173,6 +186,11 @@ export class LinkedSocket implements OutgoingRequest {
     this.#link.forget(this.#id);
     if (this.#client !== undefined) ending(this.#client);
   }
+}
+
+function write(webSocket: WebSocket, fragments: readonly Buffer[]): void {
+  let left = fragments.length;
+  for (const fragment of fragments) webSocket.send(fragment, --left === 0 ? lastFragment : earlierFragment);
 }
 
 /** A connection closes by itself after an error; after invalid frames, with the right code. */
