@@ -8,7 +8,7 @@ import { describe, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { sendRaw, statuses } from '@grapevine/gateway/testing/raw-connection.ts';
 import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
-import { linkHeader, linkPath } from '@grapevine/shared/contracts/edge/link.ts';
+import { linkHeader, linkPath, windowSize } from '@grapevine/shared/contracts/edge/link.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { WebSocket, WebSocketServer } from 'ws';
 import { DirectSocket } from '../../bff-web/src/subscriptions/direct-socket.ts';
@@ -258,6 +258,49 @@ test('what many clients get crosses their link once', async (t) => {
   for (const [i, { served }] of clients.entries()) served.socket.send(`${i} `, 'x'.repeat(10_000), '');
   await until(() => clients.every(({ received }) => received.length === 1));
   assert.ok(connection.bytesWritten - before < 11_000, `${connection.bytesWritten - before} bytes`);
+});
+
+test('what is sent to a full socket stays in the BFF until the client reads', async (t) => {
+  const { bff, open } = await start(t);
+  const [slow, other] = [await open(), await open()];
+  const [{ connection }] = bff.links;
+  slow.pause();
+  const filled = await fill(slow, other);
+  const [before, { drains }] = [connection.bytesWritten, slow.served];
+  // Each subscription of a socket sends one result before it waits.
+  for (let i = 1; i <= 100; i++) slow.served.socket.send(`${filled + i} `, `${'x'.repeat(100_000)}${i}`, '');
+  await roundTrip(other);
+  assert.ok(connection.bytesWritten - before < 10 * windowSize, `${connection.bytesWritten - before} bytes`);
+  slow.resume();
+  await until(() => slow.received.length === filled + 100 && slow.served.drains > drains);
+  assert.ok(slow.received.every((text, i) => text.startsWith(`${i + 1} x`)));
+});
+
+test('a close frame does not wait for messages beyond the window, and none is skipped before it', async (t) => {
+  const { open } = await start(t);
+  const client = await open();
+  for (let i = 0; i < 10; i++) client.served.socket.send(`${i}`, 'x'.repeat(windowSize / 2), '');
+  client.served.socket.send('', 'short', '');
+  client.served.socket.close(4400, 'Invalid');
+  assert.deepEqual(
+    [await client.closed, client.received.map((text) => text[0])],
+    [
+      [4400, 'Invalid'],
+      ['0', '1'],
+    ],
+  );
+});
+
+test('long prefixes do not make one message of a link grow with the number of receivers', async (t) => {
+  const { bff, open } = await start(t);
+  const clients = [];
+  for (let i = 0; i < 20; i++) clients.push(await open());
+  const sent = t.mock.method(bff.links[0].webSocket, 'send');
+  for (const { served } of clients) for (let i = 0; i < 40; i++) served.socket.send(`${i}`.padEnd(6_000), 'short', '');
+  await until(() => clients.every(({ received }) => received.length === 40));
+  const longest = Math.max(...sent.mock.calls.map((call) => call.arguments[0].length));
+  assert.ok(longest < 1_100_000, `${longest} characters`);
+  assert.ok(clients.every(({ received }) => received.every((text, i) => text === `${`${i}`.padEnd(6_000)}short`)));
 });
 
 test('the gateway keeps one copy of a large message, although each receiver has another prefix', async (t) => {

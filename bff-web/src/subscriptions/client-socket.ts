@@ -18,7 +18,10 @@ export interface ClientSocket {
    * once. Returns false if the client has to read before it gets more; the message is sent anyway.
    */
   send(prefix: string, shared: string, suffix: string): boolean;
-  /** Sends a close frame after the earlier messages. No further message arrives. */
+  /**
+   * Sends a close frame after the earlier messages; those that were sent to a full socket may be left out, from one of
+   * them onwards. No further message arrives.
+   */
   close(code: number, reason: string): void;
   /** Closes the connection without waiting for the client. */
   terminate(): void;

@@ -6,7 +6,7 @@ import {
   sizeInWindow,
   windowSize,
 } from '@grapevine/shared/contracts/edge/link.ts';
-import { CommandBatch } from '@grapevine/shared/web-sockets/command-batch.ts';
+import { CommandBatch, maxBatchCharacters } from '@grapevine/shared/web-sockets/command-batch.ts';
 import type { WebSocket } from 'ws';
 import type { ClientSocket, SocketListener } from './client-socket.ts';
 
@@ -27,12 +27,15 @@ export class GatewayLink {
   readonly #sockets = new Map<number, LinkedSocket>();
   /** By its shared text, the number of the latest command `send`. Only for the current turn of the event loop. */
   readonly #sends = new Map<string, number>();
+  /** The length of all waiting prefixes. Counted apart, so that a large text still crosses the link only once. */
+  #prefixCharacters = 0;
 
   constructor(webSocket: WebSocket, open: OpenSocket) {
     this.#webSocket = webSocket;
     this.#open = open;
     this.#batch = new CommandBatch((json) => {
       this.#sends.clear();
+      this.#prefixCharacters = 0;
       webSocket.send(json);
     });
     webSocket.on('message', (data) => this.#receive(String(data)));
@@ -61,6 +64,8 @@ export class GatewayLink {
    * number. `previous` is that of the socket's previous message, which this one must not overtake.
    */
   send(id: number, previous: number, prefix: string, shared: string, suffix: string): number {
+    if (this.#prefixCharacters >= maxBatchCharacters) this.#batch.flush();
+    this.#prefixCharacters += prefix.length;
     const number = this.#sends.get(shared) ?? -1;
     const waiting = number < previous ? undefined : this.#batch.unsent(number);
     if (waiting?.[0] === 'send' && waiting[2] === suffix) {
@@ -117,6 +122,11 @@ class LinkedSocket implements ClientSocket {
   #listener: SocketListener | undefined;
   /** The number of the command with its latest message. */
   #previous = 0;
+  /**
+   * Messages that wait for room in the window: each operation sends one before it waits. In the gateway, they would
+   * take the link's time, and memory that all routes need.
+   */
+  readonly #held: Parameters<ClientSocket['send']>[] = [];
   /** What the gateway has not confirmed yet, and what this side has not. */
   #sentSize = 0;
   #receivedSize = 0;
@@ -133,8 +143,8 @@ class LinkedSocket implements ClientSocket {
 
   send(prefix: string, shared: string, suffix: string): boolean {
     if (this.#listener === undefined) return true;
-    this.#previous = this.#link.send(this.#id, this.#previous, prefix, shared, suffix);
-    this.#sentSize += sizeInWindow(prefix.length + shared.length + suffix.length);
+    if (this.#sentSize < windowSize) this.#pass(prefix, shared, suffix);
+    else this.#held.push([prefix, shared, suffix]);
     return this.#sentSize < windowSize;
   }
 
@@ -159,6 +169,11 @@ class LinkedSocket implements ClientSocket {
 
   confirm(size: number): void {
     this.#sentSize -= size;
+    while (this.#sentSize < windowSize) {
+      const message = this.#held.shift();
+      if (message === undefined) break;
+      this.#pass(...message);
+    }
     if (this.#sentSize < windowSize) this.#listener?.onDrain();
   }
 
@@ -167,5 +182,10 @@ class LinkedSocket implements ClientSocket {
     this.#listener = undefined;
     this.#link.forget(this.#id);
     listener?.onClose();
+  }
+
+  #pass(prefix: string, shared: string, suffix: string): void {
+    this.#previous = this.#link.send(this.#id, this.#previous, prefix, shared, suffix);
+    this.#sentSize += sizeInWindow(prefix.length + shared.length + suffix.length);
   }
 }

@@ -1,5 +1,5 @@
 /** Characters of text after which a batch is sent without waiting, so that no side is long busy with one message. */
-const maxCharacters = 1024 * 1024;
+export const maxBatchCharacters = 1024 * 1024;
 
 /** Collects the commands of one turn of the event loop, so that they need only one write to their link. */
 export class CommandBatch<Command> {
@@ -14,7 +14,7 @@ export class CommandBatch<Command> {
 
   /** Returns the command's number, which counts all commands of the link. `characters`: the text that it carries. */
   add(command: Command, characters = 0): number {
-    if (this.#characters >= maxCharacters) this.flush();
+    if (this.#characters >= maxBatchCharacters) this.flush();
     if (this.#commands.length === 0) setImmediate(() => this.flush());
     this.#characters += characters;
     return this.#sent + this.#commands.push(command) - 1;
