@@ -3,11 +3,12 @@
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { connect } from 'node:net';
 import { describe, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { sendRaw, statuses } from '@grapevine/gateway/testing/raw-connection.ts';
 import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
-import { linkHeader, linkPath } from '@grapevine/shared/contracts/edge/link.ts';
+import { linkHeader, linkPath, windowSize } from '@grapevine/shared/contracts/edge/link.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { WebSocket, WebSocketServer } from 'ws';
 import { DirectSocket } from '../../bff-web/src/subscriptions/direct-socket.ts';
@@ -20,7 +21,7 @@ const maxMessageBytes = 1_000_000;
 async function start(t, { offersLinks = true, takesLinks = true } = {}) {
   const gateway = await startRunningGateway({ healthCheck: { intervalMs: 100, timeoutMs: 60_000 } }, 'dispatch');
   t.after(() => gateway.stop());
-  const bff = { served: [], links: [], refuses: false, offersInTunnels: false };
+  const bff = { served: [], links: [], refuses: false, offersInTunnels: false, onServed: () => {} };
   const serve = (socket, headers) => {
     const { subject } = gateway.identities.verify(headers[identityHeader]);
     const served = { socket, subject, messages: [], drains: 0, closes: 0 };
@@ -30,6 +31,7 @@ async function start(t, { offersLinks = true, takesLinks = true } = {}) {
       onClose: () => served.closes++,
     });
     bff.served.push(served);
+    bff.onServed(served);
   };
   gateway.web.respondWith((_request, response) => {
     response.writeHead(200, offersLinks ? { [linkHeader]: maxMessageBytes } : {}).end();
@@ -46,7 +48,7 @@ async function start(t, { offersLinks = true, takesLinks = true } = {}) {
         if (bff.refuses) throw new Error('refused');
         serve(accept(headers['sec-websocket-protocol']), headers);
       });
-      bff.links.push({ link, connection });
+      bff.links.push({ link, connection, webSocket });
     });
   });
   // A check begins only after the previous one has ended.
@@ -85,6 +87,21 @@ async function roundTrip(client) {
   await once(client, 'message');
   client.send('yes');
   await until(() => messages.length > count);
+}
+
+/** Returns a request for a WebSocket. `headers` replace or add to those of a valid one. */
+function handshake(token, headers) {
+  const all = {
+    Host: 'a',
+    Connection: 'Upgrade',
+    Upgrade: 'websocket',
+    'Sec-WebSocket-Version': 13,
+    'Sec-WebSocket-Key': 'dGhlIHNhbXBsZSBub25jZQ==',
+    'Sec-WebSocket-Protocol': `chat, bearer.${token}`,
+    ...headers,
+  };
+  const lines = Object.entries(all).map(([name, value]) => `${name}: ${value}\r\n`);
+  return `GET /web/graphql HTTP/1.1\r\n${lines.join('')}\r\n`;
 }
 
 for (const [way, offersLinks] of [
@@ -182,6 +199,46 @@ for (const [way, offersLinks] of [
       await assert.rejects(open(), /Unexpected server response: 403/);
     });
 
+    test("gets the gateway's headers and the supported versions with the 400 for another version", async (t) => {
+      const { gateway } = await start(t, { offersLinks });
+      const { text } = await sendRaw(gateway.port, handshake(await gateway.token(), { 'Sec-WebSocket-Version': 12 }));
+      assert.deepEqual(statuses(text), [400]);
+      assert.match(text, /^sec-websocket-version: 13, 8\r$/im);
+      assert.match(text, /^x-request-id: /im);
+    });
+
+    test('may offer a token that is no valid name of a subprotocol', async (t) => {
+      const { gateway } = await start(t, { offersLinks });
+      const { text } = await sendRaw(gateway.port, handshake(`${await gateway.token()}==`), { responses: 1 });
+      assert.deepEqual(statuses(text), [101]);
+    });
+
+    test('gets a pong for a ping that it sent while it was behind', async (t) => {
+      const { open } = await start(t, { offersLinks });
+      const [slow, other] = [await open(), await open()];
+      const pongs = [];
+      slow.on('pong', (data) => pongs.push(String(data)));
+      slow.pause();
+      await fill(slow, other);
+      slow.ping('here');
+      slow.send('after the ping');
+      await until(() => slow.served.messages.length === 1);
+      slow.resume();
+      await until('the pong arrives', () => pongs.includes('here'));
+    });
+
+    test('gets what was sent as soon as it was opened', async (t) => {
+      const { bff, open } = await start(t, { offersLinks });
+      const first = await open();
+      // The link then already has a command with the same text when it accepts the next socket.
+      bff.links[0]?.webSocket.prependOnceListener('message', () => first.served.socket.send('', 'welcome', ''));
+      bff.onServed = ({ socket }) => socket.send('', 'welcome', '');
+      const second = await open();
+      second.served.socket.send('', 'next', '');
+      await until(() => second.received.includes('next'));
+      assert.deepEqual(second.received, ['welcome', 'next']);
+    });
+
     test('is closed with 1001 when the gateway stops', async (t) => {
       const { gateway, open } = await start(t, { offersLinks });
       const client = await open();
@@ -201,6 +258,75 @@ test('what many clients get crosses their link once', async (t) => {
   for (const [i, { served }] of clients.entries()) served.socket.send(`${i} `, 'x'.repeat(10_000), '');
   await until(() => clients.every(({ received }) => received.length === 1));
   assert.ok(connection.bytesWritten - before < 11_000, `${connection.bytesWritten - before} bytes`);
+});
+
+test('what is sent to a full socket stays in the BFF until the client reads', async (t) => {
+  const { bff, open } = await start(t);
+  const [slow, other] = [await open(), await open()];
+  const [{ connection }] = bff.links;
+  slow.pause();
+  const filled = await fill(slow, other);
+  const [before, { drains }] = [connection.bytesWritten, slow.served];
+  // Each subscription of a socket sends one result before it waits.
+  for (let i = 1; i <= 100; i++) slow.served.socket.send(`${filled + i} `, `${'x'.repeat(100_000)}${i}`, '');
+  await roundTrip(other);
+  assert.ok(connection.bytesWritten - before < 10 * windowSize, `${connection.bytesWritten - before} bytes`);
+  slow.resume();
+  await until(() => slow.received.length === filled + 100 && slow.served.drains > drains);
+  assert.ok(slow.received.every((text, i) => text.startsWith(`${i + 1} x`)));
+});
+
+test('a close frame does not wait for messages beyond the window, and none is skipped before it', async (t) => {
+  const { open } = await start(t);
+  const client = await open();
+  for (let i = 0; i < 10; i++) client.served.socket.send(`${i}`, 'x'.repeat(windowSize / 2), '');
+  client.served.socket.send('', 'short', '');
+  client.served.socket.close(4400, 'Invalid');
+  assert.deepEqual(
+    [await client.closed, client.received.map((text) => text[0])],
+    [
+      [4400, 'Invalid'],
+      ['0', '1'],
+    ],
+  );
+});
+
+test('long prefixes do not make one message of a link grow with the number of receivers', async (t) => {
+  const { bff, open } = await start(t);
+  const clients = [];
+  for (let i = 0; i < 20; i++) clients.push(await open());
+  const sent = t.mock.method(bff.links[0].webSocket, 'send');
+  for (const { served } of clients) for (let i = 0; i < 40; i++) served.socket.send(`${i}`.padEnd(6_000), 'short', '');
+  await until(() => clients.every(({ received }) => received.length === 40));
+  const longest = Math.max(...sent.mock.calls.map((call) => call.arguments[0].length));
+  assert.ok(longest < 1_100_000, `${longest} characters`);
+  assert.ok(clients.every(({ received }) => received.every((text, i) => text === `${`${i}`.padEnd(6_000)}short`)));
+});
+
+test('the gateway keeps one copy of a large message, although each receiver has another prefix', async (t) => {
+  const { open } = await start(t);
+  const [other, clients] = [await open(), []];
+  for (let i = 0; i < 20; i++) clients.push(await open());
+  const shared = `\u{1F347}${'x'.repeat(6_000_000)}`;
+  for (const client of clients) client.pause();
+  const before = process.memoryUsage().arrayBuffers;
+  for (const [i, { served }] of clients.entries()) served.socket.send(`${i} `, shared, '}');
+  await roundTrip(other);
+  const grown = process.memoryUsage().arrayBuffers - before;
+  assert.ok(grown < 10 * shared.length, `${grown} bytes`);
+  clients[7].resume();
+  await until(() => clients[7].received.length === 1);
+  assert.ok(clients[7].received[0] === `7 ${shared}}`);
+});
+
+test('a handshake with a body is tunnelled, because the body would be read as frames too', async (t) => {
+  const { gateway, bff } = await start(t);
+  const connection = connect(gateway.port, '127.0.0.1');
+  t.after(() => connection.destroy());
+  connection.on('error', () => {});
+  connection.write(`${handshake(await gateway.token(), { 'Content-Length': 100_000 })}abc`);
+  await until(() => bff.served.length === 1);
+  assert.equal(bff.links.length, 0);
 });
 
 test('clients lose their connections with the link, and the next one gets a new link', async (t) => {
