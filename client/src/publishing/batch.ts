@@ -27,9 +27,9 @@ export class Batch {
   /** Calls that have not ended, oldest first. */
   readonly #open = new Set<Publish>();
   readonly #full = new FullTopics();
-  /** After this time, messages do not wait for a full queue any more. */
+  /** The latest time for sending a message again after `QUEUE_FULL`. If the wait for room would end later, it fails. */
   readonly #lastRetryMs = Date.now() + retryForMs;
-  /** The request in progress, or the wait for full queues. */
+  /** The request in progress, or the wait for room after `QUEUE_FULL`. */
   #current: { readonly publishes: readonly Publish[]; readonly stop: AbortController } | undefined;
 
   constructor(api: Api, path: string) {
@@ -65,7 +65,7 @@ export class Batch {
     }
   }
 
-  /** The oldest calls that do not wait for a full queue, as many as one request takes. */
+  /** The oldest calls that are not waiting for room after `QUEUE_FULL`, as many as one request takes. */
   #next(): Publish[] {
     const next: Publish[] = [];
     let characters = 0;
@@ -87,7 +87,7 @@ export class Batch {
 
   /**
    * Ends these calls, or throws an error that is not about their messages. Each attempt leaves out the calls that have
-   * ended or wait for a full queue.
+   * ended, or are waiting for room after `QUEUE_FULL`.
    */
   async #request(publishes: readonly Publish[]): Promise<void> {
     let sent = this.#stillOpen(publishes);
@@ -144,7 +144,7 @@ export class Batch {
       else this.#fail(publish, error);
     }
     for (const [publish, error] of full) this.#postpone(publish, error);
-    // Messages that wait for a full queue are left out of a retry, which must not be empty.
+    // Messages that wait for room after `QUEUE_FULL` are left out of a retry, which must not be empty.
     return this.#stillOpen(sent).length > 0 ? unfinished : undefined;
   }
 

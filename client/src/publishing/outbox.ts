@@ -69,11 +69,11 @@ export class Outbox {
   readonly #closed = new AbortController();
   readonly #full = new FullTopics();
   /**
-   * By key, the topics of the messages that were passed over for a full queue, so that they are not read for each
-   * request.
+   * The topics of the messages that were passed over because they wait for room after `QUEUE_FULL`, by their keys in
+   * the storage. This saves reading those messages for each request.
    */
   readonly #passed = new Map<string, string>();
-  /** Ends the wait for a full queue. */
+  /** Ends the wait for room after `QUEUE_FULL`. */
   #waiting: AbortController | undefined;
   #lastPlace = 0;
   /** Resolves when all calls of `publish` so far have ended. */
@@ -185,7 +185,7 @@ export class Outbox {
     this.#sending = undefined;
   }
 
-  /** If messages wait for a full queue, resolves when they can be sent again, or others have been stored. */
+  /** If messages wait for room after `QUEUE_FULL`, resolves when they can be sent again, or others have been stored. */
   async #awaitRoom(): Promise<void> {
     const { waitMs } = this.#full;
     if (waitMs === undefined) return this.#passed.clear();
@@ -249,7 +249,7 @@ export class Outbox {
     }
   }
 
-  /** The oldest messages that do not wait for a full queue, as many as one request takes. */
+  /** The oldest messages that are not waiting for room after `QUEUE_FULL`, as many as one request takes. */
   async #next(): Promise<readonly Stored[]> {
     const next: Stored[] = [];
     let characters = 0;

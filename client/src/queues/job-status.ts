@@ -54,7 +54,10 @@ export function statusFrom<Result, Progress>(
 /** What `result()` throws for a job that has ended without one. */
 export class JobFailed extends Error {
   override readonly name = 'JobFailed';
-  /** `done` only if the cluster has not recorded the result, or it cannot be decrypted. */
+  /**
+   * How the job ended: `dead`, `cancelled` or `erased`. It is `done` if the job succeeded, but the cluster has not
+   * recorded its result or the result cannot be decrypted.
+   */
   readonly state: JobStatus['state'];
   readonly reason: string | undefined;
 

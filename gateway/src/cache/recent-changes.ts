@@ -1,6 +1,6 @@
 import { LRUCache } from 'lru-cache';
 
-/** Most remembered resources: their URIs can have several kilobytes each. */
+/** Maximum number of resources whose last change is remembered. Their URIs can have several kilobytes each. */
 const maxResources = 1_000;
 
 /** When resources were changed last, to detect responses that are older than a change. Times are in milliseconds. */

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 
-/** One request of a client causes this many to upstreams. */
+/** Maximum number of parts of a composed route. Each part turns a client's request into one to an upstream. */
 const maxParts = 16;
 
 /** `{name}` is a parameter of the composed route's path, `{query.name}` one of the request's query. */

@@ -35,7 +35,10 @@ export interface Cluster {
   settledOrder(): SettledOrder;
 }
 
-/** A publish, and the time from which enough nodes have had it. */
+/**
+ * A publish that waits for other nodes. `acknowledgedAtMs` is when `acks` nodes were first found to have it, and
+ * undefined until then. The wait of at most `maxKeyWaitMs` starts at that time.
+ */
 interface Waiting {
   readonly publish: AwaitedPublish;
   acknowledgedAtMs: number | undefined;

@@ -171,7 +171,7 @@ export class Gossip {
     if ('root' in received && !equalBytes(received.root, this.#ports.flushed.root())) this.#rounds.noteChange(nowMs);
     this.membership.heardFrom(sender);
     const peer = this.membership.sender(sender);
-    // A peer that has not sent its record has no trusted address.
+    // Replies go only to the address in the sender's member record. Without that record, no address can be trusted.
     if (peer === undefined || !this.#messageSender.maySendTo(peer.udp)) return nothing;
     if (received.type === 'members-request' || received.type === 'members-response') {
       this.#messageSender.send(peer, this.#comparison.receive(received, sender));

@@ -23,7 +23,7 @@ const anyAuthorKind = 4;
 export interface Versions {
   /** The principal that erases them. */
   readonly author: string;
-  /** Otherwise, only the messages of `author` are meant. */
+  /** If true, the messages of all authors are included. If false or absent, only those of `author` are. */
   readonly ofAnyAuthor?: boolean;
   readonly key: KeyOfTopic;
   readonly before: TopicPlace;

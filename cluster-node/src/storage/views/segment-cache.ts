@@ -103,7 +103,10 @@ export class SegmentCache {
     return toHex(kept);
   }
 
-  /** Copies them, because the tile that contains them is much larger than a short segment. */
+  /**
+   * Returns the leaf hashes of a segment's entries, concatenated. They are copied, because a reference would keep their
+   * whole tile (a stored page of the Merkle tree) in memory, which is much larger than a short segment.
+   */
   #readLeaves({ origin, firstSeq, records }: Segment): Uint8Array {
     const tree = treeOf(this.#reader, origin);
     const leaves = new Uint8Array(records.length * hashLength);

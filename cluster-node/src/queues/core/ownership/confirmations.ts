@@ -2,8 +2,10 @@ import type { Now } from '../../../replication/core/ports.ts';
 import { majorityOf } from './voter.ts';
 
 /**
+ * The outcome of writing queue records for a slot, which is a set of groups with the same owner.
+ *
  * - `held`: a majority of the voters has the records.
- * - `failed`: they were not written. They can be written once more.
+ * - `failed`: the records were not written. They can be written again.
  * - `lost`: this node does not own the slot any more. The next owner may or may not know the records.
  */
 export type Confirmation = 'held' | 'failed' | 'lost';

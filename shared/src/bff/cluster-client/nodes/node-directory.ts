@@ -120,8 +120,9 @@ export class NodeDirectory {
    */
   choose(avoid: ReadonlySet<string>, { affinity, group, prefers, operation }: Choice = {}): NodeChannel | undefined {
     const allowed = [...this.#channels.values()].filter(({ url, state }) => !avoid.has(url) && state !== 'left');
-    // A host is usually `doubtful` for less than a millisecond. That must not move the calls with an affinity to
-    // another node, so they avoid only hosts that are `away`.
+    // A host is `away` if it did not accept the last connection. It is `doubtful` if it is away or a test connection is
+    // being opened, which usually takes less than a millisecond. Such a test must not move the calls with an affinity
+    // to another node, so they avoid only hosts that are `away`.
     const there = allowed.filter(({ host }) => !(affinity === undefined ? host.doubtful : host.away));
     const alive = there.filter(({ state, health }) => state === 'alive' && health.usable);
     const connected = alive.some(({ isCutOff }) => !isCutOff) ? alive.filter(({ isCutOff }) => !isCutOff) : alive;
