@@ -20,7 +20,7 @@ import { problemSender } from './steps/send-problem.ts';
 
 /** A configuration that is ready to use. Call exactly one of the two methods, once. */
 export interface PreparedChange {
-  /** Uses it for every request that starts from now on. */
+  /** Uses the new configuration for every request that starts from now on. */
   commit(): void;
   /** Releases its resources. */
   abort(): void;

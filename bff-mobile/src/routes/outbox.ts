@@ -63,7 +63,10 @@ const itemErrorSchema = z.object({
   retryAfter: z.int().optional(),
 });
 
-/** It is no union, because openapi-generator would make a Kotlin class that requires the fields of both sides. */
+/**
+ * The result of one item. It is not a union, because openapi-generator would make a Kotlin class that requires the
+ * fields of both sides.
+ */
 const outboxResultSchema = z
   .object({
     /** Absent if the item has no valid key. */

@@ -15,7 +15,7 @@ export interface Part {
   readonly unready: string;
   /** Resolves once it is ready for the first time; rejects if it cannot start. */
   start(): Promise<void>;
-  /** Stops it gracefully, and resolves once it has ended. */
+  /** Stops the part gracefully, and resolves once it has ended. */
   stop(): Promise<void>;
 }
 

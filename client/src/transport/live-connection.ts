@@ -115,13 +115,13 @@ export class LiveConnection {
     };
   }
 
-  /** Closes it as soon as it has no subscriptions, without waiting for another. */
+  /** Closes the connection as soon as it has no subscriptions, without waiting for a new subscription. */
   retire(): void {
     this.#isRetired = true;
     this.#closeIfUnused();
   }
 
-  /** Closes it, after a call of `onDead`, unless the server responds to a ping within `checkMs`. */
+  /** Pings the server. Unless it responds within `checkMs`, calls `onDead` and closes the connection. */
   check(onDead: () => void): void {
     if (this.#isLost || this.#checking !== undefined) return;
     this.#send({ type: 'ping' });

@@ -34,7 +34,7 @@ interface Others {
 }
 
 const reserved: ReadonlySet<string> = new Set([...Object.values(copyHeaders), pathHeader]);
-/** They say when and to whom queues deliver the message itself, or are replaced. */
+/** Headers that are not copied: they say when and to whom queues deliver the original, or the bridge replaces them. */
 const dropped: ReadonlySet<string> = new Set([
   ...timeHeaders,
   groupHeader,

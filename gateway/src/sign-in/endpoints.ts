@@ -41,7 +41,7 @@ export const endpoints: ReadonlyMap<string, Endpoint> = new Map<string, Endpoint
   ['/auth/logout/provider', { handlers: { GET: logoutAtProvider }, callsProvider: true }],
 ]);
 
-/** It has to fit into a cookie. */
+/** Maximum length of the URL in `returnTo`, which has to fit into a cookie. */
 const maxReturnLength = 2_000;
 /** Enough for an e-mail address or an invitation. The redirect has to fit into the buffers of proxies. */
 const maxParameterLength = 256;

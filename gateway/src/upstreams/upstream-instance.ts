@@ -268,7 +268,7 @@ export class UpstreamInstance implements AttemptOwner {
     for (const engine of Object.values(this.#engines)) engine.destroy();
   }
 
-  /** It accepts connections again, probably as a new process. Earlier failures do not count against that. */
+  /** Forgets earlier failures when the instance accepts connections again, because it is probably a new process. */
   #resetFailures(): void {
     this.#breaker.close();
     this.#ejection.close();

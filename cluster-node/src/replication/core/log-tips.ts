@@ -19,9 +19,9 @@ export type Extension =
   | { readonly kind: 'known' }
   /** Entries before it are missing. */
   | { readonly kind: 'early' }
-  /** It may be what its origin wrote, but it lacks bodies that this node or others may still have. */
+  /** The segment may be what its origin wrote, but it lacks bodies that this node or others may still have. */
   | { readonly kind: 'withheld' }
-  /** It does not continue this node's copy of the log. */
+  /** The segment does not continue this node's copy of the log. */
   | { readonly kind: 'refused'; readonly reason: RefusalReason };
 
 export type RefusalReason = 'bad-signature' | 'bad-root' | 'bad-content' | 'overlap';

@@ -123,7 +123,9 @@ export class NatsArchive implements Archive {
     return callArchive(this.#closed.signal, (signal) => this.#run(run, signal));
   }
 
-  /** Leaves it to the next call to connect again if the connection is of no use any more. */
+  /**
+   * Calls `run` with the connection. If an error shows that the connection is unusable, the next call connects again.
+   */
   async #run<Result>(run: Call<Result>, signal: AbortSignal): Promise<Result> {
     signal.throwIfAborted();
     const opening = this.#open();

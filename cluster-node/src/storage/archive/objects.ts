@@ -20,9 +20,9 @@ export interface DecodedObject {
 
 /** What has to be true for an object. */
 export interface Goal {
-  /** It has all bodies that this node has. */
+  /** Whether the object must have all bodies that this node has. */
   readonly stores: boolean;
-  /** It has no body that this node has erased. */
+  /** Whether the object must have no body that this node has erased. */
   readonly erases: boolean;
 }
 

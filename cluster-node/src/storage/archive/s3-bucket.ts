@@ -37,9 +37,9 @@ export interface Written {
 
 /** How a server differs from Amazon's. `checkBucket` finds that out. */
 export interface Habits {
-  /** It refuses an ETag in quotes in `If-Match`, as Ceph does. */
+  /** Whether the server refuses an ETag in quotes in `If-Match`, as Ceph does. */
   wantsBareTags: boolean;
-  /** It names a version in responses to writes although it keeps none, as Cloudflare R2 does. */
+  /** Whether the server names a version in responses to writes although it keeps none, as Cloudflare R2 does. */
   namesVersionsAnyway: boolean;
 }
 

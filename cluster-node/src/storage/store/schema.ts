@@ -25,7 +25,7 @@ const laterViewsKey = metaKey('later views');
 
 /** Marks these views as incomplete, so that the next start builds them again. */
 export const outdatedViews: Change = { table: 'meta', key: laterViewsKey, value: undefined };
-/** Marks them as complete. */
+/** Marks the views that were added after release 0.1.0 as complete. */
 export const completeViews: Change = { ...outdatedViews, value: Uint8Array.of(laterViewsVersion) };
 
 /** Notes how far the views have been built, so that an interrupted start does not begin again. */

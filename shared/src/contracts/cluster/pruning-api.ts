@@ -13,7 +13,7 @@ export const pruningStateSchema = z.object({
   rules: z.string(),
   /** False while it may have messages whose erasure it has missed. */
   isReconciled: z.boolean(),
-  /** It has given up no erasure and no end of a key that was written after this time. */
+  /** The node still has every erasure and every end of a key that was written after this time. */
   keptSinceMs: z.int().min(0),
 });
 export type PruningState = z.infer<typeof pruningStateSchema>;

@@ -42,7 +42,10 @@ const publishResultSchema = z.object({
    * a key.
    */
   idMayChange: z.boolean(),
-  /** As it is stored. Present if a schema has changed that of a message in the request. */
+  /**
+   * The content type with which the message is stored. Present, except for a duplicate, if a schema has changed the
+   * content type of any message in the request.
+   */
   contentType: z.string().optional(),
 });
 export type PublishResult = z.infer<typeof publishResultSchema>;

@@ -31,7 +31,7 @@ export type OwnershipEffect =
   | { readonly type: 'claim'; readonly claims: readonly Claim[] }
   /** The slot's groups deliver from now on. */
   | { readonly type: 'start'; readonly claim: Claim }
-  /** They deliver nothing any more. */
+  /** The slot's groups deliver nothing any more. */
   | { readonly type: 'stop'; readonly slot: number; readonly releaseTo: Claim | undefined }
   | { readonly type: 'ask'; readonly voters: readonly string[]; readonly request: VoteRequest };
 
