@@ -57,7 +57,9 @@ function notJson(value: unknown, name: string): TypeError {
   return new TypeError(`Expected a body that JSON can represent, found ${found}${name && ` in "${name}"`}.`);
 }
 
-/** Also true for a `File`, and for React Native's `Blob`, which has only a part of the standard's interface. */
+/**
+ * Whether `value` is a `Blob` or `File`, or React Native's `Blob`, which has only a part of the standard's interface.
+ */
 export function isBlob(value: unknown): value is Blob {
   const blob = value as Partial<Blob> | null | undefined;
   return typeof blob?.slice === 'function' && typeof blob.size === 'number' && typeof blob.type === 'string';

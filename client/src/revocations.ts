@@ -25,7 +25,7 @@ export interface Revocation {
   readonly kind: 'PRINCIPAL' | 'TOKEN' | 'SESSION';
   /** The principal, or the id or digest of the token or session. */
   readonly id: string;
-  /** For a principal: credentials that were issued later are valid. */
+  /** If a principal is revoked: its credentials that were issued after this time are valid. */
   readonly issuedUntil: string | null;
   readonly expiresAt: string;
   /** The principal who revoked. */

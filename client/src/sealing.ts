@@ -14,7 +14,7 @@ export interface Encryption {
    * Throws `DecryptionFailed`.
    */
   open<Body = unknown>(topic: string, text: string): Promise<Pick<Message<Body>, 'body' | 'bytes' | 'contentType'>>;
-  /** For the client only. */
+  /** What the client uses to encrypt and decrypt. Applications do not use it. */
   readonly sealing: object;
 }
 

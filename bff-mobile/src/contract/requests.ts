@@ -13,7 +13,7 @@ export const limitSchema = wholeNumber(1, limits.pageSize)
   .default(limits.defaultPageSize)
   .describe(`Maximum number of items. Default: ${limits.defaultPageSize}.`);
 
-/** For lists that are sorted by name. */
+/** The query parameters of lists that are sorted by name. */
 export const namesQuerySchema = z.strictObject({
   limit: limitSchema,
   after: topicNameSchema.optional().describe('A topic name. The page starts after it, in byte order of the names.'),

@@ -66,7 +66,7 @@ export interface Breaker {
   readonly state: 'closed' | 'half-open' | 'open';
 }
 
-/** For longer periods, operators use Prometheus. */
+/** How long samples are kept. For longer periods, operators use Prometheus. */
 const keptMs = 15 * 60_000;
 /** Samples of that time at the highest rate, about 1 KiB each. */
 const maxSamples = 180;

@@ -24,7 +24,10 @@ export interface AcceptedTypes {
 /** A parameter of a media type, other than the weight `q`. */
 const parameter = /;\s*(?!q\s*=)[^\s;,="]+\s*=\s*(?:"(?:[^"\\]|\\.)*"|[^\s;,"]*)/gi;
 
-/** By Accept header. Each kind of client always sends the same one, so a hundred are plenty. */
+/**
+ * The result of `negotiate` for each Accept header. Each kind of client always sends the same header, so a hundred are
+ * plenty.
+ */
 const negotiated = new LRUCache<string, AcceptedTypes>({ max: 100, memoMethod: negotiate });
 
 /** Throws `NOT_ACCEPTABLE` if the header allows no type of result. */

@@ -51,7 +51,7 @@ export class GatewayLink {
     this.#webSocket.terminate();
   }
 
-  /** For its sockets. Returns the command's number. */
+  /** Adds a command of one of this link's sockets to the batch for the gateway. Returns the command's number. */
   command(command: BffCommand): number {
     return this.#batch.add(command);
   }
@@ -73,7 +73,7 @@ export class GatewayLink {
     return added;
   }
 
-  /** For its sockets. */
+  /** Removes one of this link's sockets. The socket itself calls this. */
   forget(id: number): void {
     this.#sockets.delete(id);
   }

@@ -18,7 +18,7 @@ export interface TargetOptions extends DataDirOptions {
   readonly token?: string;
 }
 
-/** For help texts. */
+/** How help texts describe the default data folder. */
 export const defaultDataDir = './grapevine-data; in a checkout, its folder data';
 
 export interface DataDirOptions {

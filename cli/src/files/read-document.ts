@@ -33,7 +33,10 @@ export async function readDocument(file: string, context: Context): Promise<unkn
   throw new CommandError(`${nameOf(file)}, line ${problem.line}, column ${problem.column}: ${problem.message}`);
 }
 
-/** For a file that is meant to be JSON, advice about YAML would mislead. */
+/**
+ * Throws the JSON parser's error if `text` is not JSON. For a file that is meant to be JSON, advice about YAML would
+ * mislead.
+ */
 function requireJson(text: string, file: string): void {
   try {
     JSON.parse(text);

@@ -11,7 +11,7 @@ export interface PortUse {
   readonly protocol: 'tcp' | 'udp';
   readonly host: string;
   readonly port: number;
-  /** For messages, such as `gateway` or `node-2 gossip`. */
+  /** What the port is used for, as error messages name it: `gateway` or `node-2 gossip`, for example. */
   readonly use: string;
 }
 

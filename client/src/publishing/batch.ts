@@ -11,7 +11,7 @@ import { charactersPerRequest, itemsPerRequest, type Published, resultsIn } from
 /** One call of `publish`. */
 interface Publish {
   readonly draft: Draft;
-  /** Of the draft as JSON. */
+  /** The length of the draft as JSON, in characters. */
   readonly length: number;
   readonly resolve: (published: Published) => void;
   readonly reject: (reason: unknown) => void;
@@ -114,7 +114,10 @@ export class Batch {
     }
   }
 
-  /** For an operator, or a proxy on the way, with a lower limit for requests than the default. */
+  /**
+   * Sends the calls in two requests, after one was too large: an operator or a proxy on the way may have set a lower
+   * limit than the default.
+   */
   async #requestHalves(publishes: readonly Publish[]): Promise<void> {
     const half = Math.ceil(publishes.length / 2);
     await this.#request(publishes.slice(0, half));

@@ -1,6 +1,6 @@
 /** A job that failed for good. */
 export interface DeadLetter {
-  /** For `redrive` and `discard`. */
+  /** The id of the dead letter, which `redrive` and `discard` take. */
   readonly id: string;
   /** The id of the job. */
   readonly originalId: string | undefined;

@@ -17,7 +17,10 @@ export async function removeMessage(client: Grapevine, { id, topic, key }: Messa
   if (endsKey) await client.publish(topic, '', { key }).catch(() => undefined);
 }
 
-/** For servers before 0.4.0. The first erasure shows whether the client may; an author's includes earlier versions. */
+/**
+ * Erases the versions of a message one by one, for servers before 0.4.0. The first erasure shows whether the client may
+ * erase; an erasure by the author includes earlier versions.
+ */
 async function eraseOneByOne(client: Grapevine, id: string, topic: string, key: string): Promise<void> {
   await client.erase(id);
   for (let before: string | undefined; ; ) {

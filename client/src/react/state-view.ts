@@ -28,7 +28,7 @@ export class StateView<Body> implements Model<StateValue<Body>> {
   readonly #writes: ShownWrites<Body>;
   /** So that a waiting write stays the same object. */
   readonly #provisional = new WeakMap<UnsentMessage<Body>, StateMessage<Body>>();
-  /** Only the first call of `follow` continues from it. */
+  /** The initial state, if one was given. Only the first call of `follow` continues from it. */
   #snapshot: StateSnapshot<Body> | undefined;
   #stored: ReadonlyMap<string, Message<Body>> | undefined;
   /** What the last write that arrived has shown: this client's principal, and what is put before its keys. */

@@ -18,7 +18,10 @@ export interface SignInOptions {
    * registration; `none` returns without showing a page.
    */
   readonly prompt?: 'login' | 'select_account' | 'consent' | 'create' | 'none';
-  /** For the provider, such as `login_hint`. The gateway passes on those in `gateway.auth.signIn.pageParameters`. */
+  /**
+   * Parameters for the provider, such as `login_hint`. The gateway passes on those in
+   * `gateway.auth.signIn.pageParameters`.
+   */
   readonly parameters?: Readonly<Record<string, string>>;
 }
 
@@ -49,7 +52,7 @@ export interface Session {
   signOut(options?: SignOutOptions): Promise<void>;
 }
 
-/** Also has the methods with which the client ties requests and outboxes to the user. */
+/** A `Session` with the additional methods by which the client ties requests and outboxes to the user. */
 export class CookieSession implements Session {
   readonly #url: string;
   readonly #fetch: Fetch;

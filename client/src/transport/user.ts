@@ -32,7 +32,10 @@ function keyOf(url: string): string {
   return `grapevine-user ${url}`;
 }
 
-/** Only pages have this storage, and it throws if it is full or blocked. */
+/**
+ * Calls `use` with `localStorage`. Returns undefined outside a page, and if the storage throws because it is full or
+ * blocked.
+ */
 function withStorage<Result>(use: (storage: Storage) => Result): Result | undefined {
   try {
     return globalThis.document === undefined ? undefined : use(localStorage);

@@ -120,7 +120,7 @@ class SchemaReader {
   readonly #root: unknown;
   readonly #references: References;
   readonly #patterns = new Map<string, Pattern>();
-  /** By the name that is unknown. */
+  /** One warning for each unknown name. */
   readonly #warnings = new Map<string, string>();
   readonly #definitions: Schema[] = [];
   /** Numbers of definitions by their pointers. */

@@ -146,7 +146,7 @@ function emptyRoom(): Room {
   return { watches: new Map(), claims: new Map(), members: new Map() };
 }
 
-/** Of claims with the same time, the last one counts. */
+/** Returns the claim that was made last. Of claims with the same time, that is the last one in `claims`. */
 function newestOf(claims: Iterable<Claim>): Claim | undefined {
   let newest: Claim | undefined;
   for (const claim of claims) if (newest === undefined || claim.madeMs >= newest.madeMs) newest = claim;

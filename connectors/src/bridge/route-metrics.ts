@@ -7,7 +7,7 @@ export class RouteMetrics {
   readonly #messages: Counter<'route' | 'outcome'>;
   readonly #failing: Gauge<'route'>;
   readonly #delay: Gauge<'route'>;
-  /** By route. */
+  /** The parts of each route that are failing. */
   readonly #failingParts = new Map<string, Set<string>>();
 
   constructor(registry: Registry) {

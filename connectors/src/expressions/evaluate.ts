@@ -19,7 +19,7 @@ const maxBodyBytes = 1024 * 1024;
 const maxReasonLength = 500;
 
 const SystemDate = Date;
-/** By their text. The configuration limits their number. */
+/** The compiled expressions, by their text. The configuration limits their number. */
 const compiled = new Map<string, jsonata.Expression>();
 const isTrue = jsonata('$boolean($value)');
 

@@ -13,7 +13,7 @@ import { createOperationsServer } from './operations-server.ts';
 
 /** A service that is a client of the gateway, and runs one part for each name in its configuration. */
 export interface WorkerService<Settings> {
-  /** Also the section of the configuration. */
+  /** The name of the service, and of its section in the configuration. */
   readonly name: 'webhooks' | 'bridge';
   /** What its parts are called, such as `endpoints`. Their reports are at this path. */
   readonly partsName: string;

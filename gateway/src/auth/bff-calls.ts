@@ -14,7 +14,7 @@ export interface BffCall<Result> {
   readonly signIdentity: () => string;
   readonly body: object;
   readonly response: z.ZodType<Result>;
-  /** For each BFF. */
+  /** The timeout for each BFF that is tried, not for the whole call. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
 }

@@ -35,7 +35,10 @@ export class ClusterRevocations implements Revocations {
     return this.#followed.get(credential.cell)?.covers(credential) === true;
   }
 
-  /** Also true for a cell that was removed, so that its streams end. */
+  /**
+   * Whether the revocations of the credential's cell are still loading. Also true for a cell that was removed, so that
+   * its streams end.
+   */
   isIncomplete({ cell }: Revocable): boolean {
     return this.#followed.get(cell)?.isLoading ?? true;
   }

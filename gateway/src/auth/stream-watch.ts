@@ -90,7 +90,10 @@ export class StreamWatch {
     }
   }
 
-  /** Only a rejection makes a credential invalid; after an unexpected error, the next tick checks it again. */
+  /**
+   * Verifies a stream's credential again. Only a rejection makes it invalid; after an unexpected error, the next tick
+   * repeats the check.
+   */
   async #check(stream: WatchedStream, last: LastCheck): Promise<void> {
     try {
       const { identity, expiresMs } = await this.#verify(stream.credential, last);

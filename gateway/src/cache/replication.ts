@@ -122,7 +122,10 @@ export class Replication {
     this.#unannounced.clear();
   }
 
-  /** Only responses that the others can use without asking the upstream. */
+  /**
+   * Whether a response is sent to the other caches: only if they can use it without asking the upstream, and it is
+   * small enough.
+   */
   #isReplicated(response: StoredResponse): boolean {
     const { policy, body } = response;
     const isFresh = !policy.mustValidate && response.leftSeconds(this.#clock.monotonicMs()) > 0;

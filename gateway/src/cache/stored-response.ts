@@ -49,7 +49,7 @@ export class StoredResponse extends ListEntry {
   readonly headers: IncomingHttpHeaders;
   readonly body: Buffer;
   readonly policy: StoragePolicy;
-  /** By the monotonic clock. */
+  /** When the response was stored, by the monotonic clock. */
   readonly storedMs: number;
   readonly bytes: number;
 

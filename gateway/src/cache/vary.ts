@@ -68,7 +68,10 @@ export function principalOf(identity: Caller | undefined): string | undefined {
   return principal;
 }
 
-/** Only white space around list members is insignificant (RFC 9110 section 5.6.1). */
+/**
+ * Returns a header's value without the white space around list members. Only that white space is insignificant (RFC
+ * 9110 section 5.6.1).
+ */
 function normalized(value: string | readonly string[] | undefined): string {
   if (value === undefined) return '';
   const text = typeof value === 'string' ? value : value.join(',');

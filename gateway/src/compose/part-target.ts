@@ -37,7 +37,10 @@ export function partTarget(template: string, parameters: Parameters): string {
   throw new GrapevineError('BAD_REQUEST', `The parameters make a URL of more than ${maxTargetLength} characters.`);
 }
 
-/** Only a pair with one placeholder is repeated: the values of several would multiply. */
+/**
+ * Fills in the placeholders of a query's `name=value` pair. A pair with one placeholder is repeated for each value. One
+ * with several is not, because their values would multiply.
+ */
 function filledPairs(pair: string, parameters: Parameters): readonly string[] {
   const [name = '', ...others] = Array.from(pair.matchAll(placeholder), ([, one]) => one);
   const values = others.length === 0 ? parameters.get(name) : undefined;

@@ -36,7 +36,10 @@ export class LoadLimits {
   readonly #options: LoadOptions;
   readonly #delay = new LoopDelay();
   readonly #shares = new RouteShares();
-  /** By name, because a new configuration creates new routes while requests of the old ones are still open. */
+  /**
+   * The open requests of each route. The key is the route's name, because a new configuration creates new routes while
+   * requests of the old ones are still open.
+   */
   readonly #byRoute = new Map<string, number>();
   /** Open requests without streams, by the name of their cell. */
   readonly #byCell = new Map<string, number>();

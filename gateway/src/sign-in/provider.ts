@@ -8,7 +8,7 @@ import { refusalOf } from './provider-refusal.ts';
 
 const callbackPath = '/auth/callback';
 
-/** For each request to the provider. A person waits for it. */
+/** The timeout of each request to the provider. A person waits for the response. */
 const timeoutSeconds = 10;
 
 export interface CompletedLogin {

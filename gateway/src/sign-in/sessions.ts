@@ -55,7 +55,7 @@ export interface SessionsOptions {
 /** Sessions are stored only in their cookies, so every gateway with the keys knows them. */
 export class Sessions {
   readonly #options: SessionsOptions;
-  /** By the hash of the cookie, which may have 4 KiB. */
+  /** Sessions that were decrypted before. The key is the hash of the cookie, because the cookie may have 4 KiB. */
   readonly #opened: LRUCache<string, Session> | undefined;
 
   constructor(options: SessionsOptions) {

@@ -9,7 +9,7 @@ import { errorPage, errorPageHeaders } from '../sign-in/error-page.ts';
 
 interface SignInParts extends EndpointParts {
   readonly byAddress: KeyedRateLimiter;
-  /** For the endpoints that call the provider. */
+  /** The rate limit of the endpoints that call the provider. */
   readonly bySignIn: KeyedRateLimiter;
 }
 

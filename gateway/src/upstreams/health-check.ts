@@ -145,7 +145,7 @@ export class HealthCheck {
     return result === 'passed' ? 'works' : 'broken';
   }
 
-  /** Only one probe runs at a time. */
+  /** Starts a probe, or returns the one in progress, so that only one runs at a time. */
   #sharedProbe(): Promise<ProbeResult> {
     this.#probing ??= this.#probe().finally(() => {
       this.#probing = undefined;

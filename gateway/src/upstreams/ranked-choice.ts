@@ -11,7 +11,7 @@ export interface Rank {
   readonly weight: number;
 }
 
-/** For instances without an SRV record. */
+/** The rank of instances without an SRV record. */
 export const unranked: Rank = { priority: 0, weight: 0 };
 
 /** Returns the instances grouped by priority, the lowest first. */

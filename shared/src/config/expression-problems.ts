@@ -2,7 +2,7 @@ import type { Config } from './schema.ts';
 import { unknownFunctionIn } from './unknown-functions.ts';
 
 export interface ExpressionProblem {
-  /** Of the option. */
+  /** The path of the option that contains the expression. */
   readonly path: readonly string[];
   readonly message: string;
   /** False for an unknown function, which fails only for the messages that reach its call. */

@@ -50,7 +50,10 @@ export const tlsFiles = {
 };
 export const tls = z.strictObject(tlsFiles).optional();
 
-/** For connections to other systems. Unlike between our own services, a certificate of this process is optional. */
+/**
+ * The TLS options for connections to other systems. Unlike between our own services, a certificate of this process is
+ * optional.
+ */
 export const clientTls = z
   .strictObject({
     caFile: file.optional().describe('Certificate authorities to trust (PEM). Default: those of the system.'),

@@ -49,7 +49,7 @@ function missingPruning({ retention, pruneAfterSeconds }: Config['node']): strin
   ];
 }
 
-/** Only variables with two underscores in a row set options. */
+/** Warns of variables that look like options but are ignored: only those with two underscores in a row set options. */
 function ignoredVariables(config: Config, environment: ConfigSources['environment']): string[] {
   const sections = Object.keys(config).map((name) => `GRAPEVINE_${name.replace(/[A-Z]/g, '_$&').toUpperCase()}_`);
   // For a service `grapevine-gateway`, Kubernetes sets GRAPEVINE_GATEWAY_PORT=tcp://…, …_PORT_8080_TCP, …_SERVICE_HOST

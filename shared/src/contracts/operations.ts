@@ -479,9 +479,9 @@ const clusterOperations = {
       .refine(({ level, depth = 0 }) => depth <= level, 'expected depth to be at most level'),
     response: api.subtreeResponseSchema.or(api.belowResponseSchema),
   },
-  /** For nodes that prune. */
+  /** The state of a node's pruning. Other nodes that prune ask for it. */
   pruningState: { ...ofNode, path: '/v1/pruning', response: pruningStateSchema },
-  /** For nodes that have missed entries which are pruned. */
+  /** Which entries of a log a node has not erased. Nodes that have missed entries which are now pruned ask for it. */
   holdings: {
     ...ofLog,
     path: '/v1/origins/:id/holdings',

@@ -1,6 +1,6 @@
 /** As much as Node's own pool for small buffers. */
 const poolBytes = 64 * 1024;
-/** For more bytes, filling them takes longer than getting their own memory. */
+/** Maximum length of an array from the pool. Filling a longer one takes more time than allocating its own memory. */
 export const maxPooledBytes = 4_096;
 const alignment = 8;
 

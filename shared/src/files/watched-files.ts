@@ -7,7 +7,7 @@ import type { Stoppable } from '../process/lifecycle.ts';
 import { decodeText } from './decode-text.ts';
 
 export interface WatchedFilesOptions<Value> {
-  /** For messages, such as `peer file`. */
+  /** What errors and log lines call the files, such as `peer file`. */
   readonly what: string;
   /** Files that together define the value. */
   readonly paths: readonly string[];

@@ -1,7 +1,7 @@
 import { GrapevineError } from '../errors/grapevine-error.ts';
 
 export interface ListenAddress {
-  /** For messages, such as `gateway` or `node-1 gossip`. */
+  /** What error messages call the listener, such as `gateway` or `node-1 gossip`. */
   readonly name: string;
   readonly host: string;
   readonly port: number;

@@ -7,7 +7,7 @@ import { supportHalfClose } from './half-close.ts';
 import { listenFailure } from './listen-failure.ts';
 
 export interface ListenOptions {
-  /** For messages and metrics, such as `gateway` or `node-1 HTTP`. */
+  /** What error messages and metrics call the listener, such as `gateway` or `node-1 HTTP`. */
   readonly name: string;
   readonly host: string;
   /** 0 picks a free port. */

@@ -1,7 +1,7 @@
 import { useRef, useState } from 'preact/hooks';
 import { useSubscription } from './use-subscription.ts';
 
-/** By node, in milliseconds of the server's clock. */
+/** When a message arrived at each node, in milliseconds of the server's clock. */
 type Arrivals = ReadonlyMap<string, number>;
 
 interface Watch {

@@ -3,7 +3,7 @@ import { ask } from '../api/graphql.ts';
 import { printable } from '../format.ts';
 import { ConfirmDialog } from './confirm-dialog.tsx';
 
-/** By the argument of the mutation. */
+/** The label of each thing that can be revoked, by the name of its argument in the mutation. */
 const labels = { subject: 'Principal', token: 'Token', tokenId: 'Token id (jti)' };
 type Target = keyof typeof labels;
 

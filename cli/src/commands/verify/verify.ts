@@ -75,7 +75,10 @@ async function requireState(path: string): Promise<AuditState> {
   return state;
 }
 
-/** Only auditors get the proof that connects the head with the audited one. Without it, the verdict says so. */
+/**
+ * Fetches the proof of a message, and the proof that connects its head with the audited one. Only auditors get the
+ * second proof; the verdict says if it is missing.
+ */
 async function fetchProofs(
   client: GatewayClient,
   id: string,

@@ -41,7 +41,7 @@ interface Count {
 export class BacklogDepths {
   readonly #store: KeyValueReader;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  /** By group; only for long backlogs. */
+  /** The last count of each group with a long backlog. Short backlogs are counted every time. */
   readonly #counts = new Map<string, Count>();
 
   constructor(store: KeyValueReader, clock: Pick<Clock, 'monotonicMs'>) {

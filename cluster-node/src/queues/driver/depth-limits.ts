@@ -24,7 +24,7 @@ export class DepthLimits implements Admission {
   /** Messages that were refused since this node started. */
   refused = 0;
   readonly #parts: DepthLimitsParts;
-  /** Only for groups with a limit, to whose topics this node has got a publish. */
+  /** The estimated depth of each group that has a limit, once this node has got a publish to one of its topics. */
   readonly #estimates = new Map<GroupState, DepthEstimate>();
 
   constructor(parts: DepthLimitsParts) {

@@ -34,9 +34,12 @@ export interface OpenQueues {
   readonly service: QueueService;
   readonly records: ExpiringRecords;
   readonly backlogs: BacklogFigures;
-  /** For the archive, from which bodies can be fetched again. */
+  /**
+   * The messages that groups still need, as far as this node knows. That is enough for the archive, from which bodies
+   * can be fetched again.
+   */
   readonly work: UnfinishedWork;
-  /** For retention. */
+  /** Like `work`, but it asks the voters whether this node knows all groups. Retention needs that before it erases. */
   readonly checkedWork: UnfinishedWork;
 }
 

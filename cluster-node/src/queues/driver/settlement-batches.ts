@@ -16,7 +16,7 @@ interface Batch {
  */
 export class SettlementBatches {
   readonly #settle: Settle;
-  /** By group. Each is settled as soon as the running code has ended. */
+  /** The open batch of each group. It is settled as soon as the running code has ended. */
   readonly #open = new Map<string, Batch>();
 
   constructor(settle: Settle) {

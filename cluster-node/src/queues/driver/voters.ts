@@ -25,7 +25,7 @@ export type AskVoter = (voter: MemberDigest, request: VoteQuestion, timeoutMs: n
 
 /** What the other voters have on disk. */
 export interface Survey {
-  /** Of those that have responded and do not abstain. */
+  /** The vectors of the voters that have responded and do not abstain. */
   readonly vectors: readonly Vector[];
   /** How many of them make a majority, together with this node if it votes. */
   readonly needed: number;

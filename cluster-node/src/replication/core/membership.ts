@@ -94,7 +94,7 @@ export class Membership {
   readonly #members = new Map<string, TrackedMember>();
   readonly #byOrigin = new Map<string, TrackedMember>();
   readonly #dissemination = new Dissemination();
-  /** By name, one for each. */
+  /** At most one rival for each member's name. */
   readonly #rivals = new Map<string, Rival>();
   #self: MemberDigest;
   #superseded: MemberDigest | undefined;

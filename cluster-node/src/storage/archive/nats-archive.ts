@@ -86,7 +86,7 @@ export class NatsArchive implements Archive {
     });
   }
 
-  /** Also returns the names of deleted objects. */
+  /** Returns the names of all objects, including deleted ones. */
   names(): Promise<string[]> {
     return this.#callRepeatedly(({ bucket }) => natsObjectNames(bucket));
   }

@@ -166,7 +166,10 @@ export async function searchChunks(bucket: NatsBucket, { nuid, size, chunks }: D
   return found;
 }
 
-/** Only the leader is sure to have the newest version. */
+/**
+ * Reads an object's description from the stream's leader, because only that server is sure to have the newest version.
+ * After `leaderMs` without a response, asks any server.
+ */
 async function readDescription(bucket: NatsBucket, name: string): Promise<StoredMsg | null> {
   const query = { last_by_subj: descriptionSubject(bucket, name) };
   const newest = newestDescription(bucket, name);

@@ -13,7 +13,7 @@ import { archiveFailure } from './archive-failure.ts';
 export type Segments = ReadonlyMap<number, Segment>;
 
 export interface DecodedObject {
-  /** Of a damaged object, those before the damage. */
+  /** The object's segments. If it is damaged, only those before the damage. */
   readonly segments: Segments;
   readonly isDamaged: boolean;
 }

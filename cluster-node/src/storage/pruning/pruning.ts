@@ -89,7 +89,7 @@ export class Pruning implements CommonHistory {
     return (replica.overtaken.size > 0 || hasMissed(reader, dueMs)) && !roster.isEmpty;
   }
 
-  /** For other members. */
+  /** Returns what other members need to know about this node's pruning. */
   state(): PruningState {
     const { store, views, rulesDigest } = this.#parts;
     return {
@@ -100,12 +100,12 @@ export class Pruning implements CommonHistory {
     };
   }
 
-  /** For other members. Throws `DataDamage`. */
+  /** Tells another member which entries of a log this node has not erased, from `from` on. Throws `DataDamage`. */
   holdings(origin: string, from: number): Holdings {
     return holdingsFrom(this.#parts.store.flushed, origin, from);
   }
 
-  /** For operators. Undefined if this node does not prune. */
+  /** Returns the state of pruning for operators; undefined if this node does not prune. */
   report(): PruningReport | undefined {
     const { afterSeconds } = this.#parts;
     const { prunedEntries } = this.#pruner;

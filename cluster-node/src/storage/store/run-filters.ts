@@ -7,7 +7,7 @@ import { readChunk, recordsPerChunk } from './run-search.ts';
 /** With 10 bits and 6 probes for each record, one in a hundred searches reads a run without need. */
 const bitsPerRecord = 10;
 const probes = 6;
-/** For 13 million records of an index. Later runs are searched without a filter. */
+/** Maximum size of an index's filters: enough for 13 million records. Later runs are searched without a filter. */
 const maxBytes = 16 * 1024 * 1024;
 /**
  * Chunks that are read at a time, which takes less than half a millisecond. After a start, filters need several steps.

@@ -1,5 +1,8 @@
 const dayMs = 86_400_000;
-/** Only the smallest size of each period counts, because the wipe after an erasure briefly fills all free pages. */
+/**
+ * The length of a period. Only the smallest size in each counts, because the wipe after an erasure briefly fills all
+ * free pages.
+ */
 const periodMs = 5 * 60_000;
 /** The first and the last period are a day apart, so that busy and quiet hours even out. */
 const maxPeriods = dayMs / periodMs + 1;

@@ -79,7 +79,7 @@ function readEntry(
   }
 }
 
-/** For `carriersOf`, when every message has to be readable. */
+/** The `onDamage` to pass to `carriersOf` when every message has to be readable. */
 export function rethrow(damage: DataDamage): never {
   throw damage;
 }

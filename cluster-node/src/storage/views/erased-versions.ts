@@ -16,7 +16,7 @@ import { walkKey } from './topic-state.ts';
 
 /** Records that erase messages have 1 in this place, and those of ended repetitions 2. */
 const ownKind = 3;
-/** For the versions of all authors. Release 0.3.0 does not know it. */
+/** The kind of a record that erases the versions of all authors. Release 0.3.0 does not know it. */
 const anyAuthorKind = 4;
 
 /** The messages that have one key and come before a place. */
@@ -76,7 +76,7 @@ export class ErasedVersions {
    * have a limit.
    */
   readonly #furthest = new Map<string, Versions>();
-  /** Of the places before which they lie. */
+  /** The highest clock value of any `before` that was added. No erased version is newer. */
   #newestHlc = -1n;
 
   constructor(reader: KeyValueReader) {

@@ -26,7 +26,7 @@ import { isNewestOfKey } from './topic-state.ts';
 
 const prefix = metaKey('horizon ');
 const topicBuckets = 254;
-/** For entries whose topics this node does not know. They count for every reader. */
+/** The bucket of entries whose topics this node does not know. They count for every reader. */
 const unknownBucket = 254;
 /** Has the highest horizons of all buckets, so that a reader who is up to date costs one lookup. */
 const anyBucket = 255;

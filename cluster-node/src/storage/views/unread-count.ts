@@ -20,12 +20,14 @@ export interface Unread {
   readonly includes: (message: TopicPlace) => boolean;
 }
 
-/** For a reader of pages. */
+/** Returns which messages are unread for a reader of pages that has got as far as `progress`. */
 export function unreadAfter(reader: KeyValueReader, heads: StoredHeads, progress: ReadProgress): Unread {
   return { fromHlc: unreadFrom(reader, heads, progress).hlc, includes: (message) => !progress.covers(message) };
 }
 
-/** For a subscriber that has read what `since` covers. The vector must name each log. */
+/**
+ * Returns which messages are unread for a subscriber that has read what `since` covers. The vector must name each log.
+ */
 export function unreadSince(reader: KeyValueReader, heads: StoredHeads, since: Vector): Unread {
   let fromHlc = 2n ** 64n;
   for (const { origin, size } of heads.all()) {

@@ -38,7 +38,7 @@ interface Copy {
 interface Doubt {
   /** When that attempt began; undefined once the stream was searched for its copy. */
   readonly sinceMs: number | undefined;
-  /** For `natsIdsOf`. */
+  /** How often the server knew the message's id without having the message. `natsIdsOf` gives each round other ids. */
   readonly round: number;
 }
 

@@ -16,7 +16,7 @@ export interface Waiting {
 
 interface ServerState {
   readonly server: string;
-  /** Of its first row after the anchor. */
+  /** The id of the server's first row after the anchor, which is its last published row; null if there is none. */
   readonly nextId: string | null;
   readonly isHeld: boolean | null;
   readonly seconds: number | null;

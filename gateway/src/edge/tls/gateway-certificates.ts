@@ -8,9 +8,11 @@ import { type EdgeCertificates, openEdgeCertificates } from './edge-certificates
 /** All certificates that the gateway shows. Changed files are reloaded; invalid ones are ignored. */
 export class GatewayCertificates implements Stoppable {
   readonly name = 'certificates';
-  /** For clients; undefined if they use HTTP. */
+  /** The certificates for connections from clients; undefined if they use HTTP. */
   readonly edge: EdgeCertificates | undefined;
-  /** For upstreams with https URLs; undefined if they are checked against the authorities of the system. */
+  /**
+   * The certificates for upstreams with https URLs; undefined if those are checked against the system's authorities.
+   */
   readonly upstreams: MutualTls | undefined;
 
   private constructor(edge: EdgeCertificates | undefined, upstreams: MutualTls | undefined) {

@@ -18,7 +18,7 @@ export function isClosing(origin: string): boolean {
   return origin.startsWith(closingPrefix);
 }
 
-/** Of base64url. */
+/** The alphabet of base64url. */
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
 const version = 1;
 const headerBytes = 3;

@@ -7,9 +7,9 @@ import { DecodeError } from '../../encoding/decode-error.ts';
  * this value or a lower one have been read.
  */
 export interface Watermarks {
-  /** By `logKey` of the origin. */
+  /** The clock value up to which each log was read, by `logKey` of its origin. */
   readonly clocks: ReadonlyMap<string, bigint>;
-  /** For the origins that are not in `clocks`. */
+  /** The clock value up to which the logs that are not in `clocks` were read. */
   readonly others: bigint;
   /**
    * True if messages before the cursor's position are unread, or messages after it are read. Then only `clocks` apply,

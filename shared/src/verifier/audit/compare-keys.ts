@@ -52,7 +52,10 @@ export function compareKeys(
   };
 }
 
-/** Only trusted nodes can say that a member is gone. */
+/**
+ * Returns the pinned keys of the nodes that no trusted statement lists. Only trusted nodes can say that a member is
+ * gone, so it returns none if there are no such statements.
+ */
 function unlisted(pinned: readonly PinnedKey[], trusted: readonly Statement[]): readonly PinnedKey[] {
   const listed = new Set(trusted.flatMap(({ node, members }) => [node, ...members.map(({ name }) => name)]));
   return trusted.length === 0 ? [] : pinned.filter(({ name }) => !listed.has(name));

@@ -54,7 +54,7 @@ export interface ForkProof {
 export interface Fork {
   readonly kind: 'forked' | 'rewritten';
   readonly origin: string;
-  /** For `verifyForkProof`. */
+  /** The evidence of the fork, which `verifyForkProof` checks. */
   readonly proof: ForkProof;
   /** The nodes that showed each head of the proof. */
   readonly olderAt: readonly string[];

@@ -24,7 +24,7 @@ export class DeliveryRates {
   readonly #startedMs: number;
   /** The groups that had a limit under the previous owner, which may have used all of it. */
   readonly #inherited: ReadonlySet<GroupState>;
-  /** Only for groups with a limit. */
+  /** The window of each group that has a rate limit. */
   readonly #windows = new Map<GroupState, Window>();
 
   constructor(groups: Iterable<GroupState>, startedMs: number) {

@@ -5,7 +5,7 @@ import { GroupState } from './group-state.ts';
 /** The state of every group that the log mentions, or that has workers. */
 export class Groups {
   readonly #groups = new Map<string, GroupState>();
-  /** Only groups that the log mentions. */
+  /** The groups of each topic. It has only groups that the log mentions. */
   readonly #byTopic = new Map<string, Set<GroupState>>();
 
   /** The names of all groups, in alphabetical order. */

@@ -78,7 +78,7 @@ export class Replays {
     return replay;
   }
 
-  /** Of the replays that include a message, only the latest matters. */
+  /** Removes each message from all replays but the latest that includes it, because only that one matters. */
   #trim(): void {
     const later = new PlaceSet();
     this.#all = this.#all.flatMap((replay, i) => {

@@ -28,9 +28,9 @@ interface Timed {
  */
 export class Schedule {
   readonly #ready = new Heap<Message>(isMoreUrgent);
-  /** By monotonic time. */
+  /** The messages that wait for a retry, ordered by monotonic time. */
   readonly #retries = new Heap<Timed>((a, b) => a.atMs < b.atMs);
-  /** By wall-clock time, which can be corrected while messages wait. */
+  /** The scheduled messages, ordered by wall-clock time, which can be corrected while they wait. */
   readonly #scheduled = new Heap<Timed>((a, b) => a.atMs < b.atMs);
   readonly #lines: Map<string, Line> | undefined;
   readonly #turns = new Turns();

@@ -69,7 +69,7 @@ export interface CallsOptions {
   readonly tls?: MutualTls | undefined;
   /** Timeout of one call in milliseconds, including retries. A publish may take its own `timeoutMs` in addition. */
   readonly requestTimeoutMs: number;
-  /** For metrics. */
+  /** Receives the outcomes of attempts at nodes, for metrics. */
   readonly onAttempt?: CallObserver;
   readonly logger?: Logger | undefined;
 }
