@@ -11,8 +11,8 @@ const maxDocuments = 1_000;
 const maxCharacters = 8 * 1024 * 1024;
 
 /**
- * Most characters and lines of a document whose errors have locations. Each location is found by counting lines from
- * the start, and one error can have hundreds.
+ * Maximum size of a document whose errors have locations. Each location is found by counting lines from the start, and
+ * one error can have hundreds.
  */
 const maxLocated = { characters: 32_768, lines: 1_000 };
 

@@ -1,7 +1,7 @@
 import type { Api, CallOptions } from '../transport/api.ts';
 import { uncompressed } from '../transport/uncompressed.ts';
 
-/** Most jobs in one call: the API's limit. */
+/** Maximum number of jobs in one call: the API's limit. */
 export const jobsPerCall = 100;
 /**
  * How long the server waits for news before it responds to a long poll, in milliseconds. Below the limits of proxies on

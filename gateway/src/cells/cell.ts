@@ -8,7 +8,7 @@ export interface Cell {
   readonly hosts: readonly string[];
   /** The names of its upstreams in the pool, by their names in routes. */
   readonly upstreams: ReadonlyMap<string, string>;
-  /** Most open requests in this process, without streams. */
+  /** Maximum number of open requests in this process, not counting streams. */
   readonly maxInFlight: number;
 }
 

@@ -4,7 +4,7 @@ import type { Readable } from 'node:stream';
 const tickMs = 100;
 /** Ticks without data after which the client has stopped: longer than the way to it and back. */
 const maxIdleTicks = 3;
-/** Most ticks, even while data arrives: 30 s. */
+/** Maximum number of ticks to wait, even while data still arrives: 30 s. */
 const maxTicks = 300;
 
 /**

@@ -7,7 +7,7 @@ import type { Duplex } from 'node:stream';
 const tickMs = 500;
 /** Ticks without data after which the peer has read the response, or never will: 2 s. */
 const maxIdleTicks = 4;
-/** Most ticks, even while data arrives: 30 s. */
+/** Maximum number of ticks to wait, even while data still arrives: 30 s. */
 const maxTicks = 60;
 
 /**

@@ -2,7 +2,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { maxHeaderBytes } from '../edge/protocol-errors.ts';
 import type { EdgeRequest, Step } from '../request-context.ts';
 
-/** Most header lines of one request. Browsers send about 20. Node silently drops lines above 2,000. */
+/** Maximum number of header lines in a request. Browsers send about 20. Node silently drops lines above 2,000. */
 const maxHeaderLines = 100;
 /** If these were repeated, the gateway and a service behind it could each use another one. */
 const onlyOnce = ['host', 'authorization'];

@@ -3,7 +3,7 @@ import { Agent as HttpsAgent } from 'node:https';
 import type { Socket } from 'node:net';
 import type { buildConnector } from 'undici';
 
-/** Most idle connections: enough for common loads, without holding many sockets of an idle service. */
+/** Maximum number of idle connections: enough for common loads, without holding many sockets of an idle service. */
 const idleSockets = 256;
 /**
  * Shorter than the 5 s after which Node's HTTP servers close idle connections: a request sent on a closing connection

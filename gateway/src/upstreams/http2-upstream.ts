@@ -18,8 +18,8 @@ import { headersByName } from './headers-by-name.ts';
 import type { Upstream } from './upstream.ts';
 
 /**
- * Most requests at once on one connection, if the upstream allows as many. Further ones open another connection,
- * because all of them wait while one lost packet is sent again.
+ * Maximum number of concurrent requests on one connection, if the upstream allows as many. Further ones open another
+ * connection, because all requests on a connection wait while one lost packet is sent again.
  */
 const maxStreams = 100;
 /** A new connection after a pause costs a few milliseconds; an idle one costs both sides memory. */

@@ -37,7 +37,7 @@ import type { UpstreamResponse } from './upstream-response.ts';
 export interface InstanceOptions {
   /** Longest time to open a connection, in milliseconds. */
   readonly connectMs: number;
-  /** Most open requests, without streams. Above it, clients get 503. */
+  /** Maximum number of open requests, not counting streams. Above it, clients get 503. */
   readonly maxInFlight: number;
   /** Whether health checks use HTTP/2, because requests do. */
   readonly speaksHttp2: boolean;

@@ -8,13 +8,13 @@ export interface Channel {
 }
 
 /**
- * Most questions without an answer. One worker has far fewer at once; the limit keeps a lost peer from filling the
- * memory.
+ * Maximum number of questions without an answer. One worker has far fewer at once; the limit keeps a lost peer from
+ * filling the memory.
  */
 const maxWaiting = 50_000;
 /**
- * Most notices that have not left this process, because the other one is too busy to read. Further ones are dropped.
- * Each can have up to 100 KB.
+ * Maximum number of notices that have not left this process, because the other one is too busy to read. Further ones
+ * are dropped. Each can have up to 100 KB.
  */
 const maxUnsentNotices = 100;
 

@@ -19,8 +19,8 @@ export type PointsQuestion = z.infer<typeof pointsQuestionSchema>;
 const pointsTakenSchema = z.object({ allowed: z.boolean(), remaining: z.number(), msBeforeNext: z.number() });
 
 /**
- * Most rates with a store: more than a configuration and its API keys have. Rates of earlier configurations are evicted
- * first.
+ * Maximum number of rates with a store: more than a configuration and its API keys have. Rates of earlier
+ * configurations are evicted first.
  */
 const maxRates = 1_024;
 

@@ -12,7 +12,7 @@ export const apiKeyPrefix = 'gvk_';
 /** `gvk_<id>_<secret>` */
 const pattern = /^gvk_([0-9a-f]{16})_[A-Za-z0-9_-]{43}$/;
 
-/** Most own scopes of one key: they are sent to upstreams in a header. */
+/** Maximum number of a key's own scopes, because they are sent to upstreams in a header. */
 export const maxOwnScopes = 100;
 
 /** An RFC 3339 time. A space instead of the T and an offset without a colon are accepted too. */

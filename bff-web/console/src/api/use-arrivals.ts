@@ -12,7 +12,10 @@ interface Watch {
   readonly follow: (id: string) => void;
 }
 
-/** A message can arrive before its publisher knows its id. This many cover a second of a busy topic. */
+/**
+ * Maximum number of messages whose arrivals are remembered, because a message can arrive before its publisher knows its
+ * id. It covers a second of a busy topic.
+ */
 const maxRecent = 10_000;
 
 /** Watches a topic at every node, to show when one of its messages arrives. */

@@ -20,7 +20,7 @@ import type { Vote, VoteQuestion } from './voters.ts';
 
 /** How a worker waits. */
 export interface LeaseWait {
-  /** Most jobs to return. */
+  /** Maximum number of jobs to return. */
   readonly count: number;
   /** Time to wait for the first. */
   readonly waitMs: number;

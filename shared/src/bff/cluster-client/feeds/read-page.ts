@@ -7,7 +7,7 @@ import type { FeedSource } from './feed-source.ts';
 import type { Subscriber } from './subscriber.ts';
 import type { FeedEvent } from './subscription.ts';
 
-/** Most bytes that a sink gets at once, apart from one message. A slow subscriber keeps them in memory. */
+/** Maximum number of bytes that a sink gets at once, apart from one message. A slow subscriber keeps them in memory. */
 export const maxDeliveryBytes = 1024 * 1024;
 
 export interface Page<Event> {
