@@ -182,7 +182,7 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
     await this.#call('Remove', {});
   }
 
-  /** Delivers every message once more that was published since a time. */
+  /** Delivers again every message that was published since a time. */
   async replay(since: Date): Promise<void> {
     await this.#call('Replay', { fromMs: msOf(since) });
   }
@@ -196,7 +196,7 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
   }
 
   /**
-   * Publishes one dead letter once more, and returns the new job. Throws `NOT_FOUND` if it was redriven or discarded
+   * Publishes one dead letter again, and returns the new job. Throws `NOT_FOUND` if it was redriven or discarded
    * before.
    */
   async redrive<Result extends JobResult = JobResult, Progress extends JobProgress = JobProgress>(

@@ -5,7 +5,7 @@ import { type KeySet, type PinnedKey, parseKeySet } from './key-set.ts';
 
 /** The source of the keys that verify tokens. */
 export interface TokenKeys {
-  /** Increases whenever keys are added, changed or removed. Tokens verified before must then be verified once more. */
+  /** Increases whenever keys are added, changed or removed. Tokens verified before must then be verified again. */
   readonly version: number;
   /**
    * Returns the key that a token's `kid` names. The `kid` is only looked up: it never becomes part of a path, address

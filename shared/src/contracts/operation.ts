@@ -44,7 +44,7 @@ export interface Command extends Resource {
   /** Largest body. `ofMessages`: it follows from the largest message that the node accepts. */
   readonly maxBytes: number | 'ofMessages';
   /**
-   * Whether a call may be sent once more if its outcome is unknown.
+   * Whether a call may be sent again if its outcome is unknown.
    * - `withKeys`: if every message has an idempotency key.
    * - `afterFailure`: but not while the first attempt may still take effect at a node that has only paused.
    */

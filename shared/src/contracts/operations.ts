@@ -378,7 +378,7 @@ export const queueOperations = {
   defineGroup: { ...groupCommand, path: '/v1/queues/:group', body: queues.groupSettingsSchema },
   /** Ends a group. Until it is defined again, other operations throw `NO_GROUP`. */
   removeGroup: { ...groupCommand, path: '/v1/queues/:group/remove', body: nothing },
-  /** Delivers messages once more. A late repetition would undo the work that follows the first replay. */
+  /** Delivers messages again. A late repetition would undo the work that follows the first replay. */
   replayGroup: {
     ...groupCommand,
     path: '/v1/queues/:group/replay',

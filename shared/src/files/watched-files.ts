@@ -59,7 +59,7 @@ export class WatchedFiles<Value> implements Stoppable {
   #stopped = false;
   /** What identified the files before they were last read. */
   #versions: string;
-  /** Reads the files once more: a change right after the last reading can have the same time as the one before. */
+  /** Reads the files again: a change right after the last reading can have the same time as the one before. */
   #timer: NodeJS.Timeout | undefined;
 
   private constructor(options: WatchedFilesOptions<Value>, versions: string, texts: readonly string[], value: Value) {
@@ -129,7 +129,7 @@ export class WatchedFiles<Value> implements Stoppable {
   }
 
   async #reload(): Promise<void> {
-    // If files change again during a reload, they are read once more.
+    // If files change during a reload, they are read again.
     while (this.#isStale && !this.#stopped) {
       this.#isStale = false;
       const before = this.#versions;

@@ -145,7 +145,7 @@ export type QueueEvent =
   /** Ends a group. A later `define` starts it as a new one. */
   | { readonly type: 'remove'; readonly ticket: number; readonly group: string }
   /**
-   * Delivers every message once more that was published at or after a wall-clock time, besides those that are not
+   * Delivers again every message that was published at or after a wall-clock time, besides those that are not
    * settled.
    */
   | { readonly type: 'replay'; readonly ticket: number; readonly group: string; readonly fromMs: number }

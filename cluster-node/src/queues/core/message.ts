@@ -26,7 +26,7 @@ export interface MessagePosition extends Place {
    * The first entry after the group's previous message in the same log. Settling this message also settles the entries
    * from there on, which do not concern the group, so that settled messages form few ranges. For example, if the
    * group's messages are entries 4 and 9, the second has `from` 5 and settles 5 to 9. The range must not include
-   * settled messages, which a replay may want once more.
+   * settled messages, which a replay may want again.
    */
   readonly from: number;
   /** The message cannot be read until it is repaired, so only its place is known. */

@@ -281,7 +281,7 @@ export class OwnedSlot {
     return queue;
   }
 
-  /** Removes a queue from memory. Its waiting workers have to ask once more. */
+  /** Removes a queue from memory. Its waiting workers have to ask again. */
   #unload(group: string): void {
     const queue = this.#queues.get(group);
     if (queue === undefined) return;

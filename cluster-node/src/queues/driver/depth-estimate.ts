@@ -58,7 +58,7 @@ export class DepthEstimate {
   }
 
   /**
-   * Counts once more if `coming` messages would use half of the room that the last count found. Returns a promise if
+   * Counts again if `coming` messages would use half of the room that the last count found. Returns a promise if
    * they should wait for it.
    */
   refresh(coming: number): Promise<void> | undefined {

@@ -88,7 +88,7 @@ export interface QueueService {
   define(group: string, settings: GroupSettings): Promise<void>;
   /** Ends a group. Throws `NO_GROUP` if there is none, and so do the other methods until the group is defined again. */
   remove(group: string): Promise<void>;
-  /** Delivers messages once more that were settled already. */
+  /** Delivers settled messages again. */
   replay(group: string, request: ReplayRequest): Promise<void>;
   /** Returns the state of a group and its unsettled messages, with the reason why each is waiting. */
   inspect(group: string, part: ListPart): Promise<GroupReport>;

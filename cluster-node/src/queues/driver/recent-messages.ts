@@ -87,7 +87,7 @@ export class RecentMessages {
     const messages = group.unread;
     if (messages.some(({ id }) => this.#isErased(id))) return undefined;
     group.unread = [];
-    // Some messages may come once more, if the disk had them before they were reported. The core knows them.
+    // Some messages may come again, if the disk had them before they were reported. The core knows them.
     group.reached = new Map([...after, ...this.#grown]);
     return { messages, reached: group.reached, next: group.next };
   }

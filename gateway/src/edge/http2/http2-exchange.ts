@@ -8,7 +8,7 @@ import { afterUpload } from '../after-upload.ts';
 
 /**
  * A request by HTTP/2. Node's compatibility API would add a second stream to each request, and check and copy all
- * headers once more.
+ * headers again.
  */
 export class Http2Request implements EdgeRequest {
   readonly context = new RequestContext();

@@ -156,7 +156,7 @@ export const groupSettingsSchema = z.strictObject({
 export type GroupSettings = z.output<typeof groupSettingsSchema>;
 
 /**
- * Delivers every message once more that was published since this time. Those that are not settled are delivered anyway.
+ * Delivers again every message that was published since this time. Those that are not settled are delivered anyway.
  */
 export const replayRequestSchema = z.strictObject({ fromMs: timeMs });
 export type ReplayRequest = z.output<typeof replayRequestSchema>;

@@ -24,12 +24,12 @@ export const timeHeaders: readonly string[] = [deliverAtHeader, delayHeader, cro
 /** Work queues add it to repeated jobs: the time of this run in ISO 8601. */
 export const runHeader = 'grapevine-run-at';
 /**
- * The key of a job whose message has none, such as a dead letter that was published once more. With the key itself, the
+ * The key of a job whose message has none, such as a dead letter that was published again. With the key itself, the
  * copy would replace newer messages in the state of the topic, and end a repetition.
  */
 export const jobKeyHeader = 'grapevine-job-key';
 /**
- * Who published the original of a dead letter that somebody published once more. Nodes remove it from all other
+ * Who published the original of a dead letter that somebody published again. Nodes remove it from all other
  * messages.
  */
 export const jobAuthorHeader = 'grapevine-job-author';
@@ -98,7 +98,7 @@ export function asksForResult(headers: Headers): boolean {
   return headers[keepResultHeader] === 'true' && headers[deadLetterHeaders.group] === undefined;
 }
 
-/** The idempotency key with which a dead letter is published once more. */
+/** The idempotency key with which a dead letter is published again. */
 export function redriveKey(letterId: string): string {
   return `redrive-${letterId}`;
 }

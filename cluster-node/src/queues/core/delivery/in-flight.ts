@@ -12,7 +12,7 @@ import { decide, type Ended, type FailedMessage } from './decision.ts';
 import { Leases } from './leases.ts';
 import { leaseEndedReason, Suspects } from './suspects.ts';
 
-/** Time after which records are written once more if the disk refused them, in milliseconds. */
+/** Time after which records are written again if the disk refused them, in milliseconds. */
 export const rewriteMs = 1_000;
 
 /**

@@ -133,7 +133,7 @@ export class WorkerReports {
 
   /**
    * For a worker that reports success after its lease has ended: returns the message, if no other worker has it yet and
-   * no replay wants it once more. Accepting the late success saves another attempt.
+   * no replay wants it again. Accepting the late success saves another attempt.
    */
   #overdue(receipt: Receipt, now: Now): Message | undefined {
     const { state, epoch, inherited } = this.#ports;

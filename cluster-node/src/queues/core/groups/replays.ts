@@ -36,7 +36,7 @@ export class Replays {
     this.#replayOf(token)?.settled.add(places);
   }
 
-  /** Whether a message has to be settled once more. */
+  /** Whether a message has to be settled again. */
   isUnsettled(place: Place): boolean {
     for (const { places, settled } of this.#all) {
       if (settled.has(place)) return false;

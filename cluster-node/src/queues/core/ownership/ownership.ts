@@ -62,7 +62,7 @@ interface Tenure {
 /** Voters are asked this many times while an agreement lasts, so that a few lost datagrams do no harm. */
 const requestsPerVote = 5;
 /**
- * Time until voters are asked once more about a new claim, in milliseconds; each further time, it doubles. The claim
+ * Time until voters are asked again about a new claim, in milliseconds; each further time, it doubles. The claim
  * may reach them just after the first request, and workers of a new group wait for it.
  */
 const firstPauseMs = 10;

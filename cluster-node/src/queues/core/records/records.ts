@@ -143,7 +143,7 @@ export type GroupRecord =
    */
   | { readonly kind: 'call'; readonly group: string; readonly call: string; readonly deliveries: readonly Delivered[] }
   /**
-   * Everything in `places` has to be settled once more. Only settlements that name this replay or a later one count for
+   * Everything in `places` has to be settled again. Only settlements that name this replay or a later one count for
    * it.
    */
   | { readonly kind: 'replay'; readonly group: string; readonly token: Token; readonly places: readonly LogRanges[] }

@@ -95,7 +95,7 @@ export class Backlog {
     for (const lane of this.#lanes) lane.isAtEnd = false;
   }
 
-  /** Reads everything once more that is not settled and not in memory. */
+  /** Reads again everything that is not settled and not in memory. */
   restart(): void {
     this.#overflow.clear();
     const after = this.#state.floor();

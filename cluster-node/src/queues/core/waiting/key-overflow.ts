@@ -60,7 +60,7 @@ export class KeyOverflow {
     }
   }
 
-  /** Everything is read once more. */
+  /** Everything is read again. */
   clear(): void {
     this.#keys.clear();
     this.#due.clear();

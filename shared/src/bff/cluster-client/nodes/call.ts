@@ -36,7 +36,7 @@ export interface CallOptions {
 export interface Call extends EncodedRequest, CallOptions {
   readonly operation: OperationName;
   readonly response: z.ZodType | undefined;
-  /** Whether it may be sent once more if its outcome is unknown. */
+  /** Whether it may be sent again if its outcome is unknown. */
   readonly repeatable: boolean;
   /** Milliseconds that the node may wait before it responds, in addition to the timeout of every call. */
   readonly waitsMs: number;

@@ -80,7 +80,7 @@ export async function listDeadLetters(
 }
 
 /**
- * Publishes the oldest dead letters of a group to their topics once more, for this group only, at most
+ * Publishes the oldest dead letters of a group to their topics again, for this group only, at most
  * `limits.leasedJobs`. Call it again until none are left. After an interruption, the same caller publishes none of them
  * twice. Throws `FORBIDDEN` if the caller may not publish or work on the group and its dead letters, and `NO_GROUP` if
  * it was removed.
