@@ -37,7 +37,7 @@ export class LoadLimits {
   readonly #delay = new LoopDelay();
   readonly #shares = new RouteShares();
   /**
-   * The open requests of each route. The key is the route's name, because a new configuration creates new routes while
+   * The open requests by cell and route. Routes go by name, because a new configuration creates new routes while
    * requests of the old ones are still open.
    */
   readonly #byRoute = new Map<string, number>();

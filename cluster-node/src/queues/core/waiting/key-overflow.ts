@@ -60,7 +60,7 @@ export class KeyOverflow {
     }
   }
 
-  /** Everything is read again. */
+  /** Forgets which keys have more messages on disk, for when everything is read again. */
   clear(): void {
     this.#keys.clear();
     this.#due.clear();
