@@ -37,7 +37,7 @@ import type { UpstreamResponse } from './upstream-response.ts';
 export interface InstanceOptions {
   /** Longest time to open a connection, in milliseconds. */
   readonly connectMs: number;
-  /** Most open requests, without streams. Above it, clients get 503. */
+  /** Maximum number of open requests, not counting streams. Above it, clients get 503. */
   readonly maxInFlight: number;
   /** Whether health checks use HTTP/2, because requests do. */
   readonly speaksHttp2: boolean;
@@ -268,7 +268,7 @@ export class UpstreamInstance implements AttemptOwner {
     for (const engine of Object.values(this.#engines)) engine.destroy();
   }
 
-  /** It accepts connections again, probably as a new process. Earlier failures do not count against that. */
+  /** Forgets earlier failures when the instance accepts connections again, because it is probably a new process. */
   #resetFailures(): void {
     this.#breaker.close();
     this.#ejection.close();

@@ -1,7 +1,7 @@
 import { useRef, useState } from 'preact/hooks';
 import { useSubscription } from './use-subscription.ts';
 
-/** By node, in milliseconds of the server's clock. */
+/** When a message arrived at each node, in milliseconds of the server's clock. */
 type Arrivals = ReadonlyMap<string, number>;
 
 interface Watch {
@@ -12,7 +12,10 @@ interface Watch {
   readonly follow: (id: string) => void;
 }
 
-/** A message can arrive before its publisher knows its id. This many cover a second of a busy topic. */
+/**
+ * Maximum number of messages whose arrivals are remembered, because a message can arrive before its publisher knows its
+ * id. It covers a second of a busy topic.
+ */
 const maxRecent = 10_000;
 
 /** Watches a topic at every node, to show when one of its messages arrives. */

@@ -13,16 +13,16 @@ import { archiveFailure } from './archive-failure.ts';
 export type Segments = ReadonlyMap<number, Segment>;
 
 export interface DecodedObject {
-  /** Of a damaged object, those before the damage. */
+  /** The object's segments. If it is damaged, only those before the damage. */
   readonly segments: Segments;
   readonly isDamaged: boolean;
 }
 
 /** What has to be true for an object. */
 export interface Goal {
-  /** It has all bodies that this node has. */
+  /** Whether the object must have all bodies that this node has. */
   readonly stores: boolean;
-  /** It has no body that this node has erased. */
+  /** Whether the object must have no body that this node has erased. */
   readonly erases: boolean;
 }
 

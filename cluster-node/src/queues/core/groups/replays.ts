@@ -36,7 +36,7 @@ export class Replays {
     this.#replayOf(token)?.settled.add(places);
   }
 
-  /** Whether a message has to be settled once more. */
+  /** Whether a message has to be settled again. */
   isUnsettled(place: Place): boolean {
     for (const { places, settled } of this.#all) {
       if (settled.has(place)) return false;
@@ -78,7 +78,7 @@ export class Replays {
     return replay;
   }
 
-  /** Of the replays that include a message, only the latest matters. */
+  /** Removes each message from all replays but the latest that includes it, because only that one matters. */
   #trim(): void {
     const later = new PlaceSet();
     this.#all = this.#all.flatMap((replay, i) => {

@@ -31,7 +31,7 @@ export type OwnershipEffect =
   | { readonly type: 'claim'; readonly claims: readonly Claim[] }
   /** The slot's groups deliver from now on. */
   | { readonly type: 'start'; readonly claim: Claim }
-  /** They deliver nothing any more. */
+  /** The slot's groups deliver nothing any more. */
   | { readonly type: 'stop'; readonly slot: number; readonly releaseTo: Claim | undefined }
   | { readonly type: 'ask'; readonly voters: readonly string[]; readonly request: VoteRequest };
 
@@ -62,7 +62,7 @@ interface Tenure {
 /** Voters are asked this many times while an agreement lasts, so that a few lost datagrams do no harm. */
 const requestsPerVote = 5;
 /**
- * Time until voters are asked once more about a new claim, in milliseconds; each further time, it doubles. The claim
+ * Time until voters are asked again about a new claim, in milliseconds; each further time, it doubles. The claim
  * may reach them just after the first request, and workers of a new group wait for it.
  */
 const firstPauseMs = 10;
