@@ -144,7 +144,7 @@ export class InOrderPublisher {
       } catch (error) {
         if (!isQueueFull(error)) throw error;
         if (attempt === attemptsBeforeWarning)
-          this.#logger.warn({ reason: error.message }, 'messages wait for a full queue');
+          this.#logger.warn({ reason: error.message }, 'messages wait for room in a full queue');
         await pause((error.retryAfterSeconds ?? 1) * 1_000, signal);
         signal.throwIfAborted();
       }

@@ -67,6 +67,19 @@ describe('rules', () => {
   });
 });
 
+test('dead letters with one key replace each other only if a rule names their topic', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const origin = new OriginLog('a');
+  const topics = ['bridge/orders', 'bridge/orders.dead', 'mails.dead'];
+  for (const topic of [...topics, ...topics]) await log.commit([origin.segment([{ topic, key: 'k' }])]);
+  const rules = ['bridge/*', 'mails.dead'].map((topics) => ({ topics, keep: 'newest-per-key' }));
+  await retentionOf(log, rules, new ManualClock(1_800_000_000_000)).run();
+  assert.deepEqual(
+    topics.map((topic) => log.views.topic(topic)?.count),
+    [1, 2, 1],
+  );
+});
+
 describe('retention and damage', () => {
   const everything = [{ topics: '*', maxAgeSeconds: 1 }];
   const clock = new ManualClock(1_800_000_000_000);

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import type { RetentionRule } from '@grapevine/shared/config/node-schema.ts';
 import { matchesTopic } from '@grapevine/shared/contracts/messages/topic-pattern.ts';
+import { isDeadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 
 /**
@@ -36,7 +37,10 @@ export class RetentionRules {
   /** The age in seconds at which a message of `topic` is erased if a newer one has its key. Undefined if it is kept. */
   replacedAgeOf(topic: string): number | undefined {
     const rule = this.of(topic);
-    return rule === undefined ? undefined : replacedAge(rule);
+    // A dead letter has the key of its message, but is no new version of an earlier letter. The rule for `orders/*` is
+    // meant for `orders/eu`, and must not erase letters in `orders/eu.dead` that nobody has seen.
+    if (rule === undefined || (isDeadLetterTopic(topic) && rule.topics !== topic)) return undefined;
+    return replacedAge(rule);
   }
 
   /** The first rule that matches `topic`. Topics without a rule are kept for ever, and so are records of the nodes. */
