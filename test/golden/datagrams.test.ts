@@ -105,13 +105,13 @@ const ring = keyRingOf([Uint8Array.from({ length: 32 }, (_, i) => i)]);
 const bootEpoch = 0x018b_cfe5_6800;
 
 for (const [name, message] of Object.entries(messages)) {
-  // The recorded bytes have the first version with this type. Later versions differ only in that byte.
+  // The recorded bytes have the first version with this type. Version 3 differs only in that byte.
   const encoded = encodeMessage(message, message.type === 'push' ? 2 : 1);
 
   test(`the bytes of a ${name}`, () => {
     const bytes = fromHex(golden.messages[name] ?? '');
     assert.equal(toHex(encoded), toHex(bytes));
-    assert.deepEqual(decodeMessage(bytes), message);
+    assert.deepEqual(decodeMessage(bytes.with(0, 3)), message);
   });
 
   test(`the bytes of a sealed ${name}: key 00..1f, epoch 018bcfe56800, counter 5`, () => {

@@ -134,7 +134,7 @@ async function readPage<Body>(
   });
   const { items, end, hasNext, hasPrevious, token } = page;
   const [first] = items;
-  // Nodes of release 0.2.0 search for a key, and can stop before they find a message.
+  // A node that has ended its search early names the place in `stop`. Its page can be empty.
   const earlier = isBackward && hasPrevious ? (page.stop ?? (first && encodeCursor(first))) : undefined;
   const later = !isBackward && hasNext ? end : undefined;
   const next = earlier ?? later ?? null;

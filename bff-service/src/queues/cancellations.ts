@@ -10,10 +10,7 @@ interface CancellationView {
   readonly fencingToken: bigint;
 }
 
-/**
- * Time between two requests of a stream after one without a cancellation, in milliseconds. Owners of release 0.2.0
- * respond immediately.
- */
+/** Time between two requests of a stream after one that failed or had no cancellation, in milliseconds. */
 const pauseMs = 1_000;
 
 /** Returns cancellations as soon as there are any. Throws `UNAVAILABLE` when the service stops. */
@@ -25,11 +22,7 @@ export async function waitForCancellations(
 ): Promise<CancellationView[]> {
   const signal = AbortSignal.any(worker.signal === undefined ? [closing] : [closing, worker.signal]);
   try {
-    // The response of an owner of release 0.2.0 has no members.
-    const { cancellations = [] } = await cluster.call({ ...worker, signal }, 'waitForCancellations', {
-      group,
-      ...wait,
-    });
+    const { cancellations } = await cluster.call({ ...worker, signal }, 'waitForCancellations', { group, ...wait });
     return cancellations.map(({ id, fencingToken }) => ({ id, fencingToken: BigInt(fencingToken) }));
   } catch (error) {
     throw closing.aborted ? new GrapevineError('UNAVAILABLE', 'This instance is stopping. Call again.') : error;

@@ -2,10 +2,7 @@ import { hash } from 'node:crypto';
 import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import { z } from 'zod';
 
-/**
- * Has a worker's id for a `Lease` request. It is not in the body, because bff-service of release 0.2.0 refuses unknown
- * fields.
- */
+/** Has a worker's id for a `Lease` request. */
 export const leaseRequestHeader = 'Grapevine-Lease-Request';
 
 /** Long enough for any usual form of a random id. */

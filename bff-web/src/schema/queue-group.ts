@@ -98,7 +98,7 @@ export const QueueGroupType = builder.objectRef<Group>('QueueGroup').implement({
     activity: t.expose('activity', {
       type: GroupActivityType,
       nullable: true,
-      description: 'Null if `inFlight` is null, or the owner runs release 0.2.0.',
+      description: 'Null if `inFlight` is null.',
     }),
     retrying: t.exposeInt('retrying', { description: 'Messages that failed and will be tried again.' }),
     deadLetters: t.expose('deadLetters', {

@@ -24,8 +24,8 @@ const maxResponseBytes = 4 * 1024 * 1024;
 
 /**
  * Sends a call to one BFF after another, healthy ones first, until one serves it. The call bypasses breakers and counts
- * as no load. Returns undefined if those that responded do not know the call, as in release 0.2.0. Throws
- * `TOO_MANY_REVOCATIONS` or `UNAVAILABLE`.
+ * as no load. Returns undefined if those that responded do not know the call: a configuration can make other services
+ * count as BFFs. Throws `TOO_MANY_REVOCATIONS` or `UNAVAILABLE`.
  */
 export async function callSomeBff<Result>(bffs: readonly Bff[], call: BffCall<Result>): Promise<Result | undefined> {
   let failure = 'no instance was found';

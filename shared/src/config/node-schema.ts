@@ -208,7 +208,7 @@ export const node = z
       .max(100_000)
       .default(1_000)
       .describe(
-        'Maximum open streams of messages; further ones get OVERLOADED. A BFF needs up to three, but one of release 0.2.0 needs one for each subscription. Higher: each can take 1 MiB.',
+        'Maximum open streams of messages; further ones get OVERLOADED. A BFF needs up to three. Higher: each can take 1 MiB.',
       ),
     queueBytes: z
       .int()

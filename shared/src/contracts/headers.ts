@@ -12,10 +12,7 @@ export const consistencyHeader = 'grapevine-consistency';
  */
 export const sessionHeader = 'grapevine-session';
 
-/**
- * With the value `true`, no item of an outbox overtakes one whose queue is full. It is a header because release 0.2.0,
- * whose queues are never full, refuses unknown parameters.
- */
+/** With the value `true`, no item of an outbox overtakes one whose queue is full. */
 export const inOrderHeader = 'grapevine-in-order';
 
 /** With the value `true`, the items of an outbox are stored together or not at all. Release 0.3.0 ignores it. */
@@ -61,9 +58,6 @@ export const gatewayCacheHeader = 'grapevine-cache-control';
  * it to nodes. It is empty if the cursor has no watermarks.
  */
 export const watermarksHeader = 'grapevine-watermarks';
-
-/** Says that a BFF knows the error codes that release 0.2.0 lacks. */
-export const newCodesHeader = 'grapevine-new-codes';
 
 /**
  * Maximum size of the headers that BFFs accept: the gateway accepts 16 KiB from clients and adds up to 12 KiB with the

@@ -265,7 +265,7 @@ export type ErasedMessage = z.infer<typeof erasedMessageSchema>;
  * The data of an event `erased`. `until` covers the erasure, which the event's own token does not if others follow
  * immediately.
  */
-export const erasureEventSchema = erasedMessageSchema.extend({ until: tokenSchema.optional() });
+export const erasureEventSchema = erasedMessageSchema.extend({ until: tokenSchema });
 
 /**
  * How long a node waits for what a reader of a state already has, in milliseconds. The end of this time is reached only

@@ -59,7 +59,7 @@ const pageQuery = consistentQuery.extend({
   direction: z.enum(['forward', 'backward']).default('forward'),
   author: textParameter.optional(),
   key: textParameter.optional(),
-  /** The `headers` of a `MessageFilter`. Nodes of release 0.2.0 reject it. */
+  /** The `headers` of a `MessageFilter`. */
   headers: jsonParameter.optional(),
   /** By the time of the messages' clock values: from `fromMs` (inclusive) to `untilMs` (exclusive). */
   fromMs: timeParameter.optional(),
@@ -102,10 +102,7 @@ const messageOperations = {
   readPage: { ...ofTopic, path: '/v1/topics/:topic/messages', query: pageQuery, response: api.messagesResponseSchema },
   /** Like `readPage`, but only the newest message of each key, without keys that ended. */
   readState: { ...ofTopic, path: '/v1/topics/:topic/state', query: pageQuery, response: api.messagesResponseSchema },
-  /**
-   * Counts from a `ReaderPosition`; `after` is a whole cursor. Nodes of release 0.2.0 respond with `NOT_FOUND`, so that
-   * others are asked.
-   */
+  /** Counts from a `ReaderPosition`; `after` is a whole cursor. */
   countMessages: {
     ...ofTopic,
     path: '/v1/topics/:topic/count',
@@ -191,7 +188,6 @@ const messageOperations = {
     method: 'POST',
     path: '/v1/erasures',
     scope: ['messages:erase', 'messages:post'],
-    /** Nodes of release 0.2.0 reject it. */
     query: consistentQuery,
     body: api.eraseRequestSchema,
     // The largest number of ids takes 7 KB.
@@ -430,10 +426,7 @@ const clusterOperations = {
   members: { ...ofNode, path: '/v1/members', response: api.membersResponseSchema, node: 'any' },
   /** The root over all logs, and a token that covers them. */
   root: { ...ofNode, path: '/v1/root', response: api.rootResponseSchema, node: 'any' },
-  /**
-   * The heads of all logs, which are enough to compare two nodes. The query selects a page of them; nodes of release
-   * 0.2.0 reject it.
-   */
+  /** The heads of all logs, which are enough to compare two nodes. The query selects a page of them. */
   heads: {
     ...ofNode,
     path: '/v1/heads',
@@ -535,7 +528,6 @@ const clusterOperations = {
   },
 } as const satisfies Record<string, Operation>;
 
-/** Nodes of release 0.2.0 respond with `NOT_FOUND`, so that others are asked. */
 const ofRevocations = { scope: ['cluster:revoke', 'cluster:admin'], node: 'withData' } as const;
 
 const revocationOperations = {

@@ -12,29 +12,21 @@ const payloadSchema = z.strictObject({
 /** The content of an identity header. */
 export type IdentityPayload = z.output<typeof payloadSchema>;
 
-/** The members `scp` at the beginning of a payload that has two or three. */
-const newScopes = /^\{"scp":(\[[^\]]*\]),(?:"scp":(\[[^\]]*\]),)?/;
+/** The second member `scp` of a payload that has three. */
+const hiddenScopes = /^\{"scp":\[\],"scp":(\[[^\]]*\]),/;
 
 /**
- * Returns the payload as JSON. Earlier releases fail on scopes that they do not know, so these are in further members
- * `scp` at the beginning: `{"scp":[since 0.3.0],"scp":[since 0.4.0],"sub":"ada","scp":[since 0.2.0],…}`. JSON parsers
- * use the last member of a name, and release 0.3.0 also reads the first. Each release therefore treats the caller as
- * one without the later scopes. `scp` must not be the last member of all, which is removed as
- * `previousRelease.repeatedScopes`.
+ * Returns the payload as JSON. Release 0.3.0 must not see the scopes for shared keys. It reads the first and the last
+ * member `scp`, so these scopes are in a member between them: `{"scp":[],"scp":[hidden],"sub":"ada","scp":[others],…}`.
+ * `scp` must not be the last member of all, which that release would remove.
  */
 export function encodePayload({ sub, scp, aud, iat }: IdentityPayload): string {
   const shared = topicAccess({ scopes: scp }, 'messages:share');
-  const {
-    known = [],
-    added,
-    sharing,
-  } = Object.groupBy(scp, (scope) => {
-    if (previousRelease.scopes.test(scope)) return 'known';
-    return concernsSharedKeys(scope, shared) ? 'sharing' : 'added';
-  });
-  const leading = sharing === undefined ? [added] : [added ?? [], sharing];
-  const members = leading.map((scopes) => (scopes === undefined ? '' : `"scp":${JSON.stringify(scopes)},`));
-  return `{${members.join('')}${JSON.stringify({ sub, scp: known, aud, iat }).slice(1)}`;
+  const { hidden, others = [] } = Object.groupBy(scp, (scope) =>
+    concernsSharedKeys(scope, shared) ? 'hidden' : 'others',
+  );
+  const text = JSON.stringify({ sub, scp: others, aud, iat });
+  return hidden === undefined ? text : `{"scp":[],"scp":${JSON.stringify(hidden)},${text.slice(1)}`;
 }
 
 /**
@@ -49,9 +41,9 @@ function concernsSharedKeys(scope: GrantedScope, shared: TopicAccess): boolean {
 
 /** Throws if `text` is not a payload. */
 export function decodePayload(text: string): IdentityPayload {
-  const payload = payloadSchema.parse(JSON.parse(text.replace(previousRelease.repeatedScopes, '}')));
-  const [, added, sharing = '[]'] = newScopes.exec(text) ?? [];
-  if (added === undefined) return payload;
-  const leading = payloadSchema.shape.scp.parse([...JSON.parse(added), ...JSON.parse(sharing)]);
-  return { ...payload, scp: [...payload.scp, ...leading] };
+  // Of several members with one name, `JSON.parse` returns the last.
+  const payload = payloadSchema.parse(JSON.parse(text));
+  const further = (hiddenScopes.exec(text) ?? previousRelease.leadingScopes.exec(text))?.[1];
+  if (further === undefined) return payload;
+  return { ...payload, scp: [...payload.scp, ...payloadSchema.shape.scp.parse(JSON.parse(further))] };
 }

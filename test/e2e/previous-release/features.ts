@@ -4,11 +4,12 @@ import { createClient, type Interceptor } from '@connectrpc/connect';
 import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
 import { Messages } from '@grapevine/bff-service/generated/grapevine/v1/messages_pb.ts';
 import { Outcome, Queues, SettlementResult } from '@grapevine/bff-service/generated/grapevine/v1/queues_pb.ts';
-import type { Grapevine } from '@grapevine/client/connect.ts';
+import { connect, type Grapevine, JobPostponed } from '@grapevine/client/connect.ts';
 import { z } from 'zod';
 import { until } from '../../fixtures/until.ts';
-import { MobileClient, request, WebClient } from '../clients.ts';
+import { errorOf, MobileClient, request, WebClient } from '../clients.ts';
 import type { NodeApi } from '../node-api.ts';
+import { tokenOf, verdictOn } from '../revocation/credentials.ts';
 import { webSocketOf } from '../subscriptions/subscribers.ts';
 
 export interface Target {
@@ -86,7 +87,7 @@ export async function useLibrary(grapevine: Grapevine, topic: string): Promise<v
   assert.partialDeepStrictEqual(await grapevine.proof(ids[0] ?? ''), { id: ids[0] });
 }
 
-/** Needs a new bff-web and at least one new node. */
+/** Joins a topic, and sends a signal to it. */
 export async function tryPresence(grapevine: Grapevine, topic: string): Promise<void> {
   const presence = await grapevine.presence(topic, { state: body });
   const signals = grapevine.signals(topic);
@@ -134,6 +135,56 @@ export async function workOnQueue(grapevine: Grapevine, topic: string): Promise<
     const { depth, deadLetters } = await queue.inspect();
     return depth === 0 && deadLetters === 1;
   });
+}
+
+/** Publishes and erases as an end user, who is then banned. */
+export async function postAndRevoke({ gateway, token }: Target, dataDir: string, topic: string): Promise<void> {
+  using resources = new DisposableStack();
+  const clientWith = (token: string) => resources.adopt(connect({ url: gateway, token }), (one) => one.close());
+  const subject = topic.replaceAll('/', '-');
+  const userToken = await tokenOf(dataDir, subject, { scope: 'messages:read messages:post' });
+  const user = clientWith(userToken);
+  const { id } = await user.publish(topic, body, { key: 'k', acks: 3 });
+  assert.equal((await user.message(id))?.key, `~${subject}~k`);
+  await user.erase(id);
+  await clientWith(token).revoke({ subject });
+  await until('the token is revoked', async () => (await verdictOn(gateway, userToken)) === 'REVOKED', 60_000);
+}
+
+/** Defines a group with a filter and limits, and publishes until it is full. */
+export async function limitGroup({ gateway, token }: Target, grapevine: Grapevine, topic: string): Promise<void> {
+  const queue = grapevine.queue(topic);
+  const settings = { topics: [topic], filter: { key: 'eu' }, rateLimit: { jobs: 5, perMs: 1_000 }, maxDepth: 1 };
+  await queue.define(settings);
+  await queue.define({ maxAttempts: 7 });
+  assert.partialDeepStrictEqual(await queue.inspect(), { ...settings, paused: false });
+  const url = `${gateway}/mobile/v1/topics/${encodeURIComponent(topic)}/messages`;
+  const refused = await until('the queue is full', async () => {
+    const response = await request(url, { token, json: { body, key: 'eu' } });
+    return response.status !== 201 && response;
+  });
+  assert.equal(errorOf(refused)?.code, 'QUEUE_FULL');
+}
+
+/** Cancels one job. Another one is postponed, which uses no attempt, and then reports its progress and a result. */
+export async function controlJobs(grapevine: Grapevine, topic: string): Promise<void> {
+  const queue = grapevine.queue(topic);
+  await queue.define({ maxAttempts: 1 });
+  assert.equal(await (await queue.add('cancelled', { acks: 3 })).cancel(), true);
+  const job = await queue.add('postponed', { acks: 3 });
+  const done = new AbortController();
+  const ran: unknown[] = [];
+  const working = queue.work(
+    async ({ body, progress }) => {
+      if (ran.push(body) === 1) throw new JobPostponed('closed', 10);
+      await progress(0.5);
+      return 'finished';
+    },
+    { signal: done.signal },
+  );
+  const result = await job.result().finally(() => done.abort());
+  await working;
+  assert.deepEqual([result, ran], ['finished', ['postponed', 'postponed']]);
 }
 
 /** Subscribes, publishes, reads, and leases and settles a job. */

@@ -2,7 +2,6 @@ import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
 import type { PublishRequest, PublishResponse } from '@grapevine/shared/contracts/messages/publish.ts';
 import type { PublishInBatch } from '@grapevine/shared/contracts/messages/publish-batch.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { previousRelease } from '@grapevine/shared/contracts/previous-release.ts';
 import { repetitionOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Identity, requireScope } from '@grapevine/shared/identity/identity.ts';
@@ -29,29 +28,14 @@ export function publishHandlers(
     },
     serve: async (identity, [request]) => [await publish(service, identity, request)],
   };
-  const inPreviousBatch: typeof inBatch = {
-    ...inBatch,
-    serve: (...run) => inBatch.serve(...run).catch(throwForPreviousRelease),
-  };
   return {
-    async publish(request, { identity, request: { headers }, response }) {
-      const publishing = publish(service, identity, request);
-      const isPrevious = previousRelease.isBff(headers);
-      const { status, body } = await (isPrevious ? publishing.catch(throwForPreviousRelease) : publishing);
+    async publish(request, { identity, response }) {
+      const { status, body } = await publish(service, identity, request);
       response.statusCode = status;
       return body;
     },
-    async publishBatch({ publishes }, { request: { headers } }) {
-      const route = previousRelease.isBff(headers) ? inPreviousBatch : inBatch;
-      return { responses: await respondToEach(batches, route, publishes) };
-    },
+    publishBatch: async ({ publishes }) => ({ responses: await respondToEach(batches, inBatch, publishes) }),
   };
-}
-
-function throwForPreviousRelease(error: unknown): never {
-  if (!(error instanceof GrapevineError) || error.code !== 'QUEUE_FULL') throw error;
-  const { message, extensions, retryAfterSeconds = 1 } = error;
-  throw new GrapevineError('RATE_LIMITED', message, { extensions, retryAfterSeconds });
 }
 
 async function publish(

@@ -1,6 +1,7 @@
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import type { queueOperations } from '@grapevine/shared/contracts/operations.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { previousRelease } from '@grapevine/shared/contracts/previous-release.ts';
 import { leaseCallHeader, leaseCallSchema } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
 import type { QueueService } from '../../queues/driver/queue-service.ts';
@@ -72,7 +73,7 @@ export function queueHandlers(
         vector: encodeToken(vector),
         isRecovering,
         doubts: [...doubts],
-        knowsAddedRules: true,
+        ...previousRelease.requiredInVotes,
         knowsOrderAcrossAuthors: true,
       };
     },

@@ -1,5 +1,4 @@
 import { definedOnly } from '@grapevine/shared/contracts/input/defined-only.ts';
-import { normalFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
 import type { GroupSettings } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { GroupRules } from '../core/records/records.ts';
@@ -47,15 +46,8 @@ export interface AddedSetting {
   readonly isKnownTo: (vote: Vote) => boolean;
 }
 
-/** Returns the newest of the added settings that are turned on. */
-export function addedSettingIn(settings: Settings): AddedSetting | undefined {
-  const { filter, rateLimit, maxDepth, keepResults, orderAcrossAuthors } = settings;
-  if (orderAcrossAuthors === true) {
-    return { name: 'orderAcrossAuthors', release: '0.4.0', isKnownTo: (vote) => vote.knowsOrderAcrossAuthors === true };
-  }
-  const added = { filter: normalFilter(filter), rateLimit, maxDepth, keepResults };
-  const name = Object.entries(added).find(([, value]) => value)?.[0];
-  return name === undefined
-    ? undefined
-    : { name, release: '0.3.0', isKnownTo: (vote) => vote.knowsAddedRules === true };
+/** Returns the added setting that is turned on, if any. */
+export function addedSettingIn({ orderAcrossAuthors }: Settings): AddedSetting | undefined {
+  if (orderAcrossAuthors !== true) return undefined;
+  return { name: 'orderAcrossAuthors', release: '0.4.0', isKnownTo: (vote) => vote.knowsOrderAcrossAuthors === true };
 }

@@ -11,8 +11,6 @@ export interface VoteQuestion extends VoteRequest {
 
 export interface Vote extends VoteResponse {
   readonly doubts: Doubts;
-  /** Whether its release can deliver groups with a filter. */
-  readonly knowsAddedRules?: boolean | undefined;
   /** Whether its release can order a group across authors. */
   readonly knowsOrderAcrossAuthors?: boolean | undefined;
 }

@@ -47,7 +47,7 @@ test('invalid datagrams are dropped without a response and counted by reason', a
   const received = listenTo(node);
   const stranger = network.open({ host: 'stranger', port: 1 });
   stranger.onDatagram(() => assert.fail('a response was sent'));
-  const sealed = sealerOf('0c'.repeat(16)).seal(Uint8Array.of(1, 9));
+  const sealed = sealerOf('0c'.repeat(16)).seal(Uint8Array.of(3, 9));
   const invalid = [Uint8Array.of(), Uint8Array.of(0), Uint8Array.of(9), sealed, sealed, sealed.with(40, 0).with(41, 0)];
   for (const datagram of invalid) stranger.send(node.address, datagram);
   await setImmediate();

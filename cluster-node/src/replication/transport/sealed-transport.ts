@@ -3,7 +3,7 @@ import { decodeMessage, encodeMessage } from '../wire/codec.ts';
 import type { DatagramOpener, DatagramSealer, Refusal } from '../wire/datagram.ts';
 import { maxPayload } from '../wire/limits.ts';
 import type { Address, NodeMessage } from '../wire/messages.ts';
-import { acceptedVersions, speaks } from '../wire/version.ts';
+import { speaks, spokenVersions } from '../wire/version.ts';
 import type { Transport } from './transport.ts';
 
 /** `sender` is the origin that sealed the message, and `from` the address that it came from. */
@@ -78,7 +78,7 @@ export class SealedTransport {
         return;
       }
       const [version] = opened.plaintext;
-      if (version !== undefined && !speaks(acceptedVersions, version)) {
+      if (version !== undefined && !speaks(spokenVersions, version)) {
         increment(this.counts.dropped, 'incompatible');
         this.#onForeignVersion(version, opened.sender);
         return;

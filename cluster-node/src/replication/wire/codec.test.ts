@@ -230,9 +230,9 @@ for (const [name, message] of Object.entries(broken)) {
   });
 }
 
-test('a message has version 3, and is also read in the versions with which release 0.2.0 greets', () => {
+test('a message has version 3, and is not read in earlier ones', () => {
   assert.deepEqual([encodeMessage(nudge)[0], encodeMessage(push)[0]], [3, 3]);
-  for (const version of [1, 2]) assert.deepEqual(decodeMessage(encodeMessage(nudge, version)), nudge);
+  for (const version of [1, 2]) assert.throws(() => decodeMessage(encodeMessage(nudge, version)), DecodeError);
 });
 
 /** The encoded `message` with the bytes at `at` replaced. */
@@ -253,7 +253,7 @@ const oneFragment: PullResponse = { ...emptyResponse, pieces: [fragment] };
 const fragmentAt = piecesAt + 2;
 
 const invalid: Record<string, [expected: RegExp, bytes: Uint8Array]> = {
-  'another version': [/version 1 to 3/, patched(nudge, 0, 4)],
+  'another version': [/version 3 to 3/, patched(nudge, 0, 4)],
   'an unknown type': [/type 1 to 6/, patched(push, 1, 7)],
   'a push without segments': [/number of segments/, patched({ ...push, heads: [] }, 5, 0, 0)],
   'a push with another flag': [/"awaited"/, patched(push, 2, 2)],

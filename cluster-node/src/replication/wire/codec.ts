@@ -27,7 +27,7 @@ import {
   type PullResponse,
   type Push,
 } from './messages.ts';
-import { acceptedVersions, speaks, spokenVersions } from './version.ts';
+import { speaks, spokenVersions } from './version.ts';
 
 const pullRequestType = 1;
 const pullResponseType = 2;
@@ -79,8 +79,8 @@ export function encodeMessage(message: NodeMessage, version: number = spokenVers
 export function decodeMessage(bytes: Uint8Array): NodeMessage {
   const reader = new ByteReader(bytes);
   const version = reader.u8();
-  if (!speaks(acceptedVersions, version)) {
-    const { lowest, highest } = acceptedVersions;
+  if (!speaks(spokenVersions, version)) {
+    const { lowest, highest } = spokenVersions;
     throw new DecodeError(`Expected message version ${lowest} to ${highest}, found ${version}.`);
   }
   const message = readBody(reader, reader.u8());

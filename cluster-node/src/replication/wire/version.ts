@@ -1,5 +1,3 @@
-import { previousRelease } from '@grapevine/shared/contracts/previous-release.ts';
-
 /** A range of protocol versions, inclusive: 1 to 255. A node supports every version in its range. */
 export interface VersionRange {
   readonly lowest: number;
@@ -11,9 +9,6 @@ export interface VersionRange {
  * `lowest` once no node of that version is running any more.
  */
 export const spokenVersions: VersionRange = { lowest: 3, highest: 3 };
-
-/** The versions that a received message may have. */
-export const acceptedVersions: VersionRange = { ...spokenVersions, lowest: previousRelease.greetingVersion };
 
 /**
  * Turns for which a node with an unknown range gets the same version. It usually responds to the lowest one within a

@@ -41,7 +41,7 @@ export async function eraseVersions(node: Node, versions: Versions, beforePart: 
 
 /**
  * Erases versions that the node which accepted their erasure did not have. It writes ordinary erasures, so subscribers
- * are told, and nodes of release 0.2.0 follow. Several nodes may write the same ones, which does no harm.
+ * are told. Several nodes may write the same ones, which does no harm.
  */
 export class VersionEraser implements Stoppable {
   readonly name = 'eraser of versions';

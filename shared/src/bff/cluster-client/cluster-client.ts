@@ -290,7 +290,7 @@ export class ClusterClient implements Stoppable {
    */
   async erase(caller: Caller, request: RequestOf<'erase'>): Promise<ResponseOf<'erase'>> {
     // Only an erasure of versions depends on other messages, and so needs the consistency token. Other erasures are
-    // sent without it, because nodes of release 0.2.0 reject it.
+    // sent without it, so that they do not wait for a node that is behind.
     const hasVersions = request.allVersions === true || !hasScope(caller.identity, 'messages:erase');
     const consistency = hasVersions ? request.consistency : undefined;
     const erased = await this.find(caller, 'erase', { ...request, consistency }).finally(() => this.#wrote(undefined));

@@ -51,8 +51,8 @@ export const setSchemaResponseSchema = z.object({
   version: z.int().min(1),
   heldBy: z.int().min(1),
   token: tokenSchema,
-  /** Keywords and formats that check nothing because they are unknown. Nodes of release 0.2.0 send no list. */
-  warnings: z.array(z.string()).default([]),
+  /** Keywords and formats that check nothing because they are unknown. */
+  warnings: z.array(z.string()),
 });
 export type SetSchemaResponse = z.output<typeof setSchemaResponseSchema>;
 

@@ -41,7 +41,7 @@ test('invalid and excessive selections are refused', () => {
   }
 });
 
-test('names, all topics and an empty filter need no parameters that nodes of release 0.2.0 lack', () => {
+test('a query has no parameters for all topics or for an empty filter', () => {
   assert.deepEqual(syncQueryOf(parseSelection(['a', 'b'], { headers: {} })), { topics: ['a', 'b'], filter: undefined });
   assert.deepEqual(syncQueryOf(parseSelection(['a', '*'])), { topics: [], filter: undefined });
 });

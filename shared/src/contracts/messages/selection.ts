@@ -56,10 +56,7 @@ export function namedTopics({ topics }: Selection): readonly string[] | undefine
   return topics.some(isPrefixPattern) ? undefined : topics;
 }
 
-/**
- * Returns a selection as parameters of a node's `sync`. Nodes of release 0.2.0 accept only those for named topics or
- * `*`, without a filter.
- */
+/** Returns a selection as parameters of a node's `sync`, for which no topics mean all. */
 export function syncQueryOf({ topics, filter }: Selection): { topics: string[]; filter: string | undefined } {
   return { topics: topics.includes('*') ? [] : [...topics], filter: filter && JSON.stringify(filter) };
 }

@@ -38,7 +38,7 @@ export const leaseRequestSchema = z.strictObject({
 });
 export type LeaseRequestInput = z.input<typeof leaseRequestSchema>;
 
-/** Has the id of a request for jobs. It is not in the body, because nodes of release 0.2.0 refuse unknown members. */
+/** Has the id of a request for jobs. */
 export const leaseCallHeader = 'x-grapevine-lease-call';
 export const leaseCallSchema = z.string().regex(/^[0-9a-f]{16}$/, expected('16 hexadecimal digits'));
 
@@ -60,7 +60,7 @@ export const jobSchema = z.object({
    * nodes accepted it.
    */
   idempotencyKey: z.string().optional(),
-  /** Whether the job or its group asks for a result. Others are ignored, and nodes of release 0.2.0 refuse them. */
+  /** Whether the job or its group asks for a result. Others are ignored. */
   keepsResult: z.literal(true).optional(),
 });
 export type Job = z.infer<typeof jobSchema>;
@@ -229,7 +229,7 @@ export const groupSummarySchema = z.object({
   deadLetters: count,
   /** Messages that workers have. Only the owner knows; null if this is another node. */
   inFlight: count.nullable(),
-  /** Only from the owner, unless it runs release 0.2.0. */
+  /** Only from the owner. */
   activity: groupActivitySchema.optional(),
 });
 export type GroupSummary = z.infer<typeof groupSummarySchema>;
@@ -291,8 +291,6 @@ export const voteResponseSchema = z.object({
   isRecovering: z.boolean(),
   /** The voters that this one considers unfit to own groups. */
   doubts: z.array(z.string()),
-  /** Whether the voter follows the rules that release 0.2.0 lacks, such as a filter. */
-  knowsAddedRules: z.boolean().default(false),
   /** Whether the voter follows `orderAcrossAuthors`, which release 0.3.0 lacks. */
   knowsOrderAcrossAuthors: z.boolean().default(false),
 });

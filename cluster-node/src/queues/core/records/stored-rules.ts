@@ -1,8 +1,7 @@
 /**
- * How a definition stores the rules that release 0.2.0 lacks. That release ignores records with further fields, and
- * would then settle the group's messages by other rules. So they take the form of further topics, which never have
- * messages, and which its nodes repeat in their checkpoints. A group with a filter or a rate limit is also stored as
- * paused: such a node delivers nothing of it, and keeps its messages from retention.
+ * How a definition stores the rules that its record has no fields for. Nodes ignore a record with fields that they do
+ * not know, so these rules take the form of further topics, which never have messages. A group with a filter or a rate
+ * limit is stored as paused, with the true value among those rules. Release 0.3.0 reads and writes the same form.
  *
  * A node of release 0.3.0 would order a group by author and key, whatever else is stored. So a group that is ordered
  * across authors is stored with room for no job in flight, and such a node delivers nothing of it. That number also

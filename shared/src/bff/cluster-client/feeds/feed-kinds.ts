@@ -76,7 +76,7 @@ export const erasures: FeedKind<ErasureEvent> = {
   // advances.
   sizeOf: () => 0,
   passes: () => true,
-  isCovered: ({ until }, vector) => until !== undefined && covers(vector, decodeToken(until)),
+  isCovered: ({ until }, vector) => covers(vector, decodeToken(until)),
   coversItself: ({ token, until }) => token === until,
 };
 

@@ -106,7 +106,6 @@ async function run(seed) {
   const random = new SeededRandom(seed);
   const pick = (items) => items[random.below(items.length)];
   const cluster = new ModelCluster(random);
-  cluster.isPreviousRelease = seed % 3 === 0;
   const bffs = [0, 1].map(() => new Feeds({ source: cluster, clock }));
   const clients = [];
   const publish = () =>

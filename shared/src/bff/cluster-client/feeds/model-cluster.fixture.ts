@@ -41,8 +41,6 @@ export class ModelCluster implements FeedSource {
   /** Streams that are open, and reads that have begun but not ended. */
   streams = 0;
   syncs = 0;
-  /** Whether events of erasures lack `until`, as in release 0.2.0. */
-  isPreviousRelease = false;
   readonly #random: Random;
   readonly #nodes: ModelNode[];
   readonly #logs = new Map<string, ModelEntry[]>();
@@ -176,7 +174,7 @@ export class ModelCluster implements FeedSource {
       .filter(({ kind }) => kind === 'erasure')
       .map(({ id, topic }, i, all) => ({
         token: i === all.length - 1 ? until : since,
-        data: this.isPreviousRelease ? { id, topic } : { id, topic, until },
+        data: { id, topic, until },
       }));
   }
 

@@ -17,8 +17,8 @@ export interface MessageEvent extends FeedEvent {
 export interface ErasureEvent extends FeedEvent, ErasedMessage {
   /** Covers this erasure, except if others follow immediately. */
   readonly token: string;
-  /** Always covers this erasure. Nodes of release 0.2.0 do not send it. */
-  readonly until?: string | undefined;
+  /** Always covers this erasure. */
+  readonly until: string;
 }
 
 export interface SubscriptionRequest extends Selection {

@@ -3,7 +3,6 @@ import type { Logger } from 'pino';
 import { identityHeader } from '../../../contracts/headers.ts';
 import { defaultWaitMs } from '../../../contracts/input/query-parameters.ts';
 import type { OperationName, RequestOf, ResponseOf } from '../../../contracts/operations.ts';
-import { previousRelease } from '../../../contracts/previous-release.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import type { MutualTls } from '../../../http/mutual-tls.ts';
 import { requestIdHeader } from '../../../http/problem-handler.ts';
@@ -376,7 +375,6 @@ export class ClusterCalls {
       accept: 'application/json, text/event-stream',
       'content-type': 'application/json',
       [identityHeader]: this.#options.signer.sign(caller.identity),
-      ...previousRelease.requiredHeaders,
       ...(caller.requestId === undefined ? {} : { [requestIdHeader]: caller.requestId }),
     };
   }

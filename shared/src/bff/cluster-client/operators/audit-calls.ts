@@ -2,17 +2,16 @@
  * The calls of auditors, for callers with one of `auditScopes`. Those that name a node go to no other one, and throw
  * `NOT_FOUND` if there is no such node or it lacks the entries.
  */
-import {
-  type AuditNode,
-  type Checkpoint,
-  type FullStatement,
-  type HeadsPage,
-  type HeadsRequest,
-  headsAfter,
-  type LogRequest,
-  type PrefixProof,
-  type ProofRequest,
-  type StatementRequest,
+import type {
+  AuditNode,
+  Checkpoint,
+  FullStatement,
+  HeadsPage,
+  HeadsRequest,
+  LogRequest,
+  PrefixProof,
+  ProofRequest,
+  StatementRequest,
 } from '../../../contracts/cluster/audit.ts';
 import { limits } from '../../../contracts/limits.ts';
 import type { OperationName, RequestOf, ResponseOf } from '../../../contracts/operations.ts';
@@ -34,17 +33,9 @@ export async function headsPage(
   caller: Caller,
   { node, after, limit = limits.pageSize }: HeadsRequest & { readonly limit?: number },
 ): Promise<HeadsPage> {
-  const { heads } = await callAt(cluster, caller, node, 'heads', { after, limit: limit + 1 }).catch(
-    (error: unknown) => {
-      // Nodes of release 0.2.0 reject the query, and can only return all heads.
-      if (error instanceof GrapevineError && error.code === 'INVALID_ARGUMENT')
-        return callAt(cluster, caller, node, 'heads', {});
-      throw error;
-    },
-  );
-  const following = headsAfter(heads, after);
-  const items = following.slice(0, limit);
-  return { items, next: following.length > limit ? (items.at(-1)?.origin ?? null) : null };
+  const { heads } = await callAt(cluster, caller, node, 'heads', { after, limit: limit + 1 });
+  const items = heads.slice(0, limit);
+  return { items, next: heads.length > limit ? (items.at(-1)?.origin ?? null) : null };
 }
 
 /** Returns the root of the first `from` entries of a log, and the proof that the first `to` begin with them. */

@@ -2,7 +2,6 @@ import { LRUCache } from 'lru-cache';
 import { definedOnly } from '../../../contracts/input/defined-only.ts';
 import type { Operation } from '../../../contracts/operation.ts';
 import { type OperationName, operations, type RequestOf, type ResponseOf } from '../../../contracts/operations.ts';
-import { previousRelease } from '../../../contracts/previous-release.ts';
 import { leaseCallHeader } from '../../../contracts/queues/queue-api.ts';
 import { toHex } from '../../../encoding/bytes.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
@@ -30,7 +29,7 @@ interface GroupRequest {
   readonly group: string;
   readonly count?: number | undefined;
   readonly waitMs?: number | undefined;
-  readonly settlements?: readonly object[];
+  readonly settlements?: readonly { readonly result?: string | undefined }[];
 }
 
 /**
@@ -86,16 +85,13 @@ export class QueueCalls {
       return { headers: { [leaseCallHeader]: call }, failed };
     };
     const leases = operation.method === 'POST' && operation.waits === 'forJobs';
-    const hasNewMembers = settlements.some((settlement) => Object.entries(settlement).some(isNewMember));
     // Results can be too large for a shared request.
-    const workGroup = name === 'work' && count === 1 && waitMs === 0 && !hasNewMembers ? group : undefined;
+    const hasResults = settlements.some(({ result }) => result !== undefined);
+    const workGroup = name === 'work' && count === 1 && waitMs === 0 && !hasResults ? group : undefined;
     try {
       return await this.#search(caller, name, request, leases ? { beginAttempt, workGroup } : {});
     } catch (error) {
-      const mayBeOldOwner = hasNewMembers && error instanceof GrapevineError && refusedBodies.has(error.code);
-      if (!mayBeOldOwner) throw namingGroup(error, group);
-      const plain = settlements.map((one) => Object.fromEntries(Object.entries(one).filter((m) => !isNewMember(m))));
-      return await this.callOwner(caller, name, Object.assign({}, request, { settlements: plain }));
+      throw namingGroup(error, group);
     } finally {
       if (reported !== undefined && caller.signal?.aborted === true) {
         await Promise.race([reported, pause(reportMs, undefined)]);
@@ -125,9 +121,6 @@ export class QueueCalls {
         const target = { ...options, ...(owner === undefined ? { avoid } : { node: owner }) };
         const { node, body } = await this.#calls.call({ ...caller, deadlineMs }, name, sent as RequestOf<Name>, target);
         if (!(body instanceof GrapevineError)) return body;
-        const isOwner = owner !== undefined || !this.#calls.hasOthers(new Set([...avoid, node]));
-        if (isOwner && previousRelease.unknownOperations.has(name)) return {} as ResponseOf<Name>;
-        if (isOwner && previousRelease.missingOperations.has(name)) break;
         this.#owners.delete(group);
         this.#avoid(avoid, node);
       } catch (error) {
@@ -142,8 +135,6 @@ export class QueueCalls {
         lastAsked = next ?? owner;
       }
     }
-    const detail = `The owner of the group ${group} cannot do this. It needs release 0.3.0 and work queues.`;
-    throw new GrapevineError('UNAVAILABLE', detail, { retryAfterSeconds: 5 });
   }
 
   /** Adds a node without work queues to `avoid`. Throws `NO_QUORUM` if no other node is left. */
@@ -151,16 +142,6 @@ export class QueueCalls {
     avoid.add(node);
     if (!this.#calls.hasOthers(avoid)) throw new GrapevineError('NO_QUORUM', 'None of the nodes has work queues.');
   }
-}
-
-/**
- * The codes with which a node of the previous release refuses settlements with new fields. BFFs have checked the
- * settlements, so a current node would not refuse them.
- */
-const refusedBodies: ReadonlySet<string> = new Set(['INVALID_ARGUMENT', 'PAYLOAD_TOO_LARGE']);
-
-function isNewMember([name, value]: [string, unknown]): boolean {
-  return previousRelease.newSettlementMembers.has(name) && value !== undefined;
 }
 
 /** Adds the group to an error with a 5xx status. That also tells gateways that the failure affects only this group. */
