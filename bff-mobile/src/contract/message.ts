@@ -1,6 +1,7 @@
+import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
 import { hashSchema, originSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { defaultContentType } from '@grapevine/shared/contracts/messages/media-type.ts';
-import type { EveryField, Message, PublicMessage } from '@grapevine/shared/contracts/messages/message.ts';
+import type { Message, PublicMessage } from '@grapevine/shared/contracts/messages/message.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import { z } from 'zod';
 import { size } from './responses.ts';

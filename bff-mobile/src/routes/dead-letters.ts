@@ -2,9 +2,11 @@ import {
   type DeadLetter,
   discardDeadLetter,
   listDeadLetters,
+  type PublicDeadLetter,
   redrive,
   redriveOne,
 } from '@grapevine/shared/bff/cluster-client/queues/dead-letters.ts';
+import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
 import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
@@ -27,7 +29,7 @@ const deadLetterSchema = z.object({
   key: z.string().optional(),
   contentType: z.string(),
   body: z.string(),
-});
+} satisfies EveryField<PublicDeadLetter>);
 const deadLetterPageSchema = z.object({ items: z.array(deadLetterSchema), next });
 
 const redriveSchema = z.object({

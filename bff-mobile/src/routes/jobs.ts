@@ -1,5 +1,6 @@
 import { cancelJob } from '@grapevine/shared/bff/cluster-client/queues/cancel-job.ts';
 import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
+import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
 import { expected } from '@grapevine/shared/contracts/input/expected.ts';
 import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { jsonTextProblem } from '@grapevine/shared/contracts/input/json-text.ts';
@@ -7,7 +8,11 @@ import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { wholeNumber } from '@grapevine/shared/contracts/input/whole-number.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { jobStatusSchema, type KnownJobStatus } from '@grapevine/shared/contracts/queues/job-api.ts';
+import {
+  jobStatusSchema,
+  type KnownJobStatus,
+  type PublicJobStatus,
+} from '@grapevine/shared/contracts/queues/job-api.ts';
 import { z } from 'zod';
 import { ifNoneMatch } from '../contract/requests.ts';
 import { size } from '../contract/responses.ts';
@@ -39,7 +44,7 @@ export const jobSchema = z.object({
     .string()
     .optional()
     .describe('What its worker has returned, as JSON. Publish the job with the header `keep-result: true` to get it.'),
-});
+} satisfies EveryField<PublicJobStatus>);
 
 export const jobEndpoints = [
   endpoint({

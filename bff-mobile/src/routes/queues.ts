@@ -5,11 +5,10 @@ import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { topicOfSegment, topicPathSegmentSchema } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
+import { currentSettingsSchema, groupChangesSchema } from '@grapevine/shared/contracts/queues/group-settings.ts';
 import {
   type Group,
   groupNameSchema,
-  groupSettingsSchema,
-  rateLimitSchema,
   type WaitingMessage,
   withNodeNames,
 } from '@grapevine/shared/contracts/queues/queue-api.ts';
@@ -40,35 +39,7 @@ export const queueQuerySchema = z.strictObject({
 
 const momentSchema = z.iso.datetime({ offset: true });
 
-/** Settings of a group. Those that are left out stay as they are. */
-const groupChangesSchema = z.strictObject({
-  topics: groupSettingsSchema.shape.topics.describe('Default: the topic with the name of the group.'),
-  filter: groupSettingsSchema.shape.filter.describe(
-    'The group skips messages that lack any of these values. With `topics` and without `filter`, it has none.',
-  ),
-  ordered: z
-    .boolean()
-    .optional()
-    .describe('Whether messages with the same key are delivered in order, one at a time. Default: false.'),
-  orderAcrossAuthors: groupSettingsSchema.shape.orderAcrossAuthors.describe(
-    'Orders jobs by their key, ignoring the prefix of the author: `~ada~A1`, `~bob~A1` and `A1` are one key, which workers get as `A1`. Implies `ordered`. Default: false.',
-  ),
-  maxAttempts: groupSettingsSchema.shape.maxAttempts.describe(
-    'After this many failed attempts, a message becomes a dead letter. Default: 5.',
-  ),
-  maxInFlight: groupSettingsSchema.shape.maxInFlight.describe(
-    'Messages that workers can have at the same time. Default: 1,000.',
-  ),
-  rateLimit: groupSettingsSchema.shape.rateLimit.describe(
-    'All workers together get at most `jobs` in any `perMs` milliseconds. Default: null, which is no limit.',
-  ),
-  maxDepth: groupSettingsSchema.shape.maxDepth.describe(
-    'With about so many unsettled messages, publishes to its topics fail with `QUEUE_FULL`. Default: null, which is no limit.',
-  ),
-  keepResults: groupSettingsSchema.shape.keepResults.describe(
-    'Whether the results of all jobs are kept, also of those that do not ask for it. Default: false.',
-  ),
-  paused: z.boolean().optional().describe('Whether messages wait until the group continues. Default: false.'),
+const changesBodySchema = groupChangesSchema.extend({
   skipBefore: momentSchema
     .optional()
     .describe('A new group skips messages that were published before this time. Other groups ignore it.'),
@@ -81,16 +52,7 @@ const replayBodySchema = z.strictObject({
 /** The state of a group of workers. */
 const groupSchema = z.object({
   name: z.string(),
-  topics: z.array(z.string()),
-  filter: groupSettingsSchema.shape.filter,
-  ordered: z.boolean(),
-  orderAcrossAuthors: z.boolean(),
-  maxAttempts: size,
-  maxInFlight: size,
-  rateLimit: rateLimitSchema.optional(),
-  maxDepth: size.optional(),
-  keepResults: z.boolean(),
-  paused: z.boolean(),
+  ...currentSettingsSchema.shape,
   owner: z.string().nullable().describe('The node that delivers the messages; null if none does at present.'),
   depth: size.describe('Messages that are not settled, whatever they wait for.'),
   oldestAt: z.iso.datetime().nullable().describe('When the oldest of them was published.'),
@@ -174,7 +136,7 @@ export const queueEndpoints = [
       'Changes settings of a group; those that are left out stay as they are. Topics, filter and order cannot change once the group has delivered messages. While a group is paused, its messages wait, and workers can still settle those that they have.',
     scope: operations.defineGroup.scope,
     parameters: [groupParameter],
-    body: { name: 'GroupChanges', of: groupChangesSchema, example: { maxAttempts: 10, paused: false } },
+    body: { name: 'GroupChanges', of: changesBodySchema, example: { maxAttempts: 10, paused: false } },
     responses: [
       {
         status: 200,
@@ -242,13 +204,11 @@ async function stateOf(
   return { body: groupView(await cluster.call(caller, 'inspectGroup', { group, limit: 1 })) };
 }
 
-function groupView({ group: name, oldestMs, ...others }: Group): z.output<typeof groupSchema> {
-  const { topics, ordered, maxAttempts, maxInFlight, paused, owner, depth, inFlight, retrying, deadLetters } = others;
+function groupView(group: Group): z.output<typeof groupSchema> {
+  const { group: name, owner, depth, oldestMs, inFlight, retrying, deadLetters } = group;
   const oldestAt = oldestMs === null ? null : new Date(oldestMs).toISOString();
-  const figures = { owner, depth, oldestAt, inFlight, retrying, deadLetters };
-  const { filter, rateLimit, maxDepth, keepResults, orderAcrossAuthors } = others;
-  const limits = { maxAttempts, maxInFlight, rateLimit, maxDepth };
-  return { name, topics, filter, ordered, orderAcrossAuthors, ...limits, keepResults, paused, ...figures };
+  // The schema leaves out every member that is no setting.
+  return { name, ...currentSettingsSchema.parse(group), owner, depth, oldestAt, inFlight, retrying, deadLetters };
 }
 
 function unsettledView({ key, publishedMs, atMs, ...others }: WaitingMessage): z.output<typeof unsettledMessageSchema> {

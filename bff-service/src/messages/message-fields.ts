@@ -1,10 +1,11 @@
 /** Converts between the messages of the schema and those of nodes. */
+
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
+import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import {
   type Draft,
   draftSchema,
-  type EveryField,
   type Message,
   type PublicMessage,
 } from '@grapevine/shared/contracts/messages/message.ts';

@@ -1,13 +1,23 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
-import type { JobStatus } from '@grapevine/shared/contracts/queues/job-api.ts';
+import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
+import type { JobStatus, PublicJobStatus } from '@grapevine/shared/contracts/queues/job-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { JobStatusSchema, WatchJobsResponseSchema } from '../generated/grapevine/v1/queues_pb.ts';
 import type { StreamPorts } from '../messages/stream-ports.ts';
 
 export function statusView({ atMs = 0, ...status }: JobStatus): MessageInitShape<typeof JobStatusSchema> {
   const { id, state, attempts, why = '', reason = '', progress = '', result = '' } = status;
-  return { id, state, attempts, why, untilMs: BigInt(atMs), reason, progress, result };
+  return {
+    id,
+    state,
+    attempts,
+    why,
+    untilMs: BigInt(atMs),
+    reason,
+    progress,
+    result,
+  } satisfies EveryField<PublicJobStatus>;
 }
 
 /**

@@ -5,10 +5,11 @@ import {
   type DeadLetter,
   discardDeadLetter,
   listDeadLetters,
+  type PublicDeadLetter,
   redriveOne,
 } from '@grapevine/shared/bff/cluster-client/queues/dead-letters.ts';
 import { withReadTimeout } from '@grapevine/shared/bff/cluster-client/streams/read-timeout.ts';
-import { definedOnly } from '@grapevine/shared/contracts/input/defined-only.ts';
+import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
 import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
@@ -18,10 +19,8 @@ import { cancellationsRequestSchema } from '@grapevine/shared/contracts/queues/j
 import {
   extendRequestSchema,
   type Group,
-  groupSettingsSchema,
   leaseRequestSchema,
   replayRequestSchema,
-  withNodeNames,
 } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { z } from 'zod';
 import type {
@@ -31,10 +30,10 @@ import type {
   Queues,
 } from '../generated/grapevine/v1/queues_pb.ts';
 import { given } from '../given.ts';
-import { filterView, givenFilter } from '../messages/filter.ts';
 import type { StreamPorts } from '../messages/stream-ports.ts';
 import { callerOf, cutterOf } from '../rpc/rpc-call.ts';
 import { waitForCancellations } from './cancellations.ts';
+import { settingsOf, settingsView } from './group-settings.ts';
 import { statusView, watchJobs } from './job-statuses.ts';
 import { groupOf, jobView, progressOf, resultView, settlementsOf } from './jobs.ts';
 import { leaseCallOf, leaseRequestHeader, leaseRequestIdSchema } from './lease-call.ts';
@@ -52,26 +51,8 @@ export function queuesService(ports: StreamPorts): ServiceImpl<typeof Queues> {
   return {
     work: (requests, context) => work(ports, callerOf(context, 'work'), requests),
     async define(request, context) {
-      const { group, topics, filter, ordered, maxAttempts, maxInFlight, paused, skipBeforeMs } = request;
-      const { rateLimit, maxDepth, keepResults, orderAcrossAuthors } = request;
       const caller = callerOf(context, 'defineGroup');
-      const settings = withNodeNames({
-        topics: topics.length === 0 ? undefined : topics,
-        filter: givenFilter(filter),
-        ordered,
-        orderAcrossAuthors,
-        maxAttempts: given(maxAttempts),
-        maxInFlight: given(maxInFlight),
-        rateLimit: rateLimit && (rateLimit.jobs === 0 ? null : { jobs: rateLimit.jobs, perMs: rateLimit.perMs }),
-        maxDepth: maxDepth === 0 ? null : maxDepth,
-        keepResults,
-        paused,
-        skipBeforeMs: given(Number(skipBeforeMs)),
-      });
-      await cluster.call(caller, 'defineGroup', {
-        group: groupOf(group),
-        ...parseInput(groupSettingsSchema, settings, 'request'),
-      });
+      await cluster.call(caller, 'defineGroup', { group: groupOf(request.group), ...settingsOf(request) });
       return {};
     },
     async remove({ group }, context) {
@@ -174,16 +155,10 @@ export function queuesService(ports: StreamPorts): ServiceImpl<typeof Queues> {
 }
 
 function reportView(report: ResponseOf<'inspectGroup'>): MessageInitShape<typeof InspectResponseSchema> {
-  const { ordered, maxAttempts, maxInFlight, rateLimit, maxDepth, keepResults, inFlight, unsettled, next } = report;
+  const { inFlight, unsettled, next } = report;
   return {
     ...figuresOf(report),
-    filter: filterView(report.filter),
-    ordered,
-    orderAcrossAuthors: report.orderAcrossAuthors,
-    maxAttempts,
-    maxInFlight,
-    ...definedOnly({ rateLimit, maxDepth }),
-    keepResults,
+    ...settingsView(report),
     inFlight,
     unsettled: unsettled.map(({ key, publishedMs, atMs = 0, reason = '', behind = '', ...message }) => {
       const times = { publishedMs: BigInt(publishedMs), untilMs: BigInt(Math.round(atMs)) };
@@ -193,18 +168,27 @@ function reportView(report: ResponseOf<'inspectGroup'>): MessageInitShape<typeof
   };
 }
 
-function letterView({ originalId, key, failedMs, ...letter }: DeadLetter): MessageInitShape<typeof DeadLetterSchema> {
-  return { ...letter, originalId: originalId ?? '', key: key ?? '', failedMs: BigInt(failedMs) };
+function letterView(letter: DeadLetter): MessageInitShape<typeof DeadLetterSchema> {
+  const { id, topic, reason, attempts, contentType, body } = letter;
+  return {
+    id,
+    originalId: letter.originalId ?? '',
+    topic,
+    reason,
+    attempts,
+    failedMs: BigInt(letter.failedMs),
+    key: letter.key ?? '',
+    contentType,
+    body,
+  } satisfies EveryField<PublicDeadLetter>;
 }
 
 function groupView(summary: Group): MessageInitShape<typeof GroupSchema> {
-  return { ...figuresOf(summary), name: summary.group };
+  return { ...figuresOf(summary), name: summary.group, topics: summary.topics, paused: summary.paused };
 }
 
-function figuresOf({ topics, paused, owner, depth, oldestMs, retrying, deadLetters }: Group) {
+function figuresOf({ owner, depth, oldestMs, retrying, deadLetters }: Group) {
   return {
-    topics,
-    paused,
     owner: owner ?? '',
     depth: BigInt(depth),
     oldestMs: BigInt(oldestMs ?? 0),

@@ -3,10 +3,12 @@ import {
   type DeadLetterList,
   discardDeadLetter,
   listDeadLetters,
+  type PublicDeadLetter,
   type Redrive,
   redrive,
   redriveOne,
 } from '@grapevine/shared/bff/cluster-client/queues/dead-letters.ts';
+import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
 import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { builder } from './builder.ts';
@@ -15,17 +17,18 @@ import { groupOf, inspectionRules, pageInfoOf, queueRules } from './queue-group.
 
 const DeadLetterType = builder.objectRef<DeadLetter>('DeadLetter').implement({
   description: 'A copy of a message that failed for good. Its topic is that of the group, followed by `.dead`.',
-  fields: (t) => ({
-    id: t.exposeID('id', { description: 'Id of the copy.' }),
-    originalId: t.exposeID('originalId', { nullable: true, description: 'Id of the message that failed.' }),
-    topic: t.exposeString('topic', { description: 'The topic of the message that failed.' }),
-    reason: t.exposeString('reason', { description: 'Why the last attempt failed.' }),
-    attempts: t.exposeInt('attempts'),
-    failedAt: t.field({ type: 'DateTime', resolve: ({ failedMs }) => failedMs }),
-    key: t.exposeString('key', { nullable: true }),
-    contentType: t.exposeString('contentType'),
-    body: t.exposeString('body'),
-  }),
+  fields: (t) =>
+    ({
+      id: t.exposeID('id', { description: 'Id of the copy.' }),
+      originalId: t.exposeID('originalId', { nullable: true, description: 'Id of the message that failed.' }),
+      topic: t.exposeString('topic', { description: 'The topic of the message that failed.' }),
+      reason: t.exposeString('reason', { description: 'Why the last attempt failed.' }),
+      attempts: t.exposeInt('attempts'),
+      failedAt: t.field({ type: 'DateTime', resolve: ({ failedMs }) => failedMs }),
+      key: t.exposeString('key', { nullable: true }),
+      contentType: t.exposeString('contentType'),
+      body: t.exposeString('body'),
+    }) satisfies EveryField<PublicDeadLetter>,
 });
 
 const DeadLetterPageType = builder.objectRef<DeadLetterList>('DeadLetterPage').implement({

@@ -1,36 +1,38 @@
 import { cancelJob } from '@grapevine/shared/bff/cluster-client/queues/cancel-job.ts';
+import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
 import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { type JobStatus, jobIdsSchema } from '@grapevine/shared/contracts/queues/job-api.ts';
+import { type JobStatus, jobIdsSchema, type PublicJobStatus } from '@grapevine/shared/contracts/queues/job-api.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { groupOf } from './queue-group.ts';
 
 export const JobStatusType = builder.objectRef<JobStatus>('JobStatus').implement({
   description: 'What has become of a job.',
-  fields: (t) => ({
-    id: t.exposeID('id', { description: 'The id of its message.' }),
-    state: t.exposeString('state', {
-      description:
-        '`waiting` or `running`; in the end `done`, `dead`, `cancelled` or `erased`. In a subscription also `unknown`: the group has no such job that the caller may see.',
-    }),
-    attempts: t.exposeInt('attempts', { description: 'Failed attempts so far.' }),
-    why: t.exposeString('why', { nullable: true, description: 'What it waits for, as in `UnsettledMessage`.' }),
-    until: t.expose('atMs', { type: 'DateTime', nullable: true, description: 'When that ends, if it is known.' }),
-    reason: t.exposeString('reason', {
-      nullable: true,
-      description: 'Why the last attempt failed, or why a job that is done lacks its result.',
-    }),
-    progress: t.exposeString('progress', {
-      nullable: true,
-      description: 'What the worker of a running job has reported last, as JSON.',
-    }),
-    result: t.exposeString('result', {
-      nullable: true,
-      description:
-        'What its worker has returned, as JSON. Publish the job with the header `keep-result: true` to get it.',
-    }),
-  }),
+  fields: (t) =>
+    ({
+      id: t.exposeID('id', { description: 'The id of its message.' }),
+      state: t.exposeString('state', {
+        description:
+          '`waiting` or `running`; in the end `done`, `dead`, `cancelled` or `erased`. In a subscription also `unknown`: the group has no such job that the caller may see.',
+      }),
+      attempts: t.exposeInt('attempts', { description: 'Failed attempts so far.' }),
+      why: t.exposeString('why', { nullable: true, description: 'What it waits for, as in `UnsettledMessage`.' }),
+      until: t.expose('atMs', { type: 'DateTime', nullable: true, description: 'When that ends, if it is known.' }),
+      reason: t.exposeString('reason', {
+        nullable: true,
+        description: 'Why the last attempt failed, or why a job that is done lacks its result.',
+      }),
+      progress: t.exposeString('progress', {
+        nullable: true,
+        description: 'What the worker of a running job has reported last, as JSON.',
+      }),
+      result: t.exposeString('result', {
+        nullable: true,
+        description:
+          'What its worker has returned, as JSON. Publish the job with the header `keep-result: true` to get it.',
+      }),
+    }) satisfies EveryField<PublicJobStatus>,
 });
 
 const rules: FieldRules = { scope: operations.readJobs.scope, cost: 10 };

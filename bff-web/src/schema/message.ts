@@ -1,8 +1,9 @@
+import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
 import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { defaultContentType } from '@grapevine/shared/contracts/messages/media-type.ts';
-import type { Draft, EveryField, Message, PublicMessage } from '@grapevine/shared/contracts/messages/message.ts';
+import type { Draft, Message, PublicMessage } from '@grapevine/shared/contracts/messages/message.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import { topicRule } from '@grapevine/shared/log/topic-syntax.ts';

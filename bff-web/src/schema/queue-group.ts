@@ -2,23 +2,12 @@ import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import type {
-  Group,
-  GroupActivity,
-  ListPart,
-  RateLimit,
-  WorkerReport,
-} from '@grapevine/shared/contracts/queues/queue-api.ts';
+import type { Group, GroupActivity, ListPart, WorkerReport } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { groupNameSchema } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { builder, type FieldRules } from './builder.ts';
+import { settingFields } from './group-settings.ts';
 import { readSize, readTopicCursor, topicCursor } from './page-arguments.ts';
-import { SelectionFilterType } from './selection.ts';
-
-const RateLimitType = builder.objectRef<RateLimit>('RateLimit').implement({
-  description: 'All workers of a group together get at most `jobs` in any `perMs` milliseconds.',
-  fields: (t) => ({ jobs: t.exposeInt('jobs'), perMs: t.exposeInt('perMs') }),
-});
 
 const QueueWorkerType = builder.objectRef<WorkerReport>('QueueWorker').implement({
   description: 'The workers of a group that have the same principal.',
@@ -54,29 +43,7 @@ export const QueueGroupType = builder.objectRef<Group>('QueueGroup').implement({
     'The workers that share the messages of some topics: each message is delivered to one of them, until it is settled.',
   fields: (t) => ({
     name: t.exposeString('group'),
-    topics: t.exposeStringList('topics'),
-    filter: t.expose('filter', {
-      type: SelectionFilterType,
-      nullable: true,
-      description: 'The group skips other messages.',
-    }),
-    ordered: t.exposeBoolean('ordered', {
-      description: 'Whether messages with the same key are delivered in order, one at a time.',
-    }),
-    orderAcrossAuthors: t.exposeBoolean('orderAcrossAuthors', {
-      description: 'Whether keys count as their authors wrote them, so that `~ada~A1` and `~bob~A1` are one key.',
-    }),
-    maxAttempts: t.exposeInt('maxAttempts', {
-      description: 'After this many failed attempts, a message becomes a dead letter.',
-    }),
-    maxInFlight: t.exposeInt('maxInFlight', { description: 'Messages that workers can have at the same time.' }),
-    rateLimit: t.expose('rateLimit', { type: RateLimitType, nullable: true }),
-    maxDepth: t.exposeInt('maxDepth', {
-      nullable: true,
-      description: 'With about so many unsettled messages, publishes to its topics fail with `QUEUE_FULL`.',
-    }),
-    keepResults: t.exposeBoolean('keepResults', { description: 'Whether the results of all jobs are kept.' }),
-    paused: t.exposeBoolean('paused', { description: 'Whether its messages wait until the group continues.' }),
+    ...settingFields(t),
     owner: t.exposeString('owner', {
       nullable: true,
       description: 'The node that delivers its messages; null if none does at present.',

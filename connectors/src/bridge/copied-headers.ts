@@ -1,6 +1,7 @@
 import { encodingHeader } from '@grapevine/client/binary-body.ts';
 import type { Job } from '@grapevine/client/connect.ts';
-import type { Draft, EveryField } from '@grapevine/shared/contracts/messages/message.ts';
+import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
+import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
 import {
   groupHeader,
   jobAuthorHeader,

@@ -1,9 +1,8 @@
 import { z } from 'zod';
 import { limits } from '../contracts/limits.ts';
 import { messageFilterSchema } from '../contracts/messages/message-filter.ts';
-import { topicNameSchema } from '../contracts/messages/topic-name.ts';
+import { readableTopicSchema, topicNameSchema } from '../contracts/messages/topic-name.ts';
 import { topicPatternSchema } from '../contracts/messages/topic-pattern.ts';
-import { readableTopicSchema } from '../contracts/queues/queue-api.ts';
 import { isInternalTopic } from '../log/internal-topics.ts';
 import { expressions } from './expressions-schema.ts';
 import { baseUrl, clientTls, file, host, port } from './fields.ts';

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { limits } from '../contracts/limits.ts';
 import { messageFilterSchema } from '../contracts/messages/message-filter.ts';
-import { readableTopicSchema } from '../contracts/queues/queue-api.ts';
+import { readableTopicSchema } from '../contracts/messages/topic-name.ts';
 import { expressions } from './expressions-schema.ts';
 import { baseUrl, file, host, networks, port } from './fields.ts';
 

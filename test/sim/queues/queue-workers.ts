@@ -6,7 +6,7 @@ import type {
   Settlement,
 } from '@grapevine/cluster-node/queues/core/events.ts';
 import type { Place } from '@grapevine/cluster-node/queues/core/records/records.ts';
-import type { RateLimit } from '@grapevine/shared/contracts/queues/queue-api.ts';
+import type { RateLimit } from '@grapevine/shared/contracts/queues/group-settings.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { ChangeChecker } from './change-checker.ts';
 import type { QueueChecker } from './queue-checker.ts';

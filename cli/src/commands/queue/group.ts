@@ -1,26 +1,22 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { topicPathSegment } from '@grapevine/shared/contracts/messages/topic-name.ts';
+import { currentSettingsSchema } from '@grapevine/shared/contracts/queues/group-settings.ts';
 import { z } from 'zod';
 import type { GatewayClient } from '../../calls/gateway-client.ts';
 import { CommandError } from '../../command-error.ts';
-import { printableJson } from '../../terminal/printable.ts';
-import { rateLimitText } from './rate-limit.ts';
 
 export const groupHelp = 'the name of the group';
 
 /** A group in responses of the REST API. Unknown members are kept for `--json`. */
 export const groupSchema = z.looseObject({
   name: z.string(),
-  topics: z.array(z.string()),
+  ...currentSettingsSchema.shape,
+  // Later releases may add members to these two.
   filter: z.looseObject({}).optional(),
-  ordered: z.boolean(),
-  orderAcrossAuthors: z.boolean().optional(),
-  maxAttempts: z.int(),
-  maxInFlight: z.int(),
   rateLimit: z.object({ jobs: z.int(), perMs: z.int() }).optional(),
-  maxDepth: z.int().optional(),
+  // Earlier releases lack these two.
+  orderAcrossAuthors: z.boolean().optional(),
   keepResults: z.boolean().optional(),
-  paused: z.boolean(),
   owner: z.string().nullable(),
   depth: z.int(),
   oldestAt: z.string().nullable(),
@@ -33,23 +29,6 @@ const listSchema = z.object({ items: z.array(groupSchema), next: z.string().null
 
 export function pathOf(group: string): string {
   return `/mobile/v1/queues/${topicPathSegment(group)}`;
-}
-
-/** How a group delivers, in one line. */
-export function settingsOf(group: Group): string {
-  const { topics, filter, ordered, maxAttempts, maxInFlight, rateLimit, maxDepth, keepResults, paused } = group;
-  const parts = [
-    `Reads ${topics.join(', ')}`,
-    ...(filter === undefined ? [] : [`only ${printableJson(filter)}`]),
-    ...(ordered ? [`in order of each key${group.orderAcrossAuthors === true ? ', across authors' : ''}`] : []),
-    `${maxAttempts} attempts`,
-    `at most ${maxInFlight} in flight`,
-    ...(rateLimit === undefined ? [] : [`rate limit ${rateLimitText(rateLimit)}`]),
-    ...(maxDepth === undefined ? [] : [`full at ${maxDepth} unsettled`]),
-    ...(keepResults === true ? ['keeps results'] : []),
-    ...(paused ? ['paused'] : []),
-  ];
-  return parts.join(' · ');
 }
 
 /** Returns the groups that were defined or have delivered messages. */

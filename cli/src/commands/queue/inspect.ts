@@ -7,7 +7,8 @@ import type { Context } from '../../context.ts';
 import { printableJson } from '../../terminal/printable.ts';
 import { table } from '../../terminal/table.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';
-import { allGroups, groupHelp, groupSchema, pathOf, requireGroup, settingsOf } from './group.ts';
+import { allGroups, groupHelp, groupSchema, pathOf, requireGroup } from './group.ts';
+import { settingsOf } from './setting-options.ts';
 
 interface JsonOptions extends TargetOptions {
   readonly json?: boolean;

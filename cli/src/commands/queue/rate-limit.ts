@@ -1,5 +1,5 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { type RateLimit, rateLimitSchema } from '@grapevine/shared/contracts/queues/queue-api.ts';
+import { type RateLimit, rateLimitSchema } from '@grapevine/shared/contracts/queues/group-settings.ts';
 import { InvalidArgumentError } from 'commander';
 
 /** Largest first. */

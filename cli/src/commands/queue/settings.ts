@@ -1,29 +1,12 @@
-import { limits } from '@grapevine/shared/contracts/limits.ts';
-import type { RateLimit } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import type { Command } from 'commander';
 import { type GatewayClient, gatewayFor } from '../../calls/gateway-client.ts';
 import { addTargetOptions, type TargetOptions } from '../../calls/target.ts';
 import type { Context } from '../../context.ts';
 import { exitCodes } from '../../exit-codes.ts';
 import { requireConsent } from '../../terminal/confirm.ts';
-import { addFilterOptions, type FilterOptions, filterOf } from '../../terminal/filter-options.ts';
 import { parsePastTime } from '../../terminal/past-time.ts';
-import { wholeNumber } from '../../terminal/whole-number.ts';
-import { groupHelp, groupSchema, pathOf, requireGroup, settingsOf } from './group.ts';
-import { parseRateLimit } from './rate-limit.ts';
-
-interface DefineOptions extends TargetOptions, FilterOptions {
-  readonly topic?: readonly string[];
-  readonly ordered?: boolean;
-  readonly orderAcrossAuthors?: boolean;
-  readonly maxAttempts?: number;
-  readonly maxInFlight?: number;
-  /** False ends the limit. */
-  readonly rateLimit?: RateLimit | false;
-  readonly maxDepth?: number | false;
-  readonly keepResults?: boolean;
-  readonly skipBefore?: string;
-}
+import { groupHelp, groupSchema, pathOf, requireGroup } from './group.ts';
+import { addSettingOptions, changesOf, type SettingOptions, settingsOf } from './setting-options.ts';
 
 interface RemoveOptions extends TargetOptions {
   readonly yes?: boolean;
@@ -38,35 +21,6 @@ export function addDefine(queue: Command, context: Context): void {
     .command('define')
     .description('Define a group, or change its settings. Those that are left out stay as they are.')
     .argument('<group>', groupHelp)
-    .option(
-      '--topic <name...>',
-      `topics to read, at most ${limits.groupTopics} (default: the one with the group's name)`,
-    )
-    .option('--ordered', 'deliver messages with the same key in order, one at a time')
-    .option('--no-ordered', 'deliver them independently (default)')
-    .option('--order-across-authors', 'like --ordered, and the same key of different end users is one key')
-    .option('--no-order-across-authors', 'each end user has keys of its own (default)')
-    .option(
-      '--max-attempts <count>',
-      'failed attempts after which a message becomes a dead letter (default: 5)',
-      wholeNumber(1, limits.attempts),
-    )
-    .option(
-      '--max-in-flight <count>',
-      `messages that workers can have at the same time (default: ${limits.inFlight})`,
-      wholeNumber(1, limits.inFlight),
-    )
-    .option('--rate-limit <jobs/period>', 'most jobs for all workers together, such as 100/m or 5/10s', parseRateLimit)
-    .option('--no-rate-limit', 'deliver at any rate (default)')
-    .option(
-      '--max-depth <count>',
-      'unsettled messages at which publishes to its topics fail with QUEUE_FULL',
-      wholeNumber(1, limits.depth),
-    )
-    .option('--no-max-depth', 'accept any number (default)')
-    .option('--keep-results', 'keep the results of all jobs')
-    .option('--no-keep-results', 'keep only those of jobs that ask for it (default)')
-    .option('--skip-before <time>', 'skip earlier messages, for a new group; 1s skips all that exist', parsePastTime)
     .addHelpText(
       'after',
       `
@@ -80,23 +34,11 @@ Examples:
   grapevine queue define mails --rate-limit 100/m --max-depth 10000
   grapevine queue define eu-invoices --topic invoices --header region=eu`,
     );
-  addFilterOptions(command);
+  addSettingOptions(command);
   addTargetOptions(command);
-  command.action(async (group: string, options: DefineOptions) => {
+  command.action(async (group: string, options: SettingOptions & TargetOptions) => {
     const client = await gatewayFor(context, options);
-    const { topic: topics, ordered, maxAttempts, maxInFlight, rateLimit, maxDepth, keepResults, skipBefore } = options;
-    await change(context, client, group, {
-      topics,
-      filter: filterOf(options),
-      ordered,
-      orderAcrossAuthors: options.orderAcrossAuthors,
-      maxAttempts,
-      maxInFlight,
-      rateLimit: rateLimit === false ? null : rateLimit,
-      maxDepth: maxDepth === false ? null : maxDepth,
-      keepResults,
-      skipBefore,
-    });
+    await change(context, client, group, changesOf(options));
   });
 }
 

@@ -2,6 +2,7 @@ import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import type { queueOperations } from '@grapevine/shared/contracts/operations.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { previousRelease } from '@grapevine/shared/contracts/previous-release.ts';
+import { addedSettings } from '@grapevine/shared/contracts/queues/group-settings.ts';
 import { leaseCallHeader, leaseCallSchema } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
 import type { QueueService } from '../../queues/driver/queue-service.ts';
@@ -74,7 +75,7 @@ export function queueHandlers(
         isRecovering,
         doubts: [...doubts],
         ...previousRelease.requiredInVotes,
-        knowsOrderAcrossAuthors: true,
+        knownSettings: Object.keys(addedSettings),
       };
     },
   };

@@ -1,8 +1,8 @@
 import { definedOnly } from '@grapevine/shared/contracts/input/defined-only.ts';
+import { type AddedSetting, addedSettings } from '@grapevine/shared/contracts/queues/group-settings.ts';
 import type { GroupSettings } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { GroupRules } from '../core/records/records.ts';
-import type { Vote } from './voters.ts';
 
 type Settings = Omit<GroupSettings, 'skipBeforeMs'>;
 
@@ -11,15 +11,23 @@ type Settings = Omit<GroupSettings, 'skipBeforeMs'>;
  * rule that it does not mention is absent.
  */
 export function givenRules(settings: Settings): Partial<GroupRules> {
-  const { topics, rateLimit, maxDepth, keepResults, isOrdered, orderAcrossAuthors, ...others } = settings;
+  const { topics, keepResults, isOrdered, orderAcrossAuthors, ...others } = settings;
   return {
-    ...definedOnly(others),
+    ...withoutNull(definedOnly(others)),
     ...givenOrder(isOrdered, orderAcrossAuthors),
     ...(topics !== undefined && { topics: [...new Set(topics)].sort() }),
-    ...(rateLimit !== undefined && { rateLimit: rateLimit ?? undefined }),
-    ...(maxDepth !== undefined && { maxDepth: maxDepth ?? undefined }),
     ...(keepResults !== undefined && { keepsResults: keepResults || undefined }),
   };
+}
+
+type WithoutNull<Members> = {
+  [Name in keyof Members]: null extends Members[Name] ? NonNullable<Members[Name]> | undefined : Members[Name];
+};
+
+/** Replaces each null by undefined. */
+function withoutNull<Members extends object>(members: Members): WithoutNull<Members> {
+  const replaced = Object.entries(members).map(([name, value]) => [name, value ?? undefined]);
+  return Object.fromEntries(replaced) as WithoutNull<Members>;
 }
 
 /**
@@ -38,16 +46,8 @@ function givenOrder(isOrdered: boolean | undefined, acrossAuthors: boolean | und
   return { ...definedOnly({ isOrdered }), ...(ends && { isOrderedAcrossAuthors: undefined }) };
 }
 
-/** A setting that the nodes of earlier releases would not follow. */
-export interface AddedSetting {
-  readonly name: string;
-  /** The first release that has it. */
-  readonly release: string;
-  readonly isKnownTo: (vote: Vote) => boolean;
-}
-
-/** Returns the added setting that is turned on, if any. */
-export function addedSettingIn({ orderAcrossAuthors }: Settings): AddedSetting | undefined {
-  if (orderAcrossAuthors !== true) return undefined;
-  return { name: 'orderAcrossAuthors', release: '0.4.0', isKnownTo: (vote) => vote.knowsOrderAcrossAuthors === true };
+/** Returns those of the `addedSettings` that a request turns on. */
+export function addedSettingsIn(settings: Settings): AddedSetting[] {
+  const names = Object.keys(addedSettings) as AddedSetting[];
+  return names.filter((name) => (settings[name] ?? false) !== false);
 }

@@ -213,8 +213,8 @@ export class QueueDriver implements Stoppable {
     return this.#voters.survey();
   }
 
-  votersLacking(hasFeature: (vote: Vote) => boolean): Promise<string[]> {
-    return this.#voters.lacking(hasFeature);
+  votersLacking(setting: string): Promise<string[]> {
+    return this.#voters.lacking(setting);
   }
 
   now(): Now {

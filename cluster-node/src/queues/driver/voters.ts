@@ -11,8 +11,8 @@ export interface VoteQuestion extends VoteRequest {
 
 export interface Vote extends VoteResponse {
   readonly doubts: Doubts;
-  /** Whether its release can order a group across authors. */
-  readonly knowsOrderAcrossAuthors?: boolean | undefined;
+  /** Those of the `addedSettings` of groups that its release follows. */
+  readonly knownSettings?: readonly string[];
 }
 
 /**
@@ -122,10 +122,10 @@ export class Voters {
     return { vectors, needed: majorityOf(voters.length) - ownVotes };
   }
 
-  /** Asks all running voters now. Returns the names of those whose vote does not show a feature. */
-  async lacking(hasFeature: (vote: Vote) => boolean): Promise<string[]> {
+  /** Asks all running voters now. Returns the names of those that do not know this setting of a group. */
+  async lacking(setting: string): Promise<string[]> {
     return [...(await this.#askRunning())].flatMap(([name, vote]) =>
-      vote !== undefined && hasFeature(vote) ? [] : [name],
+      vote?.knownSettings?.includes(setting) === true ? [] : [name],
     );
   }
 

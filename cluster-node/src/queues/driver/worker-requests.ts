@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
+import { type AddedSetting, addedSettings } from '@grapevine/shared/contracts/queues/group-settings.ts';
 import type { JobChangesResponse, JobStatus, ProgressRequest } from '@grapevine/shared/contracts/queues/job-api.ts';
 import type {
   ExtendResponse,
@@ -29,7 +30,7 @@ import type { Delivery, DeliveryOutcome } from '../core/events.ts';
 import { keyInGroup } from '../core/groups/key-in-group.ts';
 import type { JobQuery, JobState } from '../core/jobs/job-states.ts';
 import type { GroupRules } from '../core/records/records.ts';
-import { type AddedSetting, addedSettingIn, givenRules } from './given-rules.ts';
+import { addedSettingsIn, givenRules } from './given-rules.ts';
 import { isGone } from './gone-messages.ts';
 import { GroupReports } from './group-reports.ts';
 import { JobControlRequests } from './job-control-requests.ts';
@@ -177,8 +178,7 @@ export class WorkerRequests implements QueueService {
       throw new GrapevineError('INVALID_ARGUMENT', `topics: a group cannot read its own dead letters, ${dead}.`);
     }
     const rules = givenRules(settings);
-    const added = addedSettingIn(settings);
-    if (added !== undefined) await this.#requireKnownToVoters(added);
+    for (const name of addedSettingsIn(settings)) await this.#requireKnownToVoters(name);
     await this.#owner.confirmed({ type: 'define', group, rules, skipBeforeMs });
   }
 
@@ -221,12 +221,12 @@ export class WorkerRequests implements QueueService {
   }
 
   /** Any voter can become the owner of a group, and one of an earlier release would not follow this setting. */
-  async #requireKnownToVoters({ name, release, isKnownTo }: AddedSetting): Promise<void> {
-    const old = await this.#parts.driver.votersLacking(isKnownTo);
+  async #requireKnownToVoters(name: AddedSetting): Promise<void> {
+    const old = await this.#parts.driver.votersLacking(name);
     if (old.length === 0) return;
     throw new GrapevineError(
       'INVALID_ARGUMENT',
-      `${name}: expected release ${release} on all voters; upgrade ${old.join(', ')} first.`,
+      `${name}: expected release ${addedSettings[name]} on all voters; upgrade ${old.join(', ')} first.`,
     );
   }
 

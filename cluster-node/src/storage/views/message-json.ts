@@ -1,4 +1,5 @@
-import type { EveryField, Message } from '@grapevine/shared/contracts/messages/message.ts';
+import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
+import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import type { CompleteEntry } from './stored-entry.ts';
 

@@ -43,12 +43,6 @@ const headersSchema = fewHeaders
     },
   });
 
-/**
- * An object with all members of `Source`, also the optional ones. A conversion that `satisfies` it cannot forget a
- * field.
- */
-export type EveryField<Source> = Record<keyof Source, unknown> & Record<string, unknown>;
-
 /** What publishers set and all readers see, with the rules for new messages. */
 const content = {
   topic: topicNameSchema,

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 import { entryLimits } from '../../log/entry.ts';
+import { isInternalTopic } from '../../log/internal-topics.ts';
 import { topicName, topicNameOr, topicRule } from '../../log/topic-syntax.ts';
 import { expected } from '../input/expected.ts';
 
@@ -37,3 +38,9 @@ export function topicOfSegment(segment: string): string {
 export function nameInSegment(segment: string): string {
   return segment === '~.' || segment === '~..' ? segment.slice(1) : segment;
 }
+
+/** Topics that workers can read: not those of the nodes. */
+export const readableTopicSchema = topicNameSchema.refine(
+  (name) => !isInternalTopic(name),
+  expected('a name that does not start with .grapevine/'),
+);

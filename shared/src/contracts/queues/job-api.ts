@@ -9,6 +9,7 @@ import { receiptSchema } from './queue-api.ts';
 /** `unknown`: the group has no such job, or the caller may not see it. */
 export const jobStates = ['waiting', 'running', 'done', 'dead', 'cancelled', 'erased', 'unknown'] as const;
 
+/** The conversion for each API is checked against `EveryField<PublicJobStatus>`. */
 export const jobStatusSchema = z.object({
   id: z.string(),
   state: z.enum(jobStates),
@@ -31,6 +32,8 @@ export const jobStatusSchema = z.object({
   result: z.string().optional(),
 });
 export type JobStatus = z.infer<typeof jobStatusSchema>;
+/** The fields that every public API returns under these names. The APIs show `atMs` as `until`. */
+export type PublicJobStatus = Omit<JobStatus, 'atMs'>;
 /** The status of a job that exists. */
 export type KnownJobStatus = JobStatus & { readonly state: Exclude<JobStatus['state'], 'unknown'> };
 

@@ -1,25 +1,18 @@
 /** The part of the node API for work queues. */
 
 import { z } from 'zod';
-import { isInternalTopic } from '../../log/internal-topics.ts';
 import { boundedList } from '../input/bounded-list.ts';
 import { expected } from '../input/expected.ts';
 import { jsonTextSchema } from '../input/json-text.ts';
 import { limits } from '../limits.ts';
 import { messageSchema } from '../messages/message.ts';
-import { messageFilterSchema } from '../messages/message-filter.ts';
-import { topicNameSchema } from '../messages/topic-name.ts';
+import { readableTopicSchema } from '../messages/topic-name.ts';
+import { currentSettingsSchema, groupChangesSchema } from './group-settings.ts';
 
 const maxCount = Number.MAX_SAFE_INTEGER;
 const count = z.int().min(0).max(maxCount);
 /** Milliseconds since 1970, before the year 10000. Negative ones are before every message. */
 const timeMs = z.int().max(253_402_300_799_999);
-
-/** Topics that workers can read: not those of the nodes. */
-export const readableTopicSchema = topicNameSchema.refine(
-  (name) => !isInternalTopic(name),
-  expected('a name that does not start with .grapevine/'),
-);
 
 /** A group that is not defined reads the topic with its own name. */
 export const groupNameSchema = readableTopicSchema;
@@ -109,44 +102,10 @@ export const extendRequestSchema = z.strictObject({ receipts: boundedList(receip
 export const extendResponseSchema = z.object({ leaseMs: z.array(z.number()) });
 export type ExtendResponse = z.infer<typeof extendResponseSchema>;
 
-/** Workers get at most `jobs` in any `perMs` milliseconds, all together. */
-export const rateLimitSchema = z.strictObject({
-  jobs: z.int().min(1).max(limits.rateJobs),
-  perMs: z.int().min(1).max(limits.ratePeriodMs),
-});
-export type RateLimit = z.output<typeof rateLimitSchema>;
-
-/** Settings of a group. Those that are left out stay as they are; a new group has the defaults. */
-export const groupSettingsSchema = z.strictObject({
-  /**
-   * Default: the topic with the name of the group. Topics, filter and order cannot change once the group has delivered
-   * messages.
-   */
-  topics: boundedList(readableTopicSchema, 1, limits.groupTopics).optional(),
-  /**
-   * Other messages of the topics are skipped. It belongs to the topics: with `topics` and without it, the group has
-   * none.
-   */
-  filter: messageFilterSchema.optional(),
-  /** Whether messages with the same key are delivered in order, one at a time. Default: no. */
-  isOrdered: z.boolean().optional(),
-  /** Whether `~ada~A1`, `~bob~A1` and `A1` are one key, which workers get as `A1`. Implies `isOrdered`. Default: no. */
-  orderAcrossAuthors: z.boolean().optional(),
-  /** After this many failed attempts, a message moves to the dead-letter topic. Default: 5. */
-  maxAttempts: z.int().min(1).max(limits.attempts).optional(),
-  /** Messages that workers can have at the same time. Default: 1,000. */
-  maxInFlight: z.int().min(1).max(limits.inFlight).optional(),
-  /** Every attempt counts. Null: none, which is the default. */
-  rateLimit: rateLimitSchema.nullable().optional(),
-  /**
-   * With so many unsettled messages, publishes to its topics fail with `QUEUE_FULL`. Null: no limit, which is the
-   * default.
-   */
-  maxDepth: z.int().min(1).max(limits.depth).nullable().optional(),
-  /** Whether the results of all jobs are kept, also of those that do not ask for it. Default: no. */
-  keepResults: z.boolean().optional(),
-  /** Whether messages wait until the group continues. Workers keep what they have. Default: no. */
-  isPaused: z.boolean().optional(),
+/** The changes to the settings of a group as nodes take them; see `withNodeNames`. */
+export const groupSettingsSchema = groupChangesSchema.omit({ ordered: true, paused: true }).extend({
+  isOrdered: groupChangesSchema.shape.ordered,
+  isPaused: groupChangesSchema.shape.paused,
   /**
    * A new group skips messages that were published before this time, in milliseconds since 1970. Other groups ignore
    * it.
@@ -209,16 +168,11 @@ export const groupSummarySchema = z.object({
   group: z.string(),
   /** The node that delivers its messages; null if none does at present. */
   owner: z.string().nullable(),
-  topics: z.array(z.string()),
-  filter: messageFilterSchema.optional(),
+  ...currentSettingsSchema.omit({ ordered: true, paused: true }).shape,
   isOrdered: z.boolean(),
-  orderAcrossAuthors: z.boolean().default(false),
-  maxAttempts: count,
-  maxInFlight: count,
-  rateLimit: rateLimitSchema.optional(),
-  maxDepth: count.optional(),
-  keepResults: z.boolean().default(false),
   isPaused: z.boolean(),
+  /** Nodes of release 0.3.0 do not send it. */
+  orderAcrossAuthors: z.boolean().default(false),
   /** Messages that are not settled, whatever they wait for. */
   depth: count,
   /** When the oldest of them was published, in milliseconds since 1970; null if there is none. */
@@ -291,6 +245,6 @@ export const voteResponseSchema = z.object({
   isRecovering: z.boolean(),
   /** The voters that this one considers unfit to own groups. */
   doubts: z.array(z.string()),
-  /** Whether the voter follows `orderAcrossAuthors`, which release 0.3.0 lacks. */
-  knowsOrderAcrossAuthors: z.boolean().default(false),
+  /** The names in the voter's `addedSettings`. Release 0.3.0 has none. */
+  knownSettings: z.array(z.string()).default([]),
 });

@@ -105,10 +105,10 @@ function publishedSince(wallMs: number, { reader, applied }: ChangePorts): LogRa
   });
 }
 
+/** Whether two groups agree in all rules but their topics, whose order does not matter. */
 function hasSameLimits(a: GroupRules, b: GroupRules): boolean {
-  const names = ['maxAttempts', 'maxInFlight', 'maxDepth', 'keepsResults', 'isPaused'] as const;
-  const hasSameRate = a.rateLimit?.jobs === b.rateLimit?.jobs && a.rateLimit?.perMs === b.rateLimit?.perMs;
-  return hasSameRate && names.every((name) => a[name] === b[name]);
+  const names = Object.keys({ ...a, ...b }) as (keyof GroupRules)[];
+  return names.every((name) => name === 'topics' || JSON.stringify(a[name]) === JSON.stringify(b[name]));
 }
 
 /** Whether two groups would deliver the same messages in the same order. */

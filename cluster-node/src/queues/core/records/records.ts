@@ -1,6 +1,6 @@
 import type { MessageFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import type { RateLimit } from '@grapevine/shared/contracts/queues/queue-api.ts';
+import type { CurrentSettings } from '@grapevine/shared/contracts/queues/group-settings.ts';
 import type { Range } from '../collections/range-set.ts';
 
 /** The position of a message. */
@@ -29,8 +29,14 @@ export interface Token {
   readonly counter: number;
 }
 
-/** How a group delivers. */
-export interface GroupRules {
+/** The settings that have the same name and form in the rules as in the APIs. */
+type PlainRules = Omit<
+  CurrentSettings,
+  'topics' | 'filter' | 'ordered' | 'orderAcrossAuthors' | 'keepResults' | 'paused'
+>;
+
+/** How a group delivers. `group-settings.ts` describes the settings that are not listed here. */
+export interface GroupRules extends Readonly<PlainRules> {
   /** None: the group was removed. */
   readonly topics: readonly string[];
   /** Other messages of the topics are settled without a worker. In the form of `normalFilter`. */
@@ -39,14 +45,6 @@ export interface GroupRules {
   readonly isOrdered: boolean;
   /** Whether keys count without their authors, so that `~ada~A1` and `~bob~A1` are one. Only with `isOrdered`. */
   readonly isOrderedAcrossAuthors?: boolean | undefined;
-  /** After this many failed attempts, a message moves to the dead-letter topic. */
-  readonly maxAttempts: number;
-  /** Messages that workers can have at the same time. */
-  readonly maxInFlight: number;
-  /** Deliveries to all workers together. */
-  readonly rateLimit?: RateLimit | undefined;
-  /** When the group has this many unsettled messages, nodes refuse new ones. */
-  readonly maxDepth?: number | undefined;
   /** Whether the results of all jobs are kept, also of those that do not ask for it. */
   readonly keepsResults?: boolean | undefined;
   /** Whether messages stay where they are until the group continues. */

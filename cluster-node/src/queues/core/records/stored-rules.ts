@@ -7,14 +7,18 @@
  * across authors is stored with room for no job in flight, and such a node delivers nothing of it. That number also
  * marks the setting, because it survives when such a node writes the definition again.
  */
+
+import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { messageFilterSchema } from '@grapevine/shared/contracts/messages/message-filter.ts';
-import { rateLimitSchema } from '@grapevine/shared/contracts/queues/queue-api.ts';
+import { rateLimitSchema } from '@grapevine/shared/contracts/queues/group-settings.ts';
 import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { z } from 'zod';
 import type { GroupRules } from './records.ts';
 
 export type StoredRules = Pick<GroupRules, 'topics' | 'isOrdered' | 'maxAttempts' | 'maxInFlight' | 'isPaused'>;
+/** `isOrderedAcrossAuthors` is stored as `noRoom`. */
+type AddedRules = Omit<GroupRules, keyof StoredRules | 'isOrderedAcrossAuthors'>;
 
 /** Followed by a part of the JSON of `addedRulesSchema`, as hexadecimal UTF-8. */
 const prefix = '.grapevine/rules/';
@@ -33,14 +37,21 @@ const addedRulesSchema = z.object({
   isPaused: z.boolean().exactOptional(),
   /** The true value, if the group is stored with `noRoom`. */
   maxInFlight: z.int().exactOptional(),
-});
+} satisfies EveryField<AddedRules>);
 
 export function toStoredRules(all: GroupRules): StoredRules {
   const { filter, rateLimit, maxDepth, keepsResults, isOrderedAcrossAuthors = false, ...rules } = all;
   const mustPause = filter !== undefined || rateLimit !== undefined;
   const isPaused = mustPause ? rules.isPaused : undefined;
   const maxInFlight = isOrderedAcrossAuthors ? rules.maxInFlight : undefined;
-  const added = JSON.stringify({ filter, rateLimit, maxDepth, keepsResults, isPaused, maxInFlight });
+  const added = JSON.stringify({
+    filter,
+    rateLimit,
+    maxDepth,
+    keepsResults,
+    isPaused,
+    maxInFlight,
+  } satisfies EveryField<AddedRules>);
   if (added === '{}') return rules;
   const bytes = new TextEncoder().encode(added);
   const topics = [...rules.topics];

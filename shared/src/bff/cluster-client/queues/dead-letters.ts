@@ -19,7 +19,7 @@ import { hlcHexMs } from '../../../log/hlc.ts';
 import type { Caller } from '../caller.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 
-/** A message that failed for good. */
+/** A message that failed for good. The conversion for each API is checked against `EveryField<PublicDeadLetter>`. */
 export interface DeadLetter {
   /** Id of the copy in the dead-letter topic. */
   readonly id: string;
@@ -36,6 +36,9 @@ export interface DeadLetter {
   readonly contentType: string;
   readonly body: string;
 }
+
+/** The fields that every public API returns under these names. The APIs show `failedMs` as a time. */
+export type PublicDeadLetter = Omit<DeadLetter, 'failedMs'>;
 
 export interface DeadLetterList {
   readonly items: readonly DeadLetter[];

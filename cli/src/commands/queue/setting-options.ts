@@ -1,0 +1,96 @@
+/** The settings of a group, as options and as text. */
+import type { GroupSettings } from '@grapevine/client/connect.ts';
+import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import type { GroupChanges } from '@grapevine/shared/contracts/queues/group-settings.ts';
+import type { Command } from 'commander';
+import { addFilterOptions, type FilterOptions, filterOf } from '../../terminal/filter-options.ts';
+import { parsePastTime } from '../../terminal/past-time.ts';
+import { printableJson } from '../../terminal/printable.ts';
+import { wholeNumber } from '../../terminal/whole-number.ts';
+import type { Group } from './group.ts';
+import { parseRateLimit, rateLimitText } from './rate-limit.ts';
+
+/** The settings that have an option of the same name. A group is paused by a command of its own. */
+type OptionName = Exclude<keyof GroupChanges, 'topics' | 'filter' | 'paused'>;
+
+/**
+ * The values are those of the client library, so this does not compile while its `GroupSettings` lacks a setting. An
+ * option that begins with `--no-` has the value false.
+ */
+type NamedOptions = { readonly [Name in OptionName]?: NonNullable<GroupSettings[Name]> | false };
+
+export interface SettingOptions extends NamedOptions, FilterOptions {
+  readonly topic?: readonly string[];
+  readonly skipBefore?: string;
+}
+
+export function addSettingOptions(command: Command): void {
+  command
+    .option(
+      '--topic <name...>',
+      `topics to read, at most ${limits.groupTopics} (default: the one with the group's name)`,
+    )
+    .option('--ordered', 'deliver messages with the same key in order, one at a time')
+    .option('--no-ordered', 'deliver them independently (default)')
+    .option('--order-across-authors', 'like --ordered, and the same key of different end users is one key')
+    .option('--no-order-across-authors', 'each end user has keys of its own (default)')
+    .option(
+      '--max-attempts <count>',
+      'failed attempts after which a message becomes a dead letter (default: 5)',
+      wholeNumber(1, limits.attempts),
+    )
+    .option(
+      '--max-in-flight <count>',
+      `messages that workers can have at the same time (default: ${limits.inFlight})`,
+      wholeNumber(1, limits.inFlight),
+    )
+    .option('--rate-limit <jobs/period>', 'most jobs for all workers together, such as 100/m or 5/10s', parseRateLimit)
+    .option('--no-rate-limit', 'deliver at any rate (default)')
+    .option(
+      '--max-depth <count>',
+      'unsettled messages at which publishes to its topics fail with QUEUE_FULL',
+      wholeNumber(1, limits.depth),
+    )
+    .option('--no-max-depth', 'accept any number (default)')
+    .option('--keep-results', 'keep the results of all jobs')
+    .option('--no-keep-results', 'keep only those of jobs that ask for it (default)')
+    .option('--skip-before <time>', 'skip earlier messages, for a new group; 1s skips all that exist', parsePastTime);
+  addFilterOptions(command);
+}
+
+/** Returns the body of a request that changes a group. */
+export function changesOf(options: SettingOptions): object {
+  const { rateLimit, maxDepth } = options;
+  return {
+    topics: options.topic,
+    filter: filterOf(options),
+    ordered: options.ordered,
+    orderAcrossAuthors: options.orderAcrossAuthors,
+    maxAttempts: options.maxAttempts,
+    maxInFlight: options.maxInFlight,
+    rateLimit: rateLimit === false ? null : rateLimit,
+    maxDepth: maxDepth === false ? null : maxDepth,
+    keepResults: options.keepResults,
+    skipBefore: options.skipBefore,
+  } satisfies EveryField<Omit<GroupChanges, 'paused'>>;
+}
+
+/** How a group delivers, in one line. */
+export function settingsOf(group: Group): string {
+  const { filter, rateLimit, maxDepth } = group;
+  const parts = {
+    topics: `Reads ${group.topics.join(', ')}`,
+    filter: filter !== undefined && `only ${printableJson(filter)}`,
+    ordered: group.ordered && `in order of each key${group.orderAcrossAuthors === true ? ', across authors' : ''}`,
+    maxAttempts: `${group.maxAttempts} attempts`,
+    maxInFlight: `at most ${group.maxInFlight} in flight`,
+    rateLimit: rateLimit !== undefined && `rate limit ${rateLimitText(rateLimit)}`,
+    maxDepth: maxDepth !== undefined && `full at ${maxDepth} unsettled`,
+    keepResults: group.keepResults === true && 'keeps results',
+    paused: group.paused && 'paused',
+  } satisfies EveryField<Omit<GroupChanges, 'orderAcrossAuthors'>>;
+  return Object.values(parts)
+    .filter((part) => part !== false)
+    .join(' · ');
+}
