@@ -1,21 +1,24 @@
 /**
- * How a definition stores the rules that release 0.2.0 lacks. That release ignores records with further fields, and
- * would then settle the group's messages by other rules. So they take the form of further topics, which never have
- * messages, and which its nodes repeat in their checkpoints. A group with a filter or a rate limit is also stored as
- * paused: such a node delivers nothing of it, and keeps its messages from retention.
+ * How a definition stores the rules that its record has no fields for. Nodes ignore a record with fields that they do
+ * not know, so these rules take the form of further topics, which never have messages. A group with a filter or a rate
+ * limit is stored as paused, with the true value among those rules. Release 0.3.0 reads and writes the same form.
  *
  * A node of release 0.3.0 would order a group by author and key, whatever else is stored. So a group that is ordered
  * across authors is stored with room for no job in flight, and such a node delivers nothing of it. That number also
  * marks the setting, because it survives when such a node writes the definition again.
  */
+
+import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { messageFilterSchema } from '@grapevine/shared/contracts/messages/message-filter.ts';
-import { rateLimitSchema } from '@grapevine/shared/contracts/queues/queue-api.ts';
+import { rateLimitSchema } from '@grapevine/shared/contracts/queues/group-settings.ts';
 import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { z } from 'zod';
 import type { GroupRules } from './records.ts';
 
 export type StoredRules = Pick<GroupRules, 'topics' | 'isOrdered' | 'maxAttempts' | 'maxInFlight' | 'isPaused'>;
+/** `isOrderedAcrossAuthors` is stored as `noRoom`. */
+type AddedRules = Omit<GroupRules, keyof StoredRules | 'isOrderedAcrossAuthors'>;
 
 /** Followed by a part of the JSON of `addedRulesSchema`, as hexadecimal UTF-8. */
 const prefix = '.grapevine/rules/';
@@ -34,14 +37,21 @@ const addedRulesSchema = z.object({
   isPaused: z.boolean().exactOptional(),
   /** The true value, if the group is stored with `noRoom`. */
   maxInFlight: z.int().exactOptional(),
-});
+} satisfies EveryField<AddedRules>);
 
 export function toStoredRules(all: GroupRules): StoredRules {
   const { filter, rateLimit, maxDepth, keepsResults, isOrderedAcrossAuthors = false, ...rules } = all;
   const mustPause = filter !== undefined || rateLimit !== undefined;
   const isPaused = mustPause ? rules.isPaused : undefined;
   const maxInFlight = isOrderedAcrossAuthors ? rules.maxInFlight : undefined;
-  const added = JSON.stringify({ filter, rateLimit, maxDepth, keepsResults, isPaused, maxInFlight });
+  const added = JSON.stringify({
+    filter,
+    rateLimit,
+    maxDepth,
+    keepsResults,
+    isPaused,
+    maxInFlight,
+  } satisfies EveryField<AddedRules>);
   if (added === '{}') return rules;
   const bytes = new TextEncoder().encode(added);
   const topics = [...rules.topics];
