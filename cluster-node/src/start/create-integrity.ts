@@ -1,6 +1,7 @@
 import { systemClock as clock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom as random } from '@grapevine/shared/ports/random.ts';
 import { requireMember } from '../api/cluster/require-member.ts';
+import { RememberedHeads } from '../integrity/damage/remembered-heads.ts';
 import { Repairer } from '../integrity/damage/repairer.ts';
 import { Repairs } from '../integrity/damage/repairs.ts';
 import { Scrubber } from '../integrity/damage/scrubber.ts';
@@ -26,7 +27,17 @@ export function createIntegrity({ config, logger }: Startup, node: ClusterNode, 
   const common = { store: node.log, checks: { hash: nodeTreeHash, verifier: nodeHeadVerifier }, clock, logger };
   const source = peerSegments({ peers: () => node.members().filter(({ name }) => name !== node.name), access, random });
   const repairer = new Repairer({ ...common, source });
-  const scrubber = new Scrubber({ ...common, repairer, options: scrub, commits: () => node.replica.counts.commits });
+  const heads = new RememberedHeads(nodeHeadVerifier);
+  node.driver.events.on('committed', (segments) => {
+    for (const { segment } of segments) heads.add(segment.head);
+  });
+  const scrubber = new Scrubber({
+    ...common,
+    checks: { hash: nodeTreeHash, verifier: heads },
+    repairer,
+    options: scrub,
+    commits: () => node.replica.counts.commits,
+  });
   const forks = new ForkWatch({
     ...common,
     node,
