@@ -27,7 +27,7 @@ const gossip = z
       .max(65_507)
       .optional()
       .describe(
-        'Largest datagram in bytes. Higher: fewer datagrams, each at about the same cost; but above the path MTU they are fragmented, and one lost fragment loses the whole datagram. Default: 1400; on a loopback address 24000, or 8192 if the system cannot send larger ones.',
+        'Largest datagram in bytes. Higher: fewer datagrams, each at about the same cost; but above the path MTU they are fragmented, and one lost fragment loses the whole datagram. Default: 1400; on a loopback address 65507, or 8192 if the system cannot send larger ones.',
       ),
     catchUpBytes: z
       .int()

@@ -1,13 +1,13 @@
 import { platform } from 'node:os';
+import { maxDatagramBytes } from '../wire/limits.ts';
 
 /** Fits every path without fragmentation: Ethernet leaves 1,472 bytes for UDP, tunnels a little less. */
 const anyPath = 1_400;
 /**
- * Up to this size, a datagram costs about the same whatever its size: one system call and one encryption. Larger
- * datagrams also mean larger segments, so fewer signatures have to be verified. A receive buffer of the usual 208 KiB
- * has room for a whole response.
+ * The largest that UDP allows. A segment is pushed only if it fits into one datagram; otherwise each peer has to be
+ * nudged and to pull it, which makes a batch of 100 jobs a tenth more expensive.
  */
-const loopback = 24_000;
+const loopback = maxDatagramBytes;
 /** Works on every system. BSDs, including macOS, send at most 9,216 bytes by default. */
 const loopbackAnywhere = 8_192;
 
