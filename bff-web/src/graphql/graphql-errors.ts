@@ -45,7 +45,7 @@ export function graphQLErrorOf(error: GrapevineError, place?: GraphQLError): Gra
   });
 }
 
-/** Like `presentErrors`, but also adds the HTTP status for a response of this type to the first error. */
+/** Like `presentErrors`, but also adds the HTTP status to the first error. The status depends on the media `type`. */
 export function presentResult(result: ExecutionResult, type: ResultType, report: ReportError): ExecutionResult {
   const presented = presentErrors(result, report);
   const [first] = presented.errors ?? [];

@@ -28,7 +28,7 @@ export interface SessionParts extends OperationParts {
   readonly maxSubscriptionsPerSocket: number;
 }
 
-/** Time for the first message of a client, in milliseconds. */
+/** Time within which a client has to send `connection_init`, in milliseconds. */
 const initTimeoutMs = 10_000;
 /** Every result repeats the id of its operation. Clients use counters or UUIDs. */
 const maxIdLength = 1_024;

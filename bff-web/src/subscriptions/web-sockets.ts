@@ -34,7 +34,7 @@ const serverOptions = { noServer: true, clientTracking: false, perMessageDeflate
 export class WebSockets {
   readonly #options: WebSocketOptions;
   readonly #clientServer: WebSocketServer;
-  /** Without a limit on messages: one has those of many clients, which their windows limit. */
+  /** A link's messages have no size limit: each carries those of many clients, whose windows limit them. */
   readonly #linkServer = new WebSocketServer({ ...serverOptions, maxPayload: 0 });
   readonly #sessions = new Map<ClientSocket, SocketSession>();
   readonly #links = new Set<GatewayLink>();

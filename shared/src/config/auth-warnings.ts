@@ -1,6 +1,9 @@
 import { allRoutes } from './all-routes.ts';
 import type { GatewayConfig } from './schema.ts';
 
+/** The claims by which providers name the application that got a token: `appid` at Entra ID, and `cid` at Okta. */
+const applicationClaims = ['azp', 'client_id', 'appid', 'cid', 'aud'];
+
 /** Returns the settings for tokens and sessions that let in more callers than they seem to, or fewer. */
 export function* authWarnings(gateway: GatewayConfig): Generator<string> {
   const { auth } = gateway;
@@ -13,7 +16,7 @@ export function* authWarnings(gateway: GatewayConfig): Generator<string> {
       yield `${option}.claims.subject is email, so users may act under addresses that are not theirs. Add \`require: {email_verified: true}\`.`;
     }
     const isProvider = jwksFile === undefined || jwksUrl !== undefined;
-    if (isProvider && !requireAudience && Object.keys(claims.require).length === 0) {
+    if (isProvider && !requireAudience && !applicationClaims.some((name) => name in claims.require)) {
       yield `${option} accepts the tokens of all applications of its provider. Name yours in claims.require, by \`azp\` or \`client_id\`.`;
     }
   }

@@ -36,6 +36,11 @@ test('issuers that let in too many, or lock the operator out, get a warning', ()
   assert.match(warningsOf({ auth: { claims: { subject: 'oid' } } }), /grapevine up/);
   assert.match(warningsOf({ auth: withIssuer({ claims: { subject: 'email' } }) }), /email_verified/);
   assert.match(warningsOf({ auth: withIssuer({ requireAudience: false }) }), /all applications/);
+  const anyApplication = { subject: 'email', require: { email_verified: true } };
+  assert.match(
+    warningsOf({ auth: withIssuer({ requireAudience: false, claims: anyApplication }) }),
+    /all applications/,
+  );
   const claims = { subject: 'email', require: { email_verified: true, azp: 'a' } };
   assert.equal(warningsOf({ auth: withIssuer({ requireAudience: false, claims }) }), '');
 });

@@ -14,7 +14,10 @@ import { verifyConsistencyProof } from './verify-consistency.ts';
 export interface Expectations {
   /** The id that you asked for. */
   readonly id?: string | undefined;
-  /** The message that you were shown or have published. A proof without content is then not valid. */
+  /**
+   * The message that you were shown or have published, to compare with the signed one. Verification then fails if the
+   * proof lacks the content, for example because the message was erased or has expired.
+   */
   readonly message?: ShownMessage | undefined;
   /** The origins that you trust. */
   readonly origins?: readonly string[] | undefined;

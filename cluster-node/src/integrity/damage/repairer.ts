@@ -43,7 +43,7 @@ export interface DamageCounts {
   passes: number;
 }
 
-/** Reasons listed for one stretch that could not be repaired: one for each peer that is asked. */
+/** Maximum number of reasons in the report of a failed repair: `peerSegments` asks at most this many peers. */
 const maxRefusals = 8;
 
 /**

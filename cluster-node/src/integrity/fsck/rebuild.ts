@@ -1,4 +1,7 @@
-/** Rebuilds a node's data from its segments: trees, ordinals of origins, lost heads, and all views. */
+/**
+ * Rebuilds a node's data from its segments: Merkle trees, lost heads, all views, and the ordinals, which are the short
+ * numbers that stand for origins in this node's indexes.
+ */
 import { hashesInTile, leavesOfTile } from '@grapevine/shared/merkle/tiles.ts';
 import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import { maxSegmentRecords } from '../../replication/wire/segment.ts';

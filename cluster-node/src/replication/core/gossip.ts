@@ -417,8 +417,8 @@ export class Gossip {
     if (next === undefined) return;
     const peer = this.membership.byOrigin(next);
     if (peer === undefined) this.knowledge.doubt(next);
-    // Between rounds, requests contain no member records. A peer that is ahead has sent a message, so it knows this
-    // node.
+    // A peer responds only to nodes whose member record it has. This peer has told this node that it is ahead, so it
+    // has the record, and the request needs none.
     else this.#pull(peer, [], nowMs);
   }
 

@@ -14,7 +14,7 @@ export interface SchemaVersion extends SchemaChange, Pick<LocalEntry, 'origin' |
 export class TopicSchemas {
   /** By pattern, including removed schemas, whose successors continue the numbers. */
   readonly #newest = new Map<string, SchemaVersion>();
-  /** Without removed ones. */
+  /** The newest version of each schema that was not removed. */
   readonly #current = new Map<string, SchemaVersion>();
   /** Lengths of the prefixes in `#current`, longest first. */
   #prefixLengths: readonly number[] = [];

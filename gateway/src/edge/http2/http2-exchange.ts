@@ -78,7 +78,7 @@ export class Http2Response implements EdgeResponse {
   statusCode = 200;
   /** Bytes of the body. Headers are compressed for the connection as a whole. */
   bytesWritten = 0;
-  /** Without effect: the connection serves other requests too. */
+  /** Setting it has no effect, because the connection serves other requests too. */
   shouldKeepAlive = true;
   readonly #stream: ServerHttp2Stream;
   /** Whether nothing will be added. */

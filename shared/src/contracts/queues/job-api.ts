@@ -9,7 +9,7 @@ import { receiptSchema } from './queue-api.ts';
 /** `unknown`: the group has no such job, or the caller may not see it. */
 export const jobStates = ['waiting', 'running', 'done', 'dead', 'cancelled', 'erased', 'unknown'] as const;
 
-/** The conversion for each API is checked against `EveryField<PublicJobStatus>`. */
+/** The status of one job. After you add a field, `npm run check` names each BFF that lacks it. */
 export const jobStatusSchema = z.object({
   id: z.string(),
   state: z.enum(jobStates),

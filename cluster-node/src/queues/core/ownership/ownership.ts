@@ -50,7 +50,7 @@ interface Tenure {
   readonly claim: Claim;
   readonly claimedMs: number;
   state: TenureState;
-  /** For each voter, the time of the last request to which it agreed. */
+  /** For each voter, when this node sent the last request to which it agreed. The agreement lasts from then. */
   readonly agreedMs: Map<string, number>;
   /** When a majority had agreed for the first time. */
   majorityMs: number | undefined;

@@ -19,7 +19,7 @@ import { hlcHexMs } from '../../../log/hlc.ts';
 import type { Caller } from '../caller.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 
-/** A message that failed for good. The conversion for each API is checked against `EveryField<PublicDeadLetter>`. */
+/** A message that failed for good. After you add a field, `npm run check` names each BFF that lacks it. */
 export interface DeadLetter {
   /** Id of the copy in the dead-letter topic. */
   readonly id: string;
