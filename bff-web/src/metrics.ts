@@ -1,5 +1,5 @@
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
-import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
+import { scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { OperationTypeNode } from 'graphql';
 import { Counter, type Registry } from 'prom-client';
 
@@ -60,6 +60,6 @@ export class WebMetrics {
   }
 
   #show(name: string, help: string, value: () => number): void {
-    exposeGauge(this.#registry, { name, help, samples: () => [[{}, value()]] });
+    scrapedMetrics(this.#registry).gauge(name, help, value);
   }
 }

@@ -18,7 +18,7 @@ const shared: Layers = [
 ];
 
 const node: Layers = [
-  ['background', 'metrics', 'relay', 'replication/crypto', 'replication/registry', 'replication/wire'],
+  ['background', 'relay', 'replication/crypto', 'replication/registry', 'replication/wire'],
   ['replication/closed-logs', 'replication/transport'],
   ['storage/store'],
   ['replication/core', 'storage/data-folder', 'storage/notes', 'storage/usage'],

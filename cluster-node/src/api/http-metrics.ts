@@ -1,7 +1,7 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Request, RequestHandler } from 'express';
 import { Histogram, type Registry } from 'prom-client';
-import { scrapedMetrics } from '../metrics/scraped-metrics.ts';
 import type { Streams } from './streams/stream-handlers.ts';
 
 /**

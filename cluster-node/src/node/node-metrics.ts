@@ -1,8 +1,7 @@
-import { exposeCounter, samplesBy } from '@grapevine/shared/telemetry/scraped-metrics.ts';
+import { exposeCounter, samplesBy, scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Registry } from 'prom-client';
 import type { DamageCounts } from '../integrity/damage/repairer.ts';
 import type { ForkCounts } from '../integrity/forks/fork-watch.ts';
-import { scrapedMetrics } from '../metrics/scraped-metrics.ts';
 import type { MessageCounts } from '../replication/transport/sealed-transport.ts';
 import type { UdpCounts } from '../replication/transport/udp-transport.ts';
 import type { ClusterNode } from './cluster-node.ts';

@@ -1,7 +1,7 @@
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import { BackgroundTask } from '../background/background-task.ts';
 import { appendMessages, setAsideFolder } from '../integrity/forks/set-aside.ts';
-import { scrapedMetrics } from '../metrics/scraped-metrics.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
 import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';

@@ -1,7 +1,7 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Logger } from 'pino';
 import { Counter, Histogram, type Registry } from 'prom-client';
-import { scrapedMetrics } from '../metrics/scraped-metrics.ts';
 import type { StoreObserver } from './store/store-observer.ts';
 
 /** Seconds, from the fastest disks to one that hangs. */

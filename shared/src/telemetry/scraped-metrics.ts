@@ -22,6 +22,16 @@ export function exposeCounter(registry: Registry, { samples, ...metric }: Scrape
   new Counter({ ...metric, registers: [registry], collect: collectorOf(samples) });
 }
 
+type AddMetric = (name: string, help: string, value: () => number) => void;
+
+/** Short forms of `exposeGauge` and `exposeCounter` for metrics without labels. */
+export function scrapedMetrics(registry: Registry): { readonly gauge: AddMetric; readonly counter: AddMetric } {
+  return {
+    gauge: (name, help, value) => exposeGauge(registry, { name, help, samples: () => [[{}, value()]] }),
+    counter: (name, help, value) => exposeCounter(registry, { name, help, samples: () => [[{}, value()]] }),
+  };
+}
+
 /** Returns a sample for each of `values`, with its key as `label`. */
 export function samplesBy(label: string, values: Readonly<Partial<Record<string, number | boolean>>>): Sample[] {
   return Object.entries(values).map(([key, value]) => [{ [label]: key }, Number(value)]);

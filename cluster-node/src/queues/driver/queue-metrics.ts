@@ -1,5 +1,5 @@
+import { scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Registry } from 'prom-client';
-import { scrapedMetrics } from '../../metrics/scraped-metrics.ts';
 import type { BacklogFigures, Backlogs } from './backlog-figures.ts';
 import type { DepthLimits } from './depth-limits.ts';
 import type { QueueDriver } from './queue-driver.ts';

@@ -1,6 +1,5 @@
-import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
+import { exposeGauge, scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Registry } from 'prom-client';
-import { scrapedMetrics } from '../../metrics/scraped-metrics.ts';
 import type { ArchiveReader } from './archive-reader.ts';
 import type { Archiver } from './archiver.ts';
 import type { BrokenObjects } from './broken-objects.ts';

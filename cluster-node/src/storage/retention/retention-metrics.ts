@@ -1,6 +1,5 @@
-import { exposeCounter, type Sample } from '@grapevine/shared/telemetry/scraped-metrics.ts';
+import { exposeCounter, type Sample, scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Registry } from 'prom-client';
-import { scrapedMetrics } from '../../metrics/scraped-metrics.ts';
 import type { Retention, RetentionCount } from './retention.ts';
 
 /**
