@@ -8,10 +8,10 @@ import { Registry } from 'prom-client';
 import { PatternRoute } from './pattern-route.ts';
 import { RouteMetrics } from './route-metrics.ts';
 
-test('each topic that matches has a route, which skips what was published before the first start', async () => {
-  const topics = ['orders/eu', 'orders/us', 'invoices', 'bridge/orders'];
+const firstStart = '2026-12-01T00:00:00.000Z';
+
+function startWith(topics: readonly string[]) {
   const started: [string, readonly string[], string][] = [];
-  const firstStart = '2026-12-01T00:00:00.000Z';
   const route = new PatternRoute(
     'shop',
     { direction: 'out', topics: ['orders/*'], start: 'new', nats: { stream: 'ORDERS' } } as never,
@@ -34,10 +34,23 @@ test('each topic that matches has a route, which skips what was published before
       logger: recordingLog().log,
     },
   );
+  return { route, started };
+}
+
+test('each topic that matches has a route, which skips what was published before the first start', async () => {
+  const { route, started } = startWith(['orders/eu', 'orders/us', 'invoices', 'bridge/orders']);
   await until('both are started', () => started.length === 2);
   assert.deepEqual(started, [
     ['shop/orders/eu', ['orders/eu'], firstStart],
     ['shop/orders/us', ['orders/us'], firstStart],
   ]);
   await route.stop();
+});
+
+test('a route with too many topics reports that, and still copies as many as it may', async (t) => {
+  const { route, started } = startWith(Array.from({ length: 101 }, (_, i) => `orders/${i}`));
+  t.after(() => route.stop());
+  await until('it fails', async () => (await route.report()).state === 'failing');
+  assert.match((await route.report()).reason, /101 topics match/);
+  assert.equal(started.length, 100);
 });

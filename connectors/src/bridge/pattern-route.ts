@@ -34,7 +34,7 @@ export interface PatternReport {
 
 /** Time between two looks for new topics, in milliseconds. */
 const lookMs = 5_000;
-/** Each has a connection and requests of its own. */
+/** Maximum number of topics that one route copies. Each has a connection and requests of its own. */
 const maxTopics = 100;
 
 /**
@@ -77,10 +77,13 @@ export class PatternRoute implements Stoppable {
     const { signal } = run;
     this.#start ??= await this.#firstStart();
     const topics = (await this.#ports.grapevine.topics({ signal })).filter((topic) => this.#matches(topic));
-    if (topics.length > maxTopics) throw new Error(`${topics.length} topics match; expected at most ${maxTopics}`);
     if (signal.aborted) return;
+    // Whoever may create topics must not stop the copying of the others.
+    const isNew = (topic: string): number => Number(!this.#routes.has(topic));
+    const copied = topics.toSorted((a, b) => isNew(a) - isNew(b)).slice(0, maxTopics);
     const settings = { ...this.#config, start: this.#start };
-    await this.#routes.apply(Object.fromEntries(topics.map((topic) => [topic, { ...settings, topics: [topic] }])));
+    await this.#routes.apply(Object.fromEntries(copied.map((topic) => [topic, { ...settings, topics: [topic] }])));
+    if (topics.length > maxTopics) throw new Error(`${topics.length} topics match; expected at most ${maxTopics}`);
     run.succeeded();
     await pause(lookMs, signal);
   }

@@ -24,6 +24,10 @@ export class ConfiguredParts<Settings, Part extends Stoppable> implements Stoppa
     for (const { part } of this.#running.values()) yield part;
   }
 
+  has(name: string): boolean {
+    return this.#running.has(name);
+  }
+
   /** Starts new parts, stops removed ones, and restarts those whose settings have changed. */
   apply(all: Readonly<Record<string, Settings>>): Promise<void> {
     this.#applied = this.#applied.then(async () => {
