@@ -82,3 +82,23 @@ test('every option that protects callers stays until another value is written', 
   assert.deepEqual(current.gateway.ipAccess.deny, []);
   assert.equal(current.gateway.cache.maxEntries, 10_000);
 });
+
+test('the required claims of an issuer stay until others are written, or the issuer is removed', async () => {
+  const withClaims = (claims?: object): string => {
+    const issuers = claims && { id: { issuer: 'https://id.example', audience: 'a', claims } };
+    return JSON.stringify({ gateway: { auth: { issuers } } });
+  };
+  const before = withClaims({ require: { azp: 'shop', hd: 'example.org' } });
+  const { refused } = await outcomeOf(before, withClaims({}));
+  assert.match(refused, /^gateway\.auth\.issuers\.id\.claims\.require: is missing/);
+  for (const claims of [{ require: { azp: 'shop' } }, { require: {} }, undefined]) {
+    assert.equal((await outcomeOf(before, withClaims(claims))).refused, '');
+  }
+});
+
+test('a grant or a required claim can be taken from the list of the main issuer', async () => {
+  const withClaims = (claims: object): string => JSON.stringify({ gateway: { auth: { claims } } });
+  const before = withClaims({ require: { azp: 'shop' }, grants: { role: { admin: ['cluster:admin'] } } });
+  assert.equal((await outcomeOf(before, withClaims({ require: {}, grants: {} }))).refused, '');
+  assert.match((await outcomeOf(before, withClaims({ grants: {} }))).refused, /^gateway\.auth\.claims/);
+});

@@ -40,6 +40,12 @@ const guardedSections = [
 /** Entries may be removed from these. */
 const collections = ['gateway.routes', 'gateway.extraRoutes', 'gateway.cells'];
 
+/**
+ * The guarded lists of claims, from which entries may be removed too. Matches the beginning of a change's path, such as
+ * `gateway.auth.issuers.id.claims.require` in `gateway.auth.issuers.id.claims.require.azp`.
+ */
+const claimList = /^gateway\.auth\.(?:claims\.grants|(?:claims|issuers\.[^.]+\.claims|signIn)\.require)(?=\.|$)/;
+
 /** A configuration before defaults are added. */
 export interface WrittenConfig {
   /** Contents of the file; empty without one. */
@@ -65,7 +71,7 @@ export function lostOptions(
   // The BFFs of cells replace those in `gateway.upstreams`.
   const options = hasCells ? guarded.filter((one) => !one.startsWith('gateway.upstreams.')) : guarded;
   const problems = changes.flatMap(({ path }) => {
-    const option = options.find((one) => isWithin(path, one));
+    const option = claimList.exec(path)?.[0] ?? options.find((one) => isWithin(path, one));
     if (option !== undefined && !isSet(next.options, path, option)) {
       const message = `is missing from the configuration. Write the value that you want, or restart the gateway to use the default`;
       return [{ place: option, message }];
@@ -85,7 +91,7 @@ function isWithin(path: string, option: string): boolean {
 
 /** Whether `options` has a value for `path`. For anything inside a list, it is enough that the list exists. */
 function isSet(options: unknown, path: string, option: string): boolean {
-  const steps = collections.includes(option) ? option.split('.') : path.split('.');
+  const steps = collections.includes(option) || claimList.test(option) ? option.split('.') : path.split('.');
   let at = options;
   for (const step of steps) {
     if (Array.isArray(at)) return true;
