@@ -144,6 +144,15 @@ test('redirects are failures', async () => {
   assert.match(lines.join('\n'), /status 307, a redirect to http:\/\/127\.0\.0\.1:\d+ that is not followed/);
 });
 
+test('a message that gets 410 waits for the endpoint, also in its last attempt', async () => {
+  const { port } = await startReceiver((_request, response) => response.writeHead(410).end());
+  const { queue, endpoint } = startEndpoint(port, { retryDelaysMs: [] });
+  queue.publish('1');
+  await until('the endpoint is paused', async () => (await endpoint.report()).state === 'paused');
+  await endpoint.stop();
+  assert.deepEqual([queue.dead, queue.backlog], [[], ['1']]);
+});
+
 test('a receiver that responds with 410 gets no more webhooks until an operator lets the endpoint continue', async () => {
   const statuses = [200, 410, 200, 200];
   const { port } = await startReceiver((_request, response) => response.writeHead(statuses.shift() ?? 500).end());

@@ -2,6 +2,7 @@ import {
   GrapevineError,
   type GroupReport,
   type Job,
+  JobPostponed,
   JobRejected,
   type Queue,
   RetryLater,
@@ -188,7 +189,7 @@ export class Endpoint implements Stoppable {
         logger.error({ id: job.id, reason: error.message }, 'an expression fails for a message; it is a dead letter');
         throw error;
       }
-      if (signal.aborted) throw new RetryLater('the service stopped before the webhook was sent', 0);
+      if (signal.aborted) throw new JobPostponed('the service stopped before the webhook was sent', 0);
       this.#reason = reasonOf(error);
       throw new RetryLater(this.#reason, retryDelayMs(this.#config.retryDelaysMs, job.attempt, random));
     }
@@ -203,7 +204,7 @@ export class Endpoint implements Stoppable {
     const outcome = await receiver.send({ ...job, id }, clock.wallMs(), signal);
     const nowMs = clock.monotonicMs();
     const isCancelled = outcome.kind === 'failed' && signal.aborted;
-    if (isCancelled) throw new RetryLater('the service stopped before the receiver responded', 0);
+    if (isCancelled) throw new JobPostponed('the service stopped before the receiver responded', 0);
     metrics.record(this.name, outcome.kind, nowMs - startMs);
     const delivery = { id, attempt: job.attempt };
     if (outcome.kind === 'delivered') {
@@ -218,7 +219,7 @@ export class Endpoint implements Stoppable {
       // Every node remembers it, so it lasts until an operator lets the group continue.
       await queue.define({ paused: true });
       logger.error({ ...delivery, reason }, 'this endpoint is paused until an operator lets it continue');
-      throw new RetryLater(reason, 0);
+      throw new JobPostponed(reason, 0);
     }
     this.#breaker.failed(outcome, job.attempt);
     const delayMs = Math.max(outcome.retryAfterMs ?? 0, retryDelayMs(this.#config.retryDelaysMs, job.attempt, random));

@@ -3,6 +3,7 @@ import {
   type GroupReport,
   type GroupSettings,
   type Job,
+  JobPostponed,
   JobRejected,
   RetryLater,
   type WorkOptions,
@@ -103,10 +104,11 @@ export class MemoryQueue implements EndpointQueue {
       await handle({ ...job, attempt: attempts + 1 } as Job<never>);
       this.settled.push(job.text);
     } catch (error) {
-      if (error instanceof JobRejected || attempts + 1 === this.#maxAttempts) return void this.dead.push(job.text);
+      const used = error instanceof JobPostponed ? attempts : attempts + 1;
+      if (error instanceof JobRejected || used === this.#maxAttempts) return void this.dead.push(job.text);
       const delayMs = error instanceof RetryLater ? error.delayMs : 1_000;
       this.delays.push(delayMs);
-      this.#add({ job, attempts: attempts + 1, dueMs: this.clock.monotonicMs() + delayMs });
+      this.#add({ job, attempts: used, dueMs: this.clock.monotonicMs() + delayMs });
     }
   }
 
