@@ -45,7 +45,7 @@ import {
   type Subscription,
   Subscriptions,
 } from './reading/subscriptions.ts';
-import { retryForMs, unlessAborted } from './transport/retry.ts';
+import { retryForMs } from './transport/retry.ts';
 import { JobWatcher } from './queues/job-watcher.ts';
 import type { Transports } from './presence/resubscribe.ts';
 import type { Member } from './presence/member-list.ts';
@@ -190,7 +190,7 @@ export class Grapevine {
     this.#reads = new OwnReads(this.#api.coverage);
     this.#streams = new Streams(this.#api, options.WebSocket);
     this.#subscriptions = new Subscriptions(this.#api, this.#streams);
-    this.#publisher = new Publisher(this.#api, this.#subscriptions);
+    this.#publisher = new Publisher(this.#api);
     this.#jobs = new JobWatcher(this.#transports, this.#closing.signal);
     whenAwake(() => this.reconnect(), this.#closing.signal);
   }
@@ -254,7 +254,6 @@ export class Grapevine {
     const drafts = await Promise.all(
       messages.map(({ topic, body, ...options }) => readDraft(topic, body, options, this.#api.sealing)),
     );
-    await unlessAborted(this.#subscriptions.started(), signal);
     const results = await publishDrafts(this.#api, drafts, rest, this.#call(signal));
     return results.map((result) =>
       result.id === undefined
@@ -429,7 +428,7 @@ export class Grapevine {
   /** An outbox for messages that are written offline. */
   outbox(options: OutboxOptions = {}): Outbox {
     warnOfUnknown(options, 'storage', 'name', 'onRefused');
-    const outbox = new Outbox(this.#api, this.#subscriptions, options);
+    const outbox = new Outbox(this.#api, options);
     this.#outboxes.push(outbox);
     return outbox;
   }

@@ -103,7 +103,7 @@ export class Batch {
       messageError = this.#finish(sent, response, mayRenew);
       return messageError;
     };
-    const call: Call = { method: 'POST', path: this.#path, headers: uncompressed, body, errorIn };
+    const call: Call = { method: 'POST', path: this.#path, headers: uncompressed, body, errorIn, isPublish: true };
     try {
       await this.#api.call(call, { signal: stop.signal, retryForMs });
     } catch (error) {

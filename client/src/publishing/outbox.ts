@@ -1,7 +1,6 @@
 import { errorFrom, GrapevineError } from '../client-error.ts';
 import type { BodyFor } from '../declared-types.ts';
 import { type Draft, type PublishOptions, readDraft, type UnsentMessage, unsentFrom } from '../message.ts';
-import type { Subscriptions } from '../reading/subscriptions.ts';
 import type { Api } from '../transport/api.ts';
 import { isTooLarge } from '../transport/json-request.ts';
 import { isBriefAttempt, pause, pauseMs } from '../transport/retry.ts';
@@ -61,7 +60,6 @@ interface Stored {
  */
 export class Outbox {
   readonly #api: Api;
-  readonly #subscriptions: Subscriptions;
   readonly #storage: OutboxStorage;
   readonly #name: string;
   readonly #onRefused: (message: RefusedMessage) => void | Promise<void>;
@@ -82,13 +80,8 @@ export class Outbox {
   /** Whether something may have been stored since `#sending` looked for messages. */
   #isStale = false;
 
-  constructor(
-    api: Api,
-    subscriptions: Subscriptions,
-    { storage, name = 'grapevine-outbox', onRefused = logRefused }: OutboxOptions,
-  ) {
+  constructor(api: Api, { storage, name = 'grapevine-outbox', onRefused = logRefused }: OutboxOptions) {
     this.#api = api;
-    this.#subscriptions = subscriptions;
     this.#storage = storage ?? defaultStorage();
     this.#name = name;
     this.#onRefused = onRefused;
@@ -200,7 +193,6 @@ export class Outbox {
     const stored = await this.#next();
     if (stored.length === 0 || signal.aborted) return false;
     const items = stored.map(({ draft }) => draft);
-    await this.#subscriptions.started();
     const results = await publishDrafts(this.#api, items, {}, { signal, retryForMs: 0, isBrief }).catch(
       (error: unknown) => {
         // A large message is sent alone. If not even that fits into a request, it must not hold up the others for ever.

@@ -1,5 +1,4 @@
 import type { Draft } from '../message.ts';
-import type { Subscriptions } from '../reading/subscriptions.ts';
 import type { Api } from '../transport/api.ts';
 import { endOfTurn } from '../transport/end-of-turn.ts';
 import { Batch } from './batch.ts';
@@ -17,15 +16,13 @@ const maxWaitMs = 5;
  */
 export class Publisher {
   readonly #api: Api;
-  readonly #subscriptions: Subscriptions;
   /** Batches that still take calls, by the path of their requests, which says how many copies they wait for. */
   readonly #open = new Map<string, Batch>();
   /** The batch that was sent last, by path, until it has ended. */
   readonly #sending = new Map<string, Promise<void>>();
 
-  constructor(api: Api, subscriptions: Subscriptions) {
+  constructor(api: Api) {
     this.#api = api;
-    this.#subscriptions = subscriptions;
   }
 
   publish(draft: Draft, copies: Copies, signal: AbortSignal | undefined): Promise<Published> {
@@ -44,7 +41,7 @@ export class Publisher {
     if (earlier !== undefined) await atMost(maxWaitMs, earlier);
     await endOfTurn();
     this.#open.delete(path);
-    const sending = this.#subscriptions.started().then(() => batch.send());
+    const sending = batch.send();
     this.#sending.set(path, sending);
     await sending;
     if (this.#sending.get(path) === sending) this.#sending.delete(path);

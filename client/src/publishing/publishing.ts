@@ -64,7 +64,7 @@ export async function publishDrafts(
     return forbidden === undefined ? undefined : errorFrom(forbidden.error, 'The message was refused.');
   };
   const headers = { ...(inOrder && { 'grapevine-in-order': 'true' }), ...(atomic && { 'grapevine-atomic': 'true' }) };
-  const call: Call = { method: 'POST', path: outboxPath(copies), body: { items }, headers, errorIn };
+  const call: Call = { method: 'POST', path: outboxPath(copies), body: { items }, headers, errorIn, isPublish: true };
   return resultsIn(api, await api.call(call, options));
 }
 

@@ -6,6 +6,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { simulateTime } from '@grapevine/test/fixtures/simulated-time.ts';
 import { connect } from '../connect.ts';
+import { memoryStorage } from '../publishing/memory-storage.fixture.ts';
 import { MessageWindow } from '../react/message-window.ts';
 import { Store } from '../react/store.ts';
 import { Stores } from '../react/stores.ts';
@@ -18,11 +19,12 @@ const failure = (code) => ({ message: code, extensions: { code } });
 /** Its server loses every message that it acknowledges. `server.fault` makes HTTP requests fail. */
 function start(context) {
   const pass = simulateTime(context);
-  const server = { fault: undefined, requests: 0, subscribers: [], sockets: [] };
+  const server = { fault: undefined, requests: 0, published: 0, subscribers: [], sockets: [] };
   const fetch = async (_url, { body }) => {
     server.requests++;
     if (server.fault === 'CONNECTION_FAILED') throw new TypeError('Failed to fetch');
     const { items, variables } = JSON.parse(body);
+    if (items) server.published += items.length;
     if (items) return Response.json({ results: [{ id: '1', heldBy: 1 }], token: withLost });
     const { consistencyToken = present } = variables;
     const code = server.fault ?? (decodeToken(consistencyToken).has(lost) ? 'NOT_YET' : undefined);
@@ -53,6 +55,40 @@ function start(context) {
   context.after(() => client.close());
   return { server, client, reported, pass };
 }
+
+const publishes = {
+  publish: (client) => client.publish('news', 'mine'),
+  publishAll: (client) => client.publishAll([{ topic: 'news', body: 'mine' }]),
+  'an outbox': (client) => client.outbox({ storage: memoryStorage() }).publish('news', 'mine'),
+};
+for (const [name, publish] of Object.entries(publishes)) {
+  test(`${name} waits until an earlier subscription has its start, also if the first attempts fail`, async (context) => {
+    const { server, client, pass } = start(context);
+    server.fault = 'UNAVAILABLE';
+    client.subscribe('news');
+    const published = publish(client);
+    await pass(5);
+    assert.equal(server.published, 0, 'the subscription would start after the message');
+    server.fault = undefined;
+    await pass(20);
+    await published;
+    assert.equal(server.published, 1);
+  });
+}
+
+test('a subscription that cannot start fails a publish in the usual time, unless it was refused', async (context) => {
+  const { server, client, pass } = start(context);
+  server.fault = 'UNAVAILABLE';
+  const subscription = client.subscribe('news');
+  const failed = assert.rejects(client.publish('news', 'mine'), { code: 'UNAVAILABLE' });
+  await pass(31);
+  await failed;
+  server.fault = 'FORBIDDEN';
+  await client.publish('news', 'mine');
+  await pass(20);
+  await assert.rejects(subscription.ready, { code: 'FORBIDDEN' });
+  assert.equal(server.published, 1);
+});
 
 test('after a message was lost, one read says so and all others succeed', async (context) => {
   const { server, client, reported, pass } = start(context);

@@ -94,15 +94,29 @@ class StartPosition {
 
   /** Retries until the position is found. Throws errors that a retry cannot solve, and when `signal` is aborted. */
   async found(api: Api, signal: AbortSignal): Promise<string> {
-    for (let attempt = 0; ; attempt++) {
-      try {
-        return await this.find();
-      } catch (error) {
-        if (!(error instanceof GrapevineError) || !error.retryable) throw error;
-        await api.pause(pauseMs(attempt, error), signal);
+    // A subscription that is refused or has ended must not make a publish fail.
+    const beforePublish = (): Promise<unknown> =>
+      this.find().catch((error: unknown) => {
+        if (isRetryable(error)) throw error;
+      });
+    api.starting.add(beforePublish);
+    try {
+      for (let attempt = 0; ; attempt++) {
+        try {
+          return await this.find();
+        } catch (error) {
+          if (!isRetryable(error)) throw error;
+          await api.pause(pauseMs(attempt, error), signal);
+        }
       }
+    } finally {
+      api.starting.delete(beforePublish);
     }
   }
+}
+
+function isRetryable(error: unknown): error is GrapevineError {
+  return error instanceof GrapevineError && error.retryable;
 }
 
 /**
@@ -113,7 +127,6 @@ export class Subscriptions {
   readonly #api: Api;
   readonly #streams: Streams;
   readonly #open = new Set<AbortController>();
-  readonly #starting = new Set<StartPosition>();
 
   constructor(api: Api, streams: Streams) {
     this.#api = api;
@@ -139,10 +152,8 @@ export class Subscriptions {
     const ended = endedBy(signal);
     const start = new StartPosition(since, () => this.#present(anyTopicOf(topics), ended.signal));
     this.#open.add(ended);
-    this.#starting.add(start);
     whenAborted(ended.signal, () => {
       this.#open.delete(ended);
-      this.#starting.delete(start);
       // Other subscriptions show whether the connection works.
       if (this.#open.size > 0) this.#api.connection.works(ended.signal);
       else this.#api.connection.remove(ended.signal);
@@ -158,18 +169,6 @@ export class Subscriptions {
     ready.catch(() => undefined);
     const items = oneByOne(this.#read(feed, { ...options, topics }, position, ended), ended.signal);
     return asSubscription(items, ready, ended);
-  }
-
-  /**
-   * Resolves when the subscriptions that were opened before include what is published from now on. They cannot if there
-   * is no connection; then there is none for publishing, either.
-   */
-  async started(): Promise<void> {
-    const starts = [...this.#starting].map(async (start) => {
-      await start.find();
-      this.#starting.delete(start);
-    });
-    await Promise.allSettled(starts);
   }
 
   /** Ends all subscriptions. */

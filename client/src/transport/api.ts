@@ -73,6 +73,8 @@ export interface Call {
    * without `mayRenew`.
    */
   readonly errorIn?: (response: unknown, mayRenew: boolean) => GrapevineError | undefined;
+  /** Whether each attempt waits for `Api.starting`. */
+  readonly isPublish?: boolean;
 }
 
 export interface CallOptions extends RequestOptions {
@@ -91,6 +93,11 @@ export interface CallOptions extends RequestOptions {
 export class Api {
   readonly credentials: Credentials;
   readonly coverage = new Coverage();
+  /**
+   * For each subscription that has no start position yet, a function that asks for it. A publish must not overtake
+   * these: the subscription would start after the message. If one of them rejects, so does the attempt to publish.
+   */
+  readonly starting = new Set<() => Promise<unknown>>();
   readonly connection: ConnectionState;
   /** Undefined for a client with a token. Otherwise the user's tag takes the place of the token. */
   readonly session: CookieSession | undefined;
@@ -188,6 +195,7 @@ export class Api {
       const isRepeated = options.retryForMs > 0 || options.isBrief || options.isLongPoll;
       const unanswered = isRepeated ? this.#unanswered : undefined;
       try {
+        if (call.isPublish) await unlessAborted(Promise.all([...this.starting].map((find) => find())), options.signal);
         return await this.#sendAuthorized(call, { isBrief, unanswered, ...options });
       } catch (error) {
         if (!(error instanceof GrapevineError)) throw error;
