@@ -31,6 +31,8 @@ export class Batch {
   readonly #lastRetryMs = Date.now() + retryForMs;
   /** The request in progress, or the wait for room after `QUEUE_FULL`. */
   #current: { readonly publishes: readonly Publish[]; readonly stop: AbortController } | undefined;
+  /** The subscriptions that had no start position at the latest call. */
+  #after: NonNullable<Call['after']> = [];
 
   constructor(api: Api, path: string) {
     this.#api = api;
@@ -40,6 +42,7 @@ export class Batch {
   async add(draft: Draft, signal: AbortSignal | undefined): Promise<Published> {
     // An option that JSON cannot represent fails here, and so affects no other call.
     const { length } = JSON.stringify(draft);
+    this.#after = [...this.#api.starting];
     let cancel: (() => void) | undefined;
     try {
       return await new Promise((resolve, reject) => {
@@ -103,7 +106,7 @@ export class Batch {
       messageError = this.#finish(sent, response, mayRenew);
       return messageError;
     };
-    const call: Call = { method: 'POST', path: this.#path, headers: uncompressed, body, errorIn, isPublish: true };
+    const call: Call = { method: 'POST', path: this.#path, headers: uncompressed, body, errorIn, after: this.#after };
     try {
       await this.#api.call(call, { signal: stop.signal, retryForMs });
     } catch (error) {

@@ -64,7 +64,14 @@ export async function publishDrafts(
     return forbidden === undefined ? undefined : errorFrom(forbidden.error, 'The message was refused.');
   };
   const headers = { ...(inOrder && { 'grapevine-in-order': 'true' }), ...(atomic && { 'grapevine-atomic': 'true' }) };
-  const call: Call = { method: 'POST', path: outboxPath(copies), body: { items }, headers, errorIn, isPublish: true };
+  const call: Call = {
+    method: 'POST',
+    path: outboxPath(copies),
+    body: { items },
+    headers,
+    errorIn,
+    after: [...api.starting],
+  };
   return resultsIn(api, await api.call(call, options));
 }
 

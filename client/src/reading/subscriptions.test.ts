@@ -76,6 +76,15 @@ for (const [name, publish] of Object.entries(publishes)) {
   });
 }
 
+test('a publish does not wait for a subscription that was opened after it', async (context) => {
+  const { server, client, pass } = start(context);
+  server.fault = 'UNAVAILABLE';
+  client.publish('news', 'mine').catch(() => undefined);
+  client.subscribe('news');
+  await pass(1);
+  assert.equal(server.published, 1);
+});
+
 test('a subscription that cannot start fails a publish in the usual time, unless it was refused', async (context) => {
   const { server, client, pass } = start(context);
   server.fault = 'UNAVAILABLE';

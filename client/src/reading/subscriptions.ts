@@ -73,45 +73,36 @@ interface FeedVariables extends SubscribeOptions {
   readonly since: string;
 }
 
-/** Where a subscription starts: at `since`, or at the present, which only the server knows. */
-class StartPosition {
-  readonly #present: () => Promise<string>;
-  #position: Promise<string> | undefined;
-
-  constructor(since: string | undefined, present: () => Promise<string>) {
-    this.#present = present;
-    if (since !== undefined) this.#position = Promise.resolve(since);
-  }
-
-  /** Each call after a failed one tries again. */
-  find(): Promise<string> {
-    this.#position ??= this.#present().catch((error: unknown) => {
-      this.#position = undefined;
+/**
+ * Calls `ask` until it returns the position of the present, and makes later publishes wait for that. Throws errors that
+ * a retry cannot solve, and when `signal` is aborted.
+ */
+async function findStart(api: Api, ask: () => Promise<string>, signal: AbortSignal): Promise<string> {
+  let position: Promise<string> | undefined;
+  const find = (): Promise<string> => {
+    position ??= ask().catch((error: unknown) => {
+      position = undefined;
       throw error;
     });
-    return this.#position;
-  }
-
-  /** Retries until the position is found. Throws errors that a retry cannot solve, and when `signal` is aborted. */
-  async found(api: Api, signal: AbortSignal): Promise<string> {
-    // A subscription that is refused or has ended must not make a publish fail.
-    const beforePublish = (): Promise<unknown> =>
-      this.find().catch((error: unknown) => {
-        if (isRetryable(error)) throw error;
-      });
-    api.starting.add(beforePublish);
-    try {
-      for (let attempt = 0; ; attempt++) {
-        try {
-          return await this.find();
-        } catch (error) {
-          if (!isRetryable(error)) throw error;
-          await api.pause(pauseMs(attempt, error), signal);
-        }
+    return position;
+  };
+  // A subscription that is refused or has ended must not make a publish fail.
+  const beforePublish = (): Promise<unknown> =>
+    find().catch((error: unknown) => {
+      if (isRetryable(error)) throw error;
+    });
+  api.starting.add(beforePublish);
+  try {
+    for (let attempt = 0; ; attempt++) {
+      try {
+        return await find();
+      } catch (error) {
+        if (!isRetryable(error)) throw error;
+        await api.pause(pauseMs(attempt, error), signal);
       }
-    } finally {
-      api.starting.delete(beforePublish);
     }
+  } finally {
+    api.starting.delete(beforePublish);
   }
 }
 
@@ -150,7 +141,6 @@ export class Subscriptions {
     void this.#streams.requireSocket();
     const topics = [selected].flat();
     const ended = endedBy(signal);
-    const start = new StartPosition(since, () => this.#present(anyTopicOf(topics), ended.signal));
     this.#open.add(ended);
     whenAborted(ended.signal, () => {
       this.#open.delete(ended);
@@ -158,7 +148,10 @@ export class Subscriptions {
       if (this.#open.size > 0) this.#api.connection.works(ended.signal);
       else this.#api.connection.remove(ended.signal);
     });
-    const position = start.found(this.#api, ended.signal);
+    const position =
+      since === undefined
+        ? findStart(this.#api, () => this.#present(anyTopicOf(topics), ended.signal), ended.signal)
+        : Promise.resolve(since);
     const ready = position.then(
       () => undefined,
       (error: unknown) => {

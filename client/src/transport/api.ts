@@ -73,8 +73,8 @@ export interface Call {
    * without `mayRenew`.
    */
   readonly errorIn?: (response: unknown, mayRenew: boolean) => GrapevineError | undefined;
-  /** Whether each attempt waits for `Api.starting`. */
-  readonly isPublish?: boolean;
+  /** For a publish: the members that `Api.starting` had when it was made. Each attempt waits for them. */
+  readonly after?: readonly (() => Promise<unknown>)[];
 }
 
 export interface CallOptions extends RequestOptions {
@@ -195,7 +195,7 @@ export class Api {
       const isRepeated = options.retryForMs > 0 || options.isBrief || options.isLongPoll;
       const unanswered = isRepeated ? this.#unanswered : undefined;
       try {
-        if (call.isPublish) await unlessAborted(Promise.all([...this.starting].map((find) => find())), options.signal);
+        if (call.after) await unlessAborted(Promise.all(call.after.map((find) => find())), options.signal);
         return await this.#sendAuthorized(call, { isBrief, unanswered, ...options });
       } catch (error) {
         if (!(error instanceof GrapevineError)) throw error;
