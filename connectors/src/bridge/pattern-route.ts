@@ -78,7 +78,7 @@ export class PatternRoute implements Stoppable {
     this.#start ??= await this.#firstStart();
     const topics = (await this.#ports.grapevine.topics({ signal })).filter((topic) => this.#matches(topic));
     if (signal.aborted) return;
-    // Whoever may create topics must not stop the copying of the others.
+    // Running topics come first, so that a user who creates many topics cannot displace them.
     const isNew = (topic: string): number => Number(!this.#routes.has(topic));
     const copied = topics.toSorted((a, b) => isNew(a) - isNew(b)).slice(0, maxTopics);
     const settings = { ...this.#config, start: this.#start };
