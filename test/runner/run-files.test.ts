@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import { runTestFiles } from './run-files.ts';
+import { root } from './test-files.ts';
 
 /** Runs files with these contents in one worker, and returns the tally and the report on each. */
 async function run(contents: readonly string[], timeoutMs = 120_000) {
@@ -21,12 +22,28 @@ async function run(contents: readonly string[], timeoutMs = 120_000) {
 
 test('files share a process, but not their hooks and mocks', async () => {
   const { passed, failures } = await run([
-    `globalThis.calls = []; mock.timers.enable(); beforeEach(() => calls.push('each')); after(() => calls.push('after')); test('one', () => {});`,
+    `globalThis.calls = []; mock.method(Math, 'abs', () => 0); beforeEach(() => calls.push('each')); after(() => calls.push('after')); test('one', () => {});`,
     `describe('suite', () => test('two', (t) => t.assert.deepEqual(calls, ['each', 'after'])));`,
-    `test('three', () => new Promise((resolve) => setTimeout(resolve, 1)));`,
+    `test('three', (t) => t.assert.equal(Math.abs(-1), 1));`,
   ]);
   assert.deepEqual({ passed, failures }, { passed: 3, failures: [] });
 });
+
+for (const [how, code] of [
+  ['mocks the timers', 't.mock.timers.enable();'],
+  ['replaces a timer function', "t.mock.method(globalThis, 'setTimeout');"],
+  ['replaces the time of day', "t.mock.method(Date, 'now');"],
+  ['imports a fixture that mocks the timers', `await import('${join(root, 'test/fixtures/simulated-time.ts')}');`],
+]) {
+  test(`a file that ${how} shares its process with no other`, async () => {
+    const { passed, failures } = await run([
+      `test('before', () => { globalThis.trace = 'shared'; });`,
+      `test('own', async (t) => { ${code} t.assert.equal(globalThis.trace, undefined); globalThis.trace = 'own'; });`,
+      `test('after', (t) => t.assert.equal(globalThis.trace, 'shared'));`,
+    ]);
+    assert.deepEqual({ passed, failures }, { passed: 3, failures: [] });
+  });
+}
 
 for (const [fault, content, expected] of [
   ['a failing test', `test('sum', () => { throw new Error('wrong'); });`, /✖ 0\.mjs:2 sum\n {2}Error: wrong/],

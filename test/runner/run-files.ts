@@ -1,4 +1,5 @@
 import type { FileReport } from './file-report.ts';
+import { replacesTime } from './replaces-time.ts';
 import { TestProcess } from './test-process.ts';
 
 export interface Tally {
@@ -24,10 +25,11 @@ export async function runTestFiles(
 ): Promise<Tally & { readonly reports: readonly FileReport[] }> {
   const reports: FileReport[] = [];
   const work = async (lists: WorkerLists): Promise<void> => {
-    using testProcess = new TestProcess();
+    using shared = new TestProcess();
     const next = (): string | undefined => lists.find((list) => list.length > 0)?.shift();
     for (let file = next(); file !== undefined; file = next()) {
-      const report = await testProcess.run(file, timeoutMs);
+      using own = replacesTime(file) ? new TestProcess() : undefined;
+      const report = await (own ?? shared).run(file, timeoutMs);
       print(report.print());
       reports.push(report);
     }

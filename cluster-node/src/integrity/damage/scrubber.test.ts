@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
-import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { OriginLog, startHlc, type TestMessage } from '@grapevine/test/fixtures/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
@@ -83,19 +83,19 @@ describe('the scrub', () => {
     await until(() => counts.passes >= before + 2);
   }
 
-  it('reads a quarter as much per second while the node commits', async (t) => {
+  it('reads a quarter as much per second while the node commits', async () => {
     const pausesWith = async (commits: () => number): Promise<number> => {
       let pausedMs = 0;
-      const timers = t.mock.method(globalThis, 'setTimeout', (run: () => void, ms = 0) => {
+      const setTimer = (run, ms) => {
         // Further passes may follow before the test notices.
         if ((scrubber?.counts.passes ?? 0) < 2) pausedMs += ms;
-        return setImmediate(run);
-      });
-      scrubber = createScrubber(store.log, undefined, { options: { bytesPerSecond: 1024 ** 2, pauseMs: 1 }, commits });
+        return systemClock.setTimer(run, 0);
+      };
+      const options = { bytesPerSecond: 1024 ** 2, pauseMs: 1 };
+      scrubber = createScrubber(store.log, undefined, { options, commits, clock: { ...systemClock, setTimer } });
       scrubber.start();
       await twoPasses();
       await scrubber.stop();
-      timers.mock.restore();
       return pausedMs;
     };
     let commits = 0;

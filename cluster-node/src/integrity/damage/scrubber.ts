@@ -305,9 +305,9 @@ export class Scrubber implements Stoppable {
   async #pause(ms: number): Promise<void> {
     if (this.#suspects.size > 0 || this.#isStopped) return;
     this.#wake = Promise.withResolvers();
-    const timer = setTimeout(() => this.#wake.resolve(), ms);
+    const timer = this.#parts.clock.setTimer(() => this.#wake.resolve(), ms);
     await this.#wake.promise;
-    clearTimeout(timer);
+    timer.close();
   }
 }
 
