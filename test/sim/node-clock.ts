@@ -5,6 +5,11 @@ const startWallMs = 1_700_000_000_000;
 /** A process's monotonic clock starts neither at 0 nor at the same value as others. */
 const firstMonotonicMs = 1_000;
 
+/** What a correct wall clock shows at a simulated time. */
+export function trueWallMs(simulatedMs: number): number {
+  return startWallMs + Math.floor(simulatedMs);
+}
+
 /** A node's clocks. The wall clock may be wrong and jump; the monotonic clock restarts with each process. */
 export class NodeClock {
   readonly #simulatedMs: () => number;
@@ -27,7 +32,7 @@ export class NodeClock {
   }
 
   wallMs(): number {
-    return startWallMs + Math.floor(this.#simulatedMs()) + this.offsetMs;
+    return trueWallMs(this.#simulatedMs()) + this.offsetMs;
   }
 
   /** The simulated time at which the monotonic clock reaches a value. */

@@ -4,6 +4,7 @@ import { Retention } from '@grapevine/cluster-node/storage/retention/retention.t
 import { RetentionRules } from '@grapevine/cluster-node/storage/retention/rules.ts';
 import type { LogStore } from '@grapevine/cluster-node/storage/store/log-store.ts';
 import type { IndexedLogStore } from '@grapevine/cluster-node/storage/views/indexed-log-store.ts';
+import type { RetentionRule } from '@grapevine/shared/config/node-schema.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import type { Pruning } from '../../cluster-node/src/storage/pruning/pruning.ts';
@@ -13,20 +14,38 @@ import type { Settings } from './plan/plan.ts';
 const erasedTopics = ['topic-0', 'topic-1'] as const;
 /** The topic that keeps only the newest message of each key, in plans with retention. */
 const stateTopic = 'topic-2';
+/** In plans with a bad member: messages that outlast every run, unless a clock is far ahead. */
+const monthRule = { topics: 'topic-4', maxAgeSeconds: 30 * 86_400 } as const;
+
+/** A topic for each kind of rule, in plans with a bad member. */
+export const topicsByRule = {
+  expiring: erasedTopics[0],
+  state: stateTopic,
+  kept: 'topic-3',
+  month: monthRule.topics,
+} as const;
 
 /** Writes nothing. */
 export const unheard = createLogger({ name: 'simulator', level: 'error', destination: { write: () => undefined } });
 
-/** What decides the rules of a node. `maxBytes` limits the topics whose messages are otherwise kept. */
-export type RuleSettings = Pick<Settings, 'eraseAfterSeconds' | 'pruneAfterSeconds'> & { readonly maxBytes?: number };
+/** What decides the rules of a node. */
+export interface RuleSettings extends Pick<Settings, 'eraseAfterSeconds' | 'pruneAfterSeconds' | 'badMember'> {
+  /** Limits the topics whose messages are otherwise kept. */
+  readonly maxBytes?: number;
+  /** Replaces all rules. */
+  readonly retention?: readonly RetentionRule[];
+}
 
 /** The retention rules of all nodes of a simulated cluster. */
-export function rulesOf({ eraseAfterSeconds, maxBytes }: RuleSettings): RetentionRules {
-  if (eraseAfterSeconds === 0) return new RetentionRules([]);
+export function rulesOf({ eraseAfterSeconds, badMember, maxBytes, retention }: RuleSettings): RetentionRules {
+  if (retention !== undefined) return new RetentionRules(retention);
+  const lasting = badMember === undefined ? [] : [monthRule];
+  if (eraseAfterSeconds === 0) return new RetentionRules(lasting);
   const byAge = { maxAgeSeconds: eraseAfterSeconds };
   return new RetentionRules([
     ...erasedTopics.map((topics) => ({ topics, ...byAge })),
     { topics: stateTopic, keep: 'newest-per-key', ...byAge },
+    ...lasting,
     ...(maxBytes === undefined ? [] : [{ topics: '*', maxBytes }]),
   ]);
 }

@@ -1,4 +1,5 @@
 import { actKindOf } from './acts/all-acts.ts';
+import { awaitHealing } from './bad-member/await-healing.ts';
 import { checkEnd, hasErasedBodies, isAllPruned, isSound, showSame } from './check/end-checks.ts';
 import type { SetFullCounts } from './check/set-full.ts';
 import { type Broken, SafetyViolation } from './check/violation.ts';
@@ -38,6 +39,9 @@ export async function runPlan(plan: Plan, disk?: DiskMaker): Promise<RunResult> 
     await misbehave(world, plan);
     requireModest(world);
     world.heal();
+    if (world.ledger !== undefined) {
+      return { world, convergenceMs: await awaitHealing(world, world.ledger), messages, error: undefined };
+    }
     convergenceMs = await waitFor(world, 'L1', 'the roots were not equal', () => world.checker.rootsAgree());
     await waitFor(world, 'L2', 'the nodes did not agree on who is alive', () => world.checker.membersAgree());
     await waitFor(world, 'L3', 'publishes got no response', () => world.clients.unanswered().length === 0);

@@ -11,6 +11,7 @@ import { NodeClock } from './node-clock.ts';
 import { NodeLoop } from './node-loop.ts';
 import type { Settings } from './plan/plan.ts';
 import type { RuleSettings } from './retention.ts';
+import type { SharedArchive } from './shared-archive.ts';
 import type { Signatures } from './signatures.ts';
 import { SimProcess } from './sim-process.ts';
 import type { StreamEnvironment } from './sim-stream.ts';
@@ -20,6 +21,8 @@ export interface Environment extends StreamEnvironment, DiskEnvironment {
   readonly settings: Settings;
   readonly signatures: Signatures;
   readonly watcher: Watcher;
+  /** Undefined in a cluster without an archive. */
+  readonly archive: SharedArchive | undefined;
   /** The node at a port. */
   node(port: number): SimNode;
   send(from: SimNode, toPort: number, bytes: Uint8Array): void;

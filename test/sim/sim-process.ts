@@ -19,10 +19,12 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { createSweepers } from '../../cluster-node/src/start/start-sweepers.ts';
+import { type Bodies, localBodies } from '../../cluster-node/src/storage/archive/bodies.ts';
 import type { Pruning } from '../../cluster-node/src/storage/pruning/pruning.ts';
 import { clusterKeys } from './cluster-keys.ts';
 import type { Settings } from './plan/plan.ts';
 import { eraserOf, retentionOf, rulesOf, unheard } from './retention.ts';
+import { archivingOf } from './sim-archive.ts';
 import type { Environment, SimNode } from './sim-node.ts';
 import { pruningOf } from './sim-pruning.ts';
 import { SimScrub } from './sim-scrub.ts';
@@ -36,6 +38,8 @@ export const firstPort = 1;
 const scrubEveryMs = 2_000;
 /** Interval between two passes of retention, the same as in the node, in milliseconds. */
 const eraseEveryMs = 1_000;
+/** Interval between two passes of the archiver, in milliseconds. The node's shorter one would only cost time. */
+const archiveEveryMs = 1_000;
 
 /** The minimum delay of a timer: as with `setTimeout`, other events always run first. */
 const shortestTimerMs = 0.1;
@@ -47,6 +51,8 @@ export class SimProcess {
   stream: SimStream | undefined;
   /** Undefined in a cluster that does not prune. */
   pruning: Pruning | undefined;
+  /** Reads messages with their bodies, wherever these are. */
+  bodies: Bodies = localBodies;
   readonly #machine: SimNode;
   readonly #world: Environment;
   readonly #random: Random;
@@ -335,8 +341,16 @@ export class SimProcess {
     });
     const scrub = this.#scrubOf(store);
     if (settings.scrubs) this.#repeat(scrubEveryMs, () => scrub.pass());
-    if (this.#world.settings.pruneAfterSeconds > 0) this.#startPruning(settings, store, simulatedClock);
-    if (settings.eraseAfterSeconds === 0) return;
+    // A bad member may prune in a cluster that does not, and the others have to deal with its gaps.
+    if (this.#world.settings.pruneAfterSeconds > 0 || settings.badMember !== undefined) {
+      this.#startPruning(settings, store, simulatedClock);
+    }
+    const archiving = archivingOf(this.#machine, this.#world, { store, clock: simulatedClock });
+    if (archiving !== undefined) {
+      this.bodies = archiving.bodies;
+      this.#repeat(archiveEveryMs, archiving.pass);
+    }
+    if (rulesOf(settings).all.length === 0) return;
     const retention = retentionOf(settings, store, simulatedClock, this.pruning);
     this.#repeat(eraseEveryMs, async () => {
       await retention.slice();

@@ -37,3 +37,8 @@ export function pruningOf(
     onDamage: () => undefined,
   });
 }
+
+/** Whether the node's status says that it may have missed erasures, and has not found out which. */
+export function reportsOpenComparison({ process }: SimNode): boolean {
+  return process?.pruning?.state().isReconciled === false;
+}

@@ -1,3 +1,8 @@
+import { absence } from '../bad-member/acts/absence.ts';
+import { emptyDisk, oldBackup } from '../bad-member/acts/changed-disk.ts';
+import { eraseWritten, write } from '../bad-member/acts/requests.ts';
+import { wrongClock } from '../bad-member/acts/wrong-clock.ts';
+import { wrongPeriod, wrongRules } from '../bad-member/acts/wrong-settings.ts';
 import type { Act } from '../plan/plan.ts';
 import type { ActKind } from './act-kind.ts';
 import { changeSeeds } from './change-seeds.ts';
@@ -60,7 +65,12 @@ export const damageFaults: readonly ActKind[] = [
 /** Each kind once. */
 export const allFaults: readonly ActKind[] = [...new Set([...faults, ...calmFaults, ...damageFaults])];
 
-const byKind: ReadonlyMap<string, ActKind> = new Map([...workload, ...allFaults].map((act) => [act.kind, act]));
+/** Only in plans with a bad member. */
+const badMemberActs = [write, eraseWritten, wrongClock, wrongRules, wrongPeriod, oldBackup, emptyDisk, absence];
+
+const byKind: ReadonlyMap<string, ActKind> = new Map(
+  [...workload, ...allFaults, ...badMemberActs].map((act) => [act.kind, act]),
+);
 
 /** Throws when the kind of an act is unknown, or its parameters are invalid. */
 export function checkActs(acts: readonly Act[]): void {

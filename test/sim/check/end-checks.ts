@@ -11,7 +11,13 @@ import { emptyRoot } from '@grapevine/shared/merkle/tree-hash.ts';
 import { inclusionProof } from '@grapevine/shared/merkle/tree-reader.ts';
 import { verifyInclusion } from '@grapevine/shared/merkle/verify.ts';
 import { withSegment } from '../../../cluster-node/src/replication/core/grow-tree.ts';
-import { isAllErased, isGap, type Segment } from '../../../cluster-node/src/replication/wire/segment.ts';
+import {
+  isAllErased,
+  isGap,
+  type Segment,
+  segmentFirstSeq,
+} from '../../../cluster-node/src/replication/wire/segment.ts';
+import { decodeStoredSegment } from '../../../cluster-node/src/storage/store/stored-log.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { World } from '../world.ts';
 import type { SetFullCounts } from './set-full.ts';
@@ -74,7 +80,7 @@ function rebuild(node: SimNode): Map<string, (string | null)[]> {
     let frontier = new Frontier(nodeTreeHash);
     const own: (string | null)[] = [];
     for (const bytes of node.disk.segments(head.origin)) {
-      const segment = decodeSegment(bytes);
+      const segment = decodeStoredSegment(head.origin, segmentFirstSeq(bytes), bytes);
       if (isGap(segment)) {
         frontier =
           withSegment(nodeTreeHash, frontier, { segment, leafHashes: new Uint8Array(0) })?.frontier ?? frontier;

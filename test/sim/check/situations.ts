@@ -50,7 +50,33 @@ export const situations = {
   'log ended inside a gap': 'the peers of a node had pruned the place at which its log had to continue',
 } as const;
 
-export type Situation = keyof typeof situations;
+/** The same for a sweep with a bad member. */
+export const badMemberSituations = {
+  'clock ahead': "the bad member's clock was ahead by minutes or more",
+  'clock behind': "the bad member's clock was behind",
+  'wrong rules': 'the bad member ran with other retention rules',
+  'wrong period': 'the bad member ran with another pruning period, or with none',
+  'old backup': 'the bad member started from an old copy of its data folder',
+  'empty disk': 'the bad member started with an empty disk',
+  'sound member replaced': 'a sound member started with an empty disk',
+  'absent member forgotten': 'the other nodes were told to forget a member, which returned later',
+  'erased too early': 'the bad member lacked a message that it had shown, and that the correct rules keep',
+  'erased message restored': 'a backup brought back a message that was erased on request',
+  'body only in the archive': 'a node showed a message whose body had left its disk',
+  'expired body left the archive': 'the body of an expired message was in the archive, and was gone in the end',
+  'key ended': 'a message with an empty body ended a key',
+  'message erased': situations['message erased'],
+  'entries pruned': situations['entries pruned'],
+  'gap taken': situations['gap taken'],
+  'log ended inside a gap': situations['log ended inside a gap'],
+} as const;
+
+export type Situation = keyof typeof situations | keyof typeof badMemberSituations;
+
+/** The situations that a sweep has to reach, with their meanings. */
+export function situationsOf({ hasBadMember }: { readonly hasBadMember?: boolean }): Readonly<Record<string, string>> {
+  return hasBadMember === true ? badMemberSituations : situations;
+}
 
 /** Counts how often a run reached each situation. */
 export class SituationCounts {

@@ -35,6 +35,8 @@ Options for one run and for many:
   --nodes       number of nodes, 1 to 1000 (default: drawn by the seed)
   --for         duration of the faults in simulated milliseconds (default: drawn by the seed)
   --prune       nodes prune erased entries (default: drawn by the seed)
+  --bad-member  one member has a wrong clock, wrong rules, an old backup or an empty disk for a while; not with --for,
+                --prune or --faults
   --faults      comma-separated kinds of faults (default: drawn by the seed):
 ${faultNames()}
 
@@ -88,6 +90,7 @@ export function readCommand(args: readonly string[], cores: number): Command {
       for: { type: 'string' },
       faults: { type: 'string' },
       prune: { type: 'boolean' },
+      'bad-member': { type: 'boolean', default: false },
       help: { type: 'boolean', short: 'h', default: false },
     },
   });
@@ -106,7 +109,11 @@ export function readCommand(args: readonly string[], cores: number): Command {
     const from = wholeNumber('from', values.from, 0, 0xffff_ffff);
     return { kind: 'queues', from, count: wholeNumber('queues', values.queues, 1, 10_000_000) };
   }
+  const unfit = (['for', 'prune', 'faults'] as const).find((name) => values[name] !== undefined);
+  if (values['bad-member'] && unfit !== undefined)
+    throw new RangeError(`Found --bad-member and --${unfit}, expected one.`);
   const overrides: PlanOverrides = {
+    ...(values['bad-member'] ? { hasBadMember: true } : {}),
     ...(values.nodes === undefined ? {} : { nodes: wholeNumber('nodes', values.nodes, 1, 1_000) }),
     ...(values.for === undefined ? {} : { endMs: wholeNumber('for', values.for, 1, 3_600_000) }),
     ...(values.prune === true ? { prunes: true } : {}),

@@ -1,5 +1,5 @@
 import type { SetFullCounts } from '../check/set-full.ts';
-import { situations } from '../check/situations.ts';
+import { situationsOf } from '../check/situations.ts';
 import { neverReached, type SweepSummary, sweep } from '../sweep/sweep.ts';
 import { type Command, seedsForAllSituations } from './options.ts';
 import { ProgressLine, type ProgressStream } from './progress.ts';
@@ -20,12 +20,12 @@ export async function runSweep(command: SweepCommand, stream: ProgressStream, si
       line.show(`${done} of ${count} seeds, ${failures.length} failed, ${seconds(performance.now() - startedMs)} s`),
   });
   line.clear();
-  printSituations(summary);
+  printSituations(summary, command);
   printFailures(summary, command);
   const isWhole = summary.done >= seedsForAllSituations && command.overrides.faults === undefined;
-  const missing = isWhole ? neverReached(summary) : [];
+  const missing = isWhole ? neverReached(summary, command.overrides) : [];
   for (const situation of missing) console.log(`Never reached: ${situation}. The sweep did not test faults there.`);
-  console.log(messagesText(summary.messages));
+  if (command.overrides.hasBadMember !== true) console.log(messagesText(summary.messages));
   console.log(
     `${summary.done} seeds from ${command.from}: ${summary.failures.length} broke a guarantee. ` +
       `${seconds(summary.simulatedMs)} simulated seconds, ${summary.datagrams} datagrams, ${summary.acknowledged} messages acknowledged, ` +
@@ -34,7 +34,8 @@ export async function runSweep(command: SweepCommand, stream: ProgressStream, si
   return summary.failures.length === 0 && missing.length === 0;
 }
 
-function printSituations({ situations: counts }: SweepSummary): void {
+function printSituations({ situations: counts }: SweepSummary, { overrides }: SweepCommand): void {
+  const situations = situationsOf(overrides);
   const width = Math.max(...Object.keys(situations).map((name) => name.length));
   for (const [name, meaning] of Object.entries(situations)) {
     console.log(`${`${counts.get(name) ?? 0}`.padStart(8)}  ${name.padEnd(width)}  ${meaning}`);
@@ -43,6 +44,7 @@ function printSituations({ situations: counts }: SweepSummary): void {
 
 function printFailures({ failures }: SweepSummary, { overrides }: SweepCommand): void {
   const more = [
+    overrides.hasBadMember === true ? ' --bad-member' : '',
     overrides.nodes === undefined ? '' : ` --nodes ${overrides.nodes}`,
     overrides.endMs === undefined ? '' : ` --for ${overrides.endMs}`,
     overrides.faults === undefined ? '' : ` --faults ${overrides.faults.join()}`,
@@ -51,7 +53,12 @@ function printFailures({ failures }: SweepSummary, { overrides }: SweepCommand):
     console.log(`seed ${seed}: ${message}`);
     console.log(`  replay it with: npm run sim -- --seed ${seed}${more}        make it smaller with: --shrink`);
   }
-  if (failures.length > shownFailures) console.log(`and ${failures.length - shownFailures} more`);
+  if (failures.length <= shownFailures) return;
+  console.log(`and ${failures.length - shownFailures} more. By guarantee:`);
+  for (const [broken, all] of Map.groupBy(failures, (failure) => failure.broken)) {
+    const seeds = all.slice(0, shownFailures).map(({ seed }) => seed);
+    console.log(`${`${all.length}`.padStart(8)}  ${broken}, first with the seeds ${seeds.join(', ')}`);
+  }
 }
 
 /** In the terms of Jepsen's set-full. */

@@ -1,6 +1,8 @@
 import { type Random, SeededRandom } from '@grapevine/shared/ports/random.ts';
-import type { ActKind, Drawing } from '../acts/act-kind.ts';
+import type { ActKind } from '../acts/act-kind.ts';
 import { actKindOf, calmFaults, damageFaults, faults, workload } from '../acts/all-acts.ts';
+import { drawBadMemberPlan } from '../bad-member/draw-plan.ts';
+import { drawingOf, pick } from './drawing.ts';
 import { type Act, type Plan, type Settings, usualSettings } from './plan.ts';
 
 /** Settings from the command line that override what the seed decides. */
@@ -12,6 +14,8 @@ export interface PlanOverrides {
   readonly faults?: readonly string[];
   /** Makes nodes prune, and gives them retention unless their clocks jump. */
   readonly prunes?: boolean;
+  /** One member makes mistakes. Of the other overrides, only `nodes` counts then. */
+  readonly hasBadMember?: boolean;
 }
 
 /**
@@ -19,6 +23,7 @@ export interface PlanOverrides {
  * (swarm testing: Groce et al., 2012): constant faults would hide bugs that need a quiet moment.
  */
 export function drawPlan(seed: number, overrides: PlanOverrides = {}): Plan {
+  if (overrides.hasBadMember === true) return drawBadMemberPlan(seed, overrides.nodes);
   const random = new SeededRandom(seed);
   const settings = drawSettings(seed, random, overrides);
   const endMs = overrides.endMs ?? 4_000 + random.below(20_000);
@@ -77,21 +82,6 @@ function drawSettings(seed: number, random: Random, { nodes }: PlanOverrides): S
   };
 }
 
-function drawingOf(random: Random, settings: Settings): Drawing {
-  const { nodes } = settings;
-  return {
-    random,
-    settings,
-    node: () => random.below(nodes),
-    someNodes() {
-      const shuffled = Array.from({ length: nodes }, (_, index) => ({ index, at: random.float() }));
-      shuffled.sort((a, b) => a.at - b.at);
-      return shuffled.slice(0, 1 + random.below(Math.max(1, nodes - 1))).map(({ index }) => index);
-    },
-    between: (leastMs, mostMs) => leastMs + random.below(mostMs - leastMs + 1),
-  };
-}
-
 /** Draws weights for the kinds that add up to `total`. */
 function weighted(kinds: readonly ActKind[], total: number, random: Random): { kind: ActKind; weight: number }[] {
   const drawn = kinds.map((kind) => ({ kind, weight: kind.weight * (0.2 + 1.6 * random.float()) }));
@@ -106,8 +96,4 @@ function choose(kinds: readonly { kind: ActKind; weight: number }[], random: Ran
     if (at < 0) return kind;
   }
   throw new RangeError('Cannot choose from an empty list.');
-}
-
-function pick<Item>(random: Random, items: readonly [Item, ...Item[]]): Item {
-  return items[random.below(items.length)] ?? items[0];
 }

@@ -35,6 +35,10 @@ const settingsSchema = z.strictObject({
   eraseAfterSeconds: z.int().min(0),
   /** The time after which erased entries are pruned; 0 for never. */
   pruneAfterSeconds: z.int().min(0),
+  /** The age at which bodies move to an archive that all nodes share; 0 for a cluster without one. */
+  archiveAfterSeconds: z.int().min(0),
+  /** The one node that makes mistakes. A run that has one is checked as `bad-member/` describes. */
+  badMember: nodeIndex.optional(),
   /** Logs of nodes that are gone before they are closed. */
   fewestToClose: z.int().min(1),
   /** `stored` is the node's own store with its views; `light` has only logs and trees. */
@@ -102,6 +106,7 @@ export const usualSettings: Omit<Settings, 'seed' | 'nodes'> = {
   scrubs: true,
   eraseAfterSeconds: 0,
   pruneAfterSeconds: 0,
+  archiveAfterSeconds: 0,
   fewestToClose: 16,
   disk: 'stored',
 };

@@ -2,9 +2,13 @@ import type { Act, Plan } from '../plan/plan.ts';
 
 /** The plan for a cluster without node `index`: acts on it are removed, and the nodes after it move up. */
 export function withoutNode(plan: Plan, index: number): Plan {
+  const nodes = plan.settings.nodes - 1;
+  const { badMember } = plan.settings;
+  // If the bad member is removed, a neighbour makes its mistakes.
+  const moved = badMember === undefined ? {} : { badMember: Math.min(moveUp(badMember, index), nodes - 1) };
   return {
     ...plan,
-    settings: { ...plan.settings, nodes: plan.settings.nodes - 1 },
+    settings: { ...plan.settings, nodes, ...moved },
     acts: plan.acts.flatMap((act) => actWithout(act, index)),
   };
 }

@@ -1,6 +1,6 @@
 import { Worker } from 'node:worker_threads';
 import type { SetFullCounts } from '../check/set-full.ts';
-import { situations } from '../check/situations.ts';
+import { situationsOf } from '../check/situations.ts';
 import type { PlanOverrides } from '../plan/draw-plan.ts';
 import type { Failure, RunOutcome } from './outcome.ts';
 
@@ -76,8 +76,8 @@ export async function sweep(options: SweepOptions): Promise<SweepSummary> {
 }
 
 /** Situations that no seed reached. */
-export function neverReached(summary: SweepSummary): string[] {
-  return Object.keys(situations).filter((situation) => !summary.situations.has(situation));
+export function neverReached(summary: SweepSummary, overrides: PlanOverrides): string[] {
+  return Object.keys(situationsOf(overrides)).filter((situation) => !summary.situations.has(situation));
 }
 
 class Tally implements SweepSummary {

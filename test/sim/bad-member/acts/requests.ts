@@ -1,0 +1,74 @@
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { z } from 'zod';
+import { maxSharedRecordBytes } from '../../../../cluster-node/src/replication/wire/segment.ts';
+import { actKind } from '../../acts/act-kind.ts';
+import { pick } from '../../plan/drawing.ts';
+import { nodeIndex } from '../../plan/plan.ts';
+import { isErasable, topicsByRule } from '../../retention.ts';
+import type { World } from '../../world.ts';
+
+/** Few enough that most messages with a key replace another one. */
+const keys = 3;
+
+/** A client publishes messages in one topic. With a key and without a body, they end the key. */
+export const write = actKind({
+  kind: 'write',
+  weight: 1,
+  shape: {
+    node: nodeIndex,
+    topic: z.string(),
+    count: z.int().min(1).max(256),
+    bodyBytes: z.int().min(0),
+    key: z.string().optional(),
+  },
+  draw({ random, settings, node, between }) {
+    const { expiring, state, kept, month } = topicsByRule;
+    const topic = pick(random, [expiring, expiring, state, state, kept, month, month]);
+    // A large message has an object of its own in the archive.
+    const isLarge = random.below(settings.archiveAfterSeconds > 0 ? 12 : 100) === 0;
+    const bodyBytes = between(100, 300) + (isLarge ? maxSharedRecordBytes : 0);
+    const hasKey = topic === state || (topic !== expiring && random.below(2) === 0);
+    if (!hasKey) return { node: node(), topic, count: isLarge ? 1 : between(1, 2), bodyBytes };
+    const key = `key-${random.below(keys)}`;
+    return { node: node(), topic, count: 1, bodyBytes: random.below(4) === 0 ? 0 : bodyBytes, key };
+  },
+  perform(world, { node, topic, count, bodyBytes, key }) {
+    const process = world.nodes[node]?.process;
+    if (process === undefined) return;
+    const body = '.'.repeat(bodyBytes);
+    const message = { topic, body, contentType: 'text/plain', headers: {}, ...(key === undefined ? {} : { key }) };
+    const messages = Array.from({ length: count }, () => message);
+    world.clients.counts.published += count;
+    process.publish('simulator', { messages, acks: 1, timeoutMs: 0 }).catch((error) => refused(world, error));
+  },
+});
+
+/** An operator erases one of the messages that a node shows. */
+export const eraseWritten = actKind({
+  kind: 'erase-written',
+  weight: 1,
+  shape: { node: nodeIndex, choice: z.int().min(0) },
+  draw: ({ random, node }) => ({ node: node(), choice: random.below(1_000) }),
+  perform(world, { node, choice }) {
+    const { process, disk } = world.nodes[node] ?? {};
+    if (process === undefined) return;
+    const shown = (world.ledger?.messages ?? []).filter(
+      ({ id, topic }) => isErasable(world.settings, topic) && disk?.views?.message(id) !== undefined,
+    );
+    const message = shown[choice % Math.max(1, shown.length)];
+    if (message === undefined || message.isAskedToErase) return;
+    message.isAskedToErase = true;
+    process.erase([message.id]).then(
+      ({ results: [record] }) => {
+        message.erasure = record;
+        world.situations.reached('message erased');
+      },
+      (error) => refused(world, error),
+    );
+  },
+});
+
+function refused(world: World, error: unknown): void {
+  if (error instanceof GrapevineError) world.clients.counts.refused++;
+  else world.fail(error);
+}
