@@ -11,7 +11,7 @@ import { hasExpired, mustStay } from './written-message.ts';
 const verdictEveryMs = 2_000;
 /** By this time, the last short-lived messages have expired, and nodes that return have met the others. */
 const firstVerdictMs = 6_000;
-/** Several times the sum of the waits of a node: for bodies, for expiry, for four passes of the archiver, for pruning. */
+/** Several times the sum of a node's waits: for bodies, expiry, four passes of the archiver, and pruning. */
 const timeoutMs = 90_000;
 
 /**

@@ -2,6 +2,7 @@ import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { decodeEntry } from '@grapevine/shared/log/entry.ts';
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { RetentionRules } from '../../../cluster-node/src/storage/retention/rules.ts';
+import { seqKey } from '../../../cluster-node/src/storage/store/keys.ts';
 import type { CheckedSegment } from '../../../cluster-node/src/storage/store/log-store.ts';
 import type { SituationCounts } from '../check/situations.ts';
 import { SafetyViolation } from '../check/violation.ts';
@@ -26,15 +27,23 @@ export interface LedgerEnvironment {
   schedule(delayMs: number, run: () => void): void;
 }
 
+/** A message that a node has shown. */
+interface Sighting {
+  /** The stored bytes of its segment. */
+  readonly segment: Uint8Array;
+  readonly isArchived: boolean;
+}
+
 /** What the present disk of a node has been through. */
 interface DiskHistory {
   readonly sinceMs: number;
-  readonly shown: Set<WrittenMessage>;
+  /** The messages that the node has shown, and how it did so last. */
+  readonly shown: Map<WrittenMessage, Sighting>;
   /** Messages whose requested erasure has reached it. */
   readonly erased: Set<WrittenMessage>;
 }
 
-/** Time between two looks at all nodes, in milliseconds. Retention runs as often, and the record of an erasure lasts longer. */
+/** Time between two looks at all nodes, in milliseconds. Retention runs as often. */
 const lookEveryMs = 1_000;
 /** Of a segment with more messages than this, only the first and the last are followed. The others fill a block. */
 const maxFollowed = 8;
@@ -74,7 +83,8 @@ export class Ledger {
       const { length } = segment.records;
       for (const [i, record] of segment.records.entries()) {
         if (record.kind !== 'entry' || (length > maxFollowed && i > 0 && i < length - 1)) continue;
-        this.#add(node, toHex(leafHashes.subarray(i * hashBytes, (i + 1) * hashBytes)), record.bytes);
+        const id = toHex(leafHashes.subarray(i * hashBytes, (i + 1) * hashBytes));
+        this.#add(node, id, seqKey(segment.origin, segment.firstSeq), record.bytes);
       }
     }
   }
@@ -83,8 +93,12 @@ export class Ledger {
   look(): void {
     const { nodes, network } = this.#world;
     this.rest.note(this.#world.nowMs(), !network.partitioned && nodes.every(({ running }) => running));
+    const wallMs = trueWallMs(this.#world.nowMs());
+    const kept = this.messages.filter((message) => mustStay(message, this.rules, wallMs));
+    const erased = this.messages.filter(({ isAskedToErase }) => isAskedToErase);
     for (const node of nodes.filter(({ running }) => running)) {
-      for (const message of this.messages) this.#lookAt(node, message);
+      for (const message of kept) this.#requireKept(node, message);
+      for (const message of erased) this.#requireErased(node, message);
     }
   }
 
@@ -108,11 +122,11 @@ export class Ledger {
     this.rest.diskChanged(this.#world.nowMs());
   }
 
-  #add(writer: SimNode, id: string, bytes: Uint8Array): void {
+  #add(writer: SimNode, id: string, segmentKey: Uint8Array, bytes: Uint8Array): void {
     const { origin, seq, topic, key, hlc, body } = decodeEntry(bytes);
     if (isInternalTopic(topic) || this.messages.some((known) => known.id === id)) return;
     const message: WrittenMessage = {
-      ...{ id, origin, seq, topic, key, hlc, isEmpty: body.length === 0 },
+      ...{ id, segmentKey, origin, seq, topic, key, hlc, isEmpty: body.length === 0 },
       hasNewer: false,
       replacements: [],
       securedMs: undefined,
@@ -131,24 +145,23 @@ export class Ledger {
     this.messages.push(message);
   }
 
-  #lookAt(node: SimNode, message: WrittenMessage): void {
+  #requireErased(node: SimNode, message: WrittenMessage): void {
+    const { erased } = this.historyOf(node);
+    if (node.disk.store?.erasures.has(message.id) === true) erased.add(message);
+    if (!erased.has(message) || node.disk.views?.message(message.id) === undefined) return;
+    throw new SafetyViolation('C19', `${node.name} shows ${nameOf(message)} again after ${this.#world.nowMs()} ms`);
+  }
+
+  #requireKept(node: SimNode, message: WrittenMessage): void {
     const { archive, situations } = this.#world;
     const nowMs = this.#world.nowMs();
-    const { shown, erased } = this.historyOf(node);
-    const isKept = mustStay(message, this.rules, trueWallMs(nowMs));
-    // A message that the rules no longer keep matters again only at the end.
-    if (!isKept && !message.isAskedToErase) return;
-    const found = node.disk.views?.message(message.id);
-    if (message.isAskedToErase) {
-      if (node.disk.store?.erasures.has(message.id) === true) erased.add(message);
-      if (found === undefined || !erased.has(message)) return;
-      throw new SafetyViolation('C19', `${node.name} shows ${nameOf(message)} again after ${nowMs} ms`);
-    }
-    const isArchived = found !== undefined && found.entry.body === undefined;
+    const { shown } = this.historyOf(node);
+    const sighting = sight(node, message, shown.get(message));
+    const isArchived = sighting?.isArchived === true;
     if (isArchived && !message.wasArchived) situations.reached('body only in the archive');
     message.wasArchived ||= isArchived;
-    if (found !== undefined && (!isArchived || archive?.holds(message.id) === true)) {
-      shown.add(message);
+    if (sighting !== undefined && (!isArchived || archive?.holds(message.id) === true)) {
+      shown.set(message, sighting);
       if (this.isSound(node)) message.securedMs ??= nowMs;
     } else if (!this.isSound(node)) {
       if (shown.delete(message)) situations.reached('erased too early');
@@ -160,11 +173,20 @@ export class Ledger {
   }
 }
 
+/** Reads a message again only if its segment was rewritten: reading all at each look takes a fifth of a run's time. */
+function sight({ disk }: SimNode, message: WrittenMessage, last: Sighting | undefined): Sighting | undefined {
+  const segment = disk.data?.get('segments', message.segmentKey);
+  if (segment === undefined) return undefined;
+  if (last?.segment === segment) return last;
+  const found = disk.views?.message(message.id);
+  return found && { segment, isArchived: found.entry.body === undefined };
+}
+
 /** Names a message in the text of a violation. */
 export function nameOf({ origin, seq, topic }: WrittenMessage): string {
   return `${origin.slice(0, 8)}:${seq} of ${topic}`;
 }
 
 function newHistory(sinceMs: number): DiskHistory {
-  return { sinceMs, shown: new Set(), erased: new Set() };
+  return { sinceMs, shown: new Map(), erased: new Set() };
 }

@@ -10,6 +10,8 @@ export interface Place {
 /** A message that some node has written, and what has happened to it since. */
 export interface WrittenMessage extends Place {
   readonly id: string;
+  /** The key of its segment on a disk. */
+  readonly segmentKey: Uint8Array;
   readonly topic: string;
   readonly key: string | undefined;
   readonly hlc: bigint;

@@ -35,7 +35,7 @@ export const oldBackup = actKind({
   },
 });
 
-/** Returns false and does nothing if the node is down, or the cluster has had no rest since the last change of a disk. */
+/** Returns false and does nothing if the node is down, or there was no rest since the last change of a disk. */
 function changeDisk(world: World, node: SimNode, change: () => void): boolean {
   const { ledger } = world;
   if (!node.running || ledger?.rest.isOver !== true) return false;
