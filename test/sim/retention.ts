@@ -7,7 +7,7 @@ import type { IndexedLogStore } from '@grapevine/cluster-node/storage/views/inde
 import type { RetentionRule } from '@grapevine/shared/config/node-schema.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
-import type { Pruning } from '../../cluster-node/src/storage/pruning/pruning.ts';
+import type { Comparison } from '../../cluster-node/src/storage/comparison/comparison.ts';
 import type { Settings } from './plan/plan.ts';
 
 /** The topics whose messages expire, in plans with retention. */
@@ -68,11 +68,11 @@ export function retentionOf(
   settings: RuleSettings,
   store: LogStore,
   clock: Clock,
-  pruning: Pruning | undefined,
+  comparison: Comparison | undefined,
 ): Retention {
   return new Retention({
     rules: rulesOf(settings),
-    mayHaveLeftovers: (reader) => pruning?.mayHaveLeftovers(reader) === true,
+    mayHaveLeftovers: (reader) => comparison?.mayHaveLeftovers(reader) === true,
     store,
     hash: nodeTreeHash,
     clock,

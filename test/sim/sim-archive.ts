@@ -1,10 +1,10 @@
-import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { nodeTreeHash } from '../../cluster-node/src/replication/crypto/node-tree-hash.ts';
 import { isArchiveFailure } from '../../cluster-node/src/storage/archive/archive-failure.ts';
 import { ArchiveReader } from '../../cluster-node/src/storage/archive/archive-reader.ts';
 import { Archiver } from '../../cluster-node/src/storage/archive/archiver.ts';
 import type { Bodies } from '../../cluster-node/src/storage/archive/bodies.ts';
 import { BrokenObjects } from '../../cluster-node/src/storage/archive/broken-objects.ts';
+import type { Members } from '../../cluster-node/src/storage/members/members.ts';
 import { noWork } from '../../cluster-node/src/storage/retention/unfinished-work.ts';
 import type { IndexedLogStore } from '../../cluster-node/src/storage/views/indexed-log-store.ts';
 import { unheard } from './retention.ts';
@@ -27,9 +27,10 @@ export interface Archiving {
 export function archivingOf(
   machine: SimNode,
   world: Environment,
-  { store, clock }: { readonly store: IndexedLogStore; readonly clock: Clock },
+  { store, members }: { readonly store: IndexedLogStore; readonly members: Members },
 ): Archiving | undefined {
   const { archive, settings } = world;
+  const { clock } = members;
   if (archive === undefined) return undefined;
   const common = { archive, broken: new BrokenObjects(store), hash: nodeTreeHash, logger: unheard };
   const reader = new ArchiveReader({ ...common, data: store.flushed, clock });
@@ -37,7 +38,12 @@ export function archivingOf(
   const archiver = new Archiver({
     ...common,
     store,
-    clock: { ...clock, monotonicMs: () => speedUp * clock.monotonicMs() },
+    clock: {
+      wallMs: () => clock.wallMs(),
+      monotonicMs: () => speedUp * clock.monotonicMs(),
+      setTimer: (...timer) => clock.setTimer(...timer),
+    },
+    erasedEverywhere: (origin, seqs) => members.erasedEverywhere(origin, seqs),
     async *copies(origin, seq) {
       for (const bytes of world.copies(machine, origin, seq)) yield { peer: 'a peer', bytes };
     },

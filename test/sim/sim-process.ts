@@ -20,13 +20,15 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { createSweepers } from '../../cluster-node/src/start/start-sweepers.ts';
 import { type Bodies, localBodies } from '../../cluster-node/src/storage/archive/bodies.ts';
+import type { Comparison } from '../../cluster-node/src/storage/comparison/comparison.ts';
+import type { Members } from '../../cluster-node/src/storage/members/members.ts';
 import type { Pruning } from '../../cluster-node/src/storage/pruning/pruning.ts';
 import { clusterKeys } from './cluster-keys.ts';
 import type { Settings } from './plan/plan.ts';
 import { eraserOf, retentionOf, rulesOf, unheard } from './retention.ts';
+import { agreementOf } from './sim-agreement.ts';
 import { archivingOf } from './sim-archive.ts';
 import type { Environment, SimNode } from './sim-node.ts';
-import { pruningOf } from './sim-pruning.ts';
 import { SimScrub } from './sim-scrub.ts';
 import { SimStream } from './sim-stream.ts';
 import { SimTransport } from './sim-transport.ts';
@@ -49,7 +51,9 @@ export class SimProcess {
   readonly replica: Replica;
   /** The latest catch-up stream that it opened. */
   stream: SimStream | undefined;
-  /** Undefined in a cluster that does not prune. */
+  /** These three are undefined in a cluster that neither prunes nor has a bad member. */
+  members: Members | undefined;
+  comparison: Comparison | undefined;
   pruning: Pruning | undefined;
   /** Reads messages with their bodies, wherever these are. */
   bodies: Bodies = localBodies;
@@ -345,13 +349,14 @@ export class SimProcess {
     if (this.#world.settings.pruneAfterSeconds > 0 || settings.badMember !== undefined) {
       this.#startPruning(settings, store, simulatedClock);
     }
-    const archiving = archivingOf(this.#machine, this.#world, { store, clock: simulatedClock });
+    const { members } = this;
+    const archiving = members && archivingOf(this.#machine, this.#world, { store, members });
     if (archiving !== undefined) {
       this.bodies = archiving.bodies;
       this.#repeat(archiveEveryMs, archiving.pass);
     }
     if (rulesOf(settings).all.length === 0) return;
-    const retention = retentionOf(settings, store, simulatedClock, this.pruning);
+    const retention = retentionOf(settings, store, members?.clock ?? simulatedClock, this.comparison);
     this.#repeat(eraseEveryMs, async () => {
       await retention.slice();
     });
@@ -359,22 +364,29 @@ export class SimProcess {
 
   #startPruning(settings: Settings, store: IndexedLogStore, clock: Clock): void {
     const { situations } = this.#world;
-    const pruning = pruningOf(this.#machine, this.#world, { store, replica: this.replica, clock });
-    this.pruning = pruning;
+    const agreement = agreementOf(this.#machine, this.#world, { store, replica: this.replica, clock });
+    const { members, comparison, pruning } = Object.assign(this, agreement);
     this.#repeat(pruning.everyMs, async () => {
       while (await pruning.prune());
       if ((pruning.report()?.prunedEntries ?? 0) > 0) situations.reached('entries pruned');
     });
     this.#repeat(eraseEveryMs, async () => {
       if (this.replica.overtaken.size > 0) situations.reached('log ended inside a gap');
-      await pruning.reconcile(new AbortController().signal).catch((error: unknown) => {
-        // Damage, an unreachable peer or one with other rules: the next call tries again.
-        if (!(error instanceof GrapevineError) || error.code === 'PRUNED') throw error;
-      });
+      const { signal } = new AbortController();
+      await members.watch();
+      await comparison.removeLeftovers(signal).catch(ignoreTemporary);
+      await comparison.fillHoles(signal).catch(ignoreTemporary);
     });
     if (settings.pruneAfterSeconds === 0) return;
     const grace = { ms: settings.pruneAfterSeconds * 1_000, history: pruning };
-    const parts = { store, hash: nodeTreeHash, clock, logger: unheard, onDamage: () => undefined, grace };
+    const parts = {
+      store,
+      hash: nodeTreeHash,
+      clock: members.clock,
+      logger: unheard,
+      onDamage: () => undefined,
+      grace,
+    };
     for (const sweeper of createSweepers(parts, rulesOf(settings))) this.#repeat(eraseEveryMs, () => sweeper.run());
   }
 
@@ -402,6 +414,11 @@ export class SimProcess {
       this.#enqueue({ type: 'wake' });
     });
   }
+}
+
+/** After damage or a fork, the next call tries again. */
+function ignoreTemporary(error: unknown): void {
+  if (!(error instanceof GrapevineError) || error.code === 'PRUNED') throw error;
 }
 
 /** The port of a node's socket. */

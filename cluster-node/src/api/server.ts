@@ -1,5 +1,5 @@
 import type { RequestListener } from 'node:http';
-import type { OperationName, queueOperations } from '@grapevine/shared/contracts/operations.ts';
+import { type OperationName, operations, type queueOperations } from '@grapevine/shared/contracts/operations.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type ListeningServer, type ListenOptions, listen } from '@grapevine/shared/http/listen.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
@@ -16,7 +16,7 @@ import { Relay } from '../relay/relay.ts';
 import { clusterHandlers } from './cluster/cluster-handlers.ts';
 import type { CompareOptions } from './cluster/compare-with.ts';
 import { logHandlers } from './cluster/log-handlers.ts';
-import { pruningHandlers } from './cluster/pruning-handlers.ts';
+import { pruningHandlers, tellTime } from './cluster/pruning-handlers.ts';
 import { SegmentStreams } from './cluster/segment-streams.ts';
 import { type DispatcherOptions, type Handlers, routeOperations } from './dispatcher.ts';
 import { Failures } from './failures.ts';
@@ -111,6 +111,7 @@ function nodeApi(options: NodeHttpOptions, streams: Streams): RequestListener {
   router.use(timeRequests(requestSeconds, options.clock));
   routeHealth(router, service, metrics, queues);
   router.use(traceRequests(options.tracing));
+  router.get(operations.pruningState.path, tellTime(options.clock));
   routeOperations(router, { ...handlers, ...(queues && queueHandlers(queues, batches)) }, options);
   return (request, response) =>
     router(request as Request, response as Response, (thrown: unknown) => {

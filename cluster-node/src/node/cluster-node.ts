@@ -33,7 +33,9 @@ import type { EntryDraft } from '../replication/wire/entry-draft.ts';
 import type { CopySource } from '../replication/wire/segment-copies.ts';
 import { Revocations } from '../revocations/revocations.ts';
 import type { Bodies } from '../storage/archive/bodies.ts';
+import type { Comparison } from '../storage/comparison/comparison.ts';
 import type { DiskReserve } from '../storage/disk-reserve.ts';
+import type { Roster } from '../storage/members/roster.ts';
 import type { Pruning } from '../storage/pruning/pruning.ts';
 import type { DataDamage } from '../storage/store/damage.ts';
 import type { LogStore } from '../storage/store/log-store.ts';
@@ -82,7 +84,9 @@ export class ClusterNode implements NodeFacade, Stoppable {
   readonly integrity: Integrity;
   /** Set by the work queues, which are opened after the node. */
   admission: Admission | undefined;
-  /** Set once the node exists, because it needs the replica. */
+  /** These three are set once the node exists, because they need the replica. */
+  roster: Roster | undefined;
+  comparison: Comparison | undefined;
   pruning: Pruning | undefined;
   /** The last measurement, for the node's status. */
   diskUsage: DiskUsage | undefined;
@@ -171,8 +175,16 @@ export class ClusterNode implements NodeFacade, Stoppable {
     return lacking.map(([log, reported]) => ({ origin: log, reported, held: flushed.size(log) }));
   }
 
-  forget(name: string): void {
+  unlistedMember(name: string): Pick<Member, 'name' | 'origin' | 'state'> | undefined {
+    const origin = this.roster?.originOf(name);
+    const isListed = this.replica.members().some((member) => member.name === name);
+    return origin === undefined || isListed ? undefined : { name, origin, state: 'dead' };
+  }
+
+  async forget(name: string): Promise<void> {
     this.driver.forget(name);
+    this.roster?.forget(name);
+    await this.roster?.save();
   }
 
   /** Returns the progress of the current catch-up, or null. */
@@ -261,7 +273,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
     if (refusal !== undefined) throw new GrapevineError(refusal.code, refusal.message, { retryAfterSeconds: 1 });
   }
 
-  #ownReport(): OwnReport & Pick<Member, 'disk' | 'pruning'> {
+  #ownReport(): OwnReport & Pick<Member, 'disk' | 'pruning' | 'agreement'> {
     const { quarantined, viewRecords: mendedViews } = this.integrity.scrubber.counts;
     const { open: forks } = this.integrity.forks.counts;
     const { clock } = this.#parts;
@@ -278,6 +290,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
       trouble: this.unready() ?? null,
       disk: this.diskUsage,
       pruning: this.pruning?.report(),
+      agreement: this.comparison?.report(),
     };
   }
 }

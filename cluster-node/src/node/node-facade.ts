@@ -15,7 +15,7 @@ import type { MessageSchemas } from '../message-schemas/message-schemas.ts';
 import type { PublishOutcome, WriteConcern } from '../publishing/publisher.ts';
 import type { Revocations } from '../revocations/revocations.ts';
 import type { Bodies } from '../storage/archive/bodies.ts';
-import type { Pruning } from '../storage/pruning/pruning.ts';
+import type { Comparison } from '../storage/comparison/comparison.ts';
 import type { DataDamage } from '../storage/store/damage.ts';
 import type { LogStore } from '../storage/store/log-store.ts';
 import type { Versions } from '../storage/views/erased-versions.ts';
@@ -31,7 +31,7 @@ export interface NodeFacade {
   readonly bodies: Bodies;
   readonly schemas: MessageSchemas;
   readonly revocations: Revocations;
-  readonly pruning?: Pick<Pruning, 'state' | 'holdings'> | undefined;
+  readonly comparison?: Pick<Comparison, 'state' | 'holdings'> | undefined;
   /**
    * Publishes the messages in order, all or none. Throws `OVERLOADED` if the queue is full, `PAYLOAD_TOO_LARGE` for a
    * body over the limit, `SCHEMA_MISMATCH`, and `UNAVAILABLE` if the node does not accept writes.
@@ -58,8 +58,10 @@ export interface NodeFacade {
   membership(): MembersResponse;
   /** Returns the logs of which the member that writes to `origin` has reported more entries than this node has. */
   missingFrom(origin: string): readonly MissingLog[];
-  /** Removes a member that is dead or has left from the member lists of all nodes. */
-  forget(name: string): void;
+  /** Returns a member that gossip no longer lists, but that this node still waits for before it destroys anything. */
+  unlistedMember?(name: string): Pick<Member, 'name' | 'origin' | 'state'> | undefined;
+  /** Removes a member that is dead or has left from the member lists of all nodes, and from this node's roster. */
+  forget(name: string): Promise<void> | void;
   heads(): HeadsResponse;
   /** Returns the newest flushed head of an origin. Undefined if this node has no entries of it. */
   head(origin: string): SignedHead | undefined;

@@ -14,10 +14,12 @@ import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { retireOriginKey } from '../storage/data-folder/origin-key.ts';
 import { type NodeData, openData } from './open-data.ts';
 import { type NodeNetwork, openNetwork } from './open-network.ts';
+import { startComparison } from './start-comparison.ts';
 import { startPruning } from './start-pruning.ts';
 import { startReplication } from './start-replication.ts';
 import { startUpkeep } from './start-upkeep.ts';
 import type { Startup } from './startup.ts';
+import { watchMembers } from './watch-members.ts';
 import { watchUsage } from './watch-usage.ts';
 
 /** Time for pending requests after a stop signal, in milliseconds. It is shorter than the time for the whole stop. */
@@ -43,8 +45,15 @@ export async function startNode(config: Config, logger: Logger): Promise<Started
   const node = startReplication(startup, data, network);
   const ended = endWhenRetired(startup, node);
   const queues = startQueues(startup, data, network, node);
-  node.pruning = startPruning(startup, data, network, node);
-  startUpkeep(startup, data, node, queues);
+  const stopping = new AbortController();
+  const members = watchMembers(startup, data, network, node, stopping.signal);
+  const comparison = startComparison(startup, data, node, members);
+  node.roster = members.roster;
+  node.comparison = comparison;
+  node.pruning = startPruning(startup, data, node, { members, comparison });
+  startUpkeep(startup, data, node, queues, members);
+  // Before these tasks stop: a request to a member that hangs would delay that.
+  opened.defer(() => stopping.abort());
   watchUsage(startup, data, node);
   const httpPort = await serveApi(startup, network, { service: node, queues: queues?.service, tracing });
   opened.defer(() => queues?.driver.handOver());

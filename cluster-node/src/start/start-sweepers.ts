@@ -1,4 +1,4 @@
-import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
 import type { OpenQueues } from '../queues/driver/open-queues.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
@@ -23,13 +23,13 @@ export function startSweepers(
   { store }: NodeData,
   node: ClusterNode,
   queues: OpenQueues | undefined,
-  history: CommonHistory | undefined,
+  { clock, history }: { readonly clock: Clock; readonly history: CommonHistory | undefined },
 ): void {
   const { retention, pruneAfterSeconds } = startup.config.node;
   const parts: SweeperParts = {
     store: store.log,
     hash: nodeTreeHash,
-    clock: systemClock,
+    clock,
     logger: startup.logger,
     onDamage: (damage) => node.suspect(damage),
     grace: pruneAfterSeconds === undefined ? undefined : history && { ms: pruneAfterSeconds * 1_000, history },

@@ -1,10 +1,10 @@
-import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
 import type { OpenQueues } from '../queues/driver/open-queues.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { LogCloser } from '../replication/log-closer.ts';
 import { observeArchive } from '../storage/archive/archive-metrics.ts';
 import { Archiver } from '../storage/archive/archiver.ts';
+import type { Members } from '../storage/members/members.ts';
 import { Eraser } from '../storage/retention/eraser.ts';
 import { Packer } from '../storage/retention/packer.ts';
 import { Retention } from '../storage/retention/retention.ts';
@@ -18,7 +18,13 @@ import { startSweepers } from './start-sweepers.ts';
 import { runTask, type Startup } from './startup.ts';
 
 /** Starts the background tasks that check, erase, close, expire, pack and archive stored data. */
-export function startUpkeep(startup: Startup, data: NodeData, node: ClusterNode, queues: OpenQueues | undefined): void {
+export function startUpkeep(
+  startup: Startup,
+  data: NodeData,
+  node: ClusterNode,
+  queues: OpenQueues | undefined,
+  members: Members,
+): void {
   const { config, logger, metrics, opened } = startup;
   const { store } = data;
   const { scrubber, repairs, forks } = node.integrity;
@@ -27,10 +33,10 @@ export function startUpkeep(startup: Startup, data: NodeData, node: ClusterNode,
   runTask(startup, forks);
 
   const onDamage = (damage: DataDamage): void => node.suspect(damage);
-  const common = { store: store.log, hash: nodeTreeHash, clock: systemClock, logger, onDamage };
+  const common = { store: store.log, hash: nodeTreeHash, clock: members.clock, logger, onDamage };
   runTask(startup, new Eraser({ ...common, erasures: store.erasures, wipe: store.wipe }));
   runTask(startup, new VersionEraser(node, store.erasedVersions, logger));
-  startSweepers(startup, data, node, queues, node.pruning);
+  startSweepers(startup, data, node, queues, { clock: members.clock, history: node.pruning });
   runTask(startup, new Packer({ ...common, pack: store.pack }));
   const { closedLogs } = store.log;
   runTask(
@@ -42,7 +48,7 @@ export function startUpkeep(startup: Startup, data: NodeData, node: ClusterNode,
     ...common,
     rules,
     work: queues?.checkedWork,
-    mayHaveLeftovers: (reader) => node.pruning?.mayHaveLeftovers(reader) === true,
+    mayHaveLeftovers: (reader) => node.comparison?.mayHaveLeftovers(reader) === true,
   });
   runTask(startup, retention);
   observeRetention(metrics, retention);
@@ -56,6 +62,7 @@ export function startUpkeep(startup: Startup, data: NodeData, node: ClusterNode,
     archive,
     broken,
     copies: node.integrity.copies,
+    erasedEverywhere: (origin, seqs) => members.erasedEverywhere(origin, seqs),
     usedBytes: store.usedBytes,
     ownOrigin: node.origin,
     options: config.archive,

@@ -4,6 +4,7 @@
  */
 
 import { z } from 'zod';
+import { agreementSchema } from './cluster/agreement.ts';
 import { diskUsageSchema, pruningSchema } from './cluster/node-space.ts';
 import { boundedList } from './input/bounded-list.ts';
 import { expected } from './input/expected.ts';
@@ -242,6 +243,8 @@ const memberSchema = z.object({
   disk: diskUsageSchema.optional(),
   /** Absent if the node does not prune. */
   pruning: pruningSchema.optional(),
+  /** Absent up to release 0.4.0. */
+  agreement: agreementSchema.optional(),
 });
 export type Member = z.infer<typeof memberSchema>;
 

@@ -472,9 +472,9 @@ const clusterOperations = {
       .refine(({ level, depth = 0 }) => depth <= level, 'expected depth to be at most level'),
     response: api.subtreeResponseSchema.or(api.belowResponseSchema),
   },
-  /** The state of a node's pruning. Other nodes that prune ask for it. */
+  /** A node's rules, vector and members. Other nodes ask for them, and take its time from the header `Date`. */
   pruningState: { ...ofNode, path: '/v1/pruning', response: pruningStateSchema },
-  /** Which entries of a log a node has not erased. Nodes that have missed entries which are now pruned ask for it. */
+  /** Which entries of a log a node has not erased. Other nodes ask for it to compare their messages. */
   holdings: {
     ...ofLog,
     path: '/v1/origins/:id/holdings',

@@ -4,8 +4,8 @@ import { segmentAt } from '../../../cluster-node/src/storage/store/stored-log.ts
 import { showSame } from '../check/end-checks.ts';
 import { type Broken, SafetyViolation } from '../check/violation.ts';
 import { trueWallMs } from '../node-clock.ts';
+import { reportsOpenComparison } from '../sim-agreement.ts';
 import type { SimNode } from '../sim-node.ts';
-import { reportsOpenComparison } from '../sim-pruning.ts';
 import type { World } from '../world.ts';
 import { type Ledger, nameOf } from './ledger.ts';
 import { storedForm, stores } from './stored-form.ts';

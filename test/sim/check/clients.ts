@@ -250,7 +250,7 @@ export class Clients {
     const vector = views.expand(views.vector());
     const shown = this.#requests.find(({ id, origin, seq }) => ids.has(id) && (vector.get(origin) ?? 0) > seq);
     // The request may have been in a gap. The node then has to compare its messages with those of others first.
-    if (shown !== undefined && node.process?.pruning?.state().isReconciled !== false) {
+    if (shown !== undefined && node.process?.comparison?.isReconciled !== false) {
       throw new SafetyViolation('C13', `${node.name} shows ${shown.id}, and has the request to erase it`);
     }
     if (node.disk.data !== undefined) this.#endedJobs.check(node.name, node.disk.data, views);

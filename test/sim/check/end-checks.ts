@@ -104,7 +104,7 @@ function rebuild(node: SimNode): Map<string, (string | null)[]> {
 export function isAllPruned({ disk, process }: SimNode): boolean {
   const isLeft = (segment: Segment, i: number, log: readonly Segment[]): boolean =>
     isGap(segment) ? isGap(log[i + 1]) : isAllErased(segment);
-  if (process?.pruning?.state().isReconciled !== true) return false;
+  if (process?.comparison?.isReconciled !== true) return false;
   if (disk.store?.erasures.size !== 0) return false;
   return !disk.heads().some(({ origin }) => disk.segments(origin).map(decodeSegment).some(isLeft));
 }

@@ -61,6 +61,7 @@ export const badMemberSituations = {
   'sound member replaced': 'a sound member started with an empty disk',
   'absent member forgotten': 'the other nodes were told to forget a member, which returned later',
   'erased too early': 'the bad member lacked a message that it had shown, and that the correct rules keep',
+  'hole filled': 'a node fetched a message of which it had only the hash',
   'erased message restored': 'a backup brought back a message that was erased on request',
   'body only in the archive': 'a node showed a message whose body had left its disk',
   'expired body left the archive': 'the body of an expired message was in the archive, and was gone in the end',

@@ -73,7 +73,7 @@ test('a member that responds holds up only what it lacks', async () => {
 test('a member of an earlier release holds up pruning', async () => {
   const scenario = await Scenario.start();
   const [a, , c] = scenario.nodes;
-  c.process.pruning.state = () => undefined;
+  c.process.comparison.state = () => undefined;
   await scenario.publishExpiring(a, 1);
   await scenario.run();
   assert.equal(shapeOf(a, a.signer.origin), 'erased');
@@ -96,10 +96,10 @@ async function removeBehindItsBack(scenario, leave) {
   await scenario.run();
   assert.equal(shapeOf(b, a.signer.origin), 'gap 2, message, gap 10');
   assert.equal(shapeOf(b, b.signer.origin), 'gap 3');
-  return { kept, removed: new Set([erased, ended, last]) };
+  return { kept, removed: new Set([erased, ended, last]), unexplained: new Set([erased, last]) };
 }
 
-function assertNothingCameBack(scenario, returned, { kept, removed }) {
+function assertNothingCameBack(scenario, returned, { kept, removed, unexplained }) {
   scenario.requireSteady();
   for (const node of returned) {
     assert.ok(shows(node, kept));
@@ -107,7 +107,7 @@ function assertNothingCameBack(scenario, returned, { kept, removed }) {
       [...removed].filter((id) => shows(node, id)),
       [],
     );
-    assert.deepEqual(node.setAside, removed);
+    assert.deepEqual(node.setAside, unexplained);
   }
 }
 
@@ -123,25 +123,44 @@ test('a forgotten node returns with a log that ends inside a gap, and nothing th
   assertNothingCameBack(scenario, [c], history);
 });
 
-for (const [name, restored, backUp] of [
-  ['a copy of a data folder', [2], (node) => node.copyFolder()],
-  ['a snapshot whose own log ends inside a gap', [0], (node) => node.disk.backUp()],
-  ['copies on two of three nodes', [0, 2], (node) => node.copyFolder()],
+for (const [name, index, backUp] of [
+  ['a copy of a data folder', 2, (node) => node.copyFolder()],
+  ['a snapshot whose own log ends inside a gap', 0, (node) => node.disk.backUp()],
 ]) {
   test(`nothing that was erased comes back from ${name}`, async () => {
     const scenario = await Scenario.start();
-    const nodes = restored.map((index) => scenario.nodes[index]);
-    let restores = [];
+    const node = scenario.nodes[index];
+    let restore = () => {};
     const history = await removeBehindItsBack(scenario, () => {
-      restores = nodes.map(backUp);
+      restore = backUp(node);
     });
-    for (const [i, node] of nodes.entries()) await scenario.restart(node, restores[i]);
+    await scenario.restart(node, restore);
     await scenario.run(40_000);
-    await scenario.publish(nodes[0], topics.kept);
+    await scenario.publish(node, topics.kept);
     await scenario.run(1_000);
-    assertNothingCameBack(scenario, nodes, history);
+    assertNothingCameBack(scenario, [node], history);
   });
 }
+
+test('copies on two of three nodes wait for the operator, and nothing comes back once both are emptied', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  let restores = [];
+  const history = await removeBehindItsBack(scenario, () => {
+    restores = [a, c].map((node) => node.copyFolder());
+  });
+  for (const [i, node] of [a, c].entries()) await scenario.restart(node, restores[i]);
+  await scenario.run(40_000);
+  for (const node of [a, c]) {
+    const { needsDecision, erasedAt } = node.process.comparison.report().leftovers;
+    assert.deepEqual({ needsDecision, erasedAt }, { needsDecision: true, erasedAt: [b.name] });
+  }
+  assert.ok(![...history.removed].some((id) => shows(b, id)));
+  for (const node of [a, c]) node.crash(false);
+  for (const node of [a, c]) await scenario.restart(node, () => node.loseData());
+  await scenario.run(40_000);
+  assertNothingCameBack(scenario, [a, c], { ...history, unexplained: new Set() });
+});
 
 test('a backup is reconciled also while the record of an erasure is erased, but not pruned yet', async () => {
   const scenario = await Scenario.start({ pruneAfterSeconds: 10 });
@@ -157,17 +176,17 @@ test('a backup is reconciled also while the record of an erasure is erased, but 
   assert.equal(shows(c, id), false);
 });
 
-test('a backup is reconciled also if a fast clock has made a node give up an erasure early', async () => {
+test('a backup is reconciled also if fast clocks have made the nodes give up an erasure early', async () => {
   const scenario = await Scenario.start({ pruneAfterSeconds: 100, eraseAfterSeconds: 0 });
   const [a, b, c] = scenario.nodes;
   const id = await scenario.publish(a, topics.kept);
   await scenario.run(500);
   const restore = c.copyFolder();
   await scenario.erase(b, id);
-  b.clock.offsetMs += 3_600_000;
+  for (const { clock } of scenario.nodes) clock.offsetMs += 3_600_000;
   await scenario.run(40_000);
   assert.equal(shapeOf(b, b.signer.origin), 'erased');
-  b.clock.offsetMs -= 3_600_000;
+  for (const { clock } of scenario.nodes) clock.offsetMs -= 3_600_000;
   await scenario.restart(b);
   a.alter = (message) => (message.type === 'pull-response' ? { ...message, pieces: [] } : message);
   await scenario.restart(c, restore);
@@ -175,17 +194,20 @@ test('a backup is reconciled also if a fast clock has made a node give up an era
   assert.equal(shows(c, id), false);
 });
 
-test('a node that has missed only recent messages compares nothing', async () => {
+test('a node that has missed only recent messages compares only those', async (t) => {
   const scenario = await Scenario.start({ pruneAfterSeconds: 100 });
   const [a, b, c] = scenario.nodes;
+  await scenario.publish(a, topics.kept);
+  await scenario.run(500);
   c.crash(false);
   await scenario.publishExpiring(a, 1);
   await scenario.run(5_000);
-  for (const { process } of [a, b]) process.pruning.holdings = () => assert.fail('it has asked');
+  const asked = [a, b].map(({ process }) => t.mock.method(process.comparison, 'holdings').mock);
   c.start();
   await scenario.run();
-  assert.equal(shapeOf(c, a.signer.origin), 'erased');
-  assert.ok(c.process.pruning.state().isReconciled);
+  assert.equal(shapeOf(c, a.signer.origin), 'message, erased');
+  assert.deepEqual(new Set(asked.flatMap(({ calls }) => calls.map((call) => call.arguments[1]))), new Set([1]));
+  assert.ok(c.process.comparison.state().isReconciled);
 });
 
 test('crashes at any moment of pruning and reconciling lose nothing', async () => {
@@ -262,7 +284,7 @@ test('a false gap over messages that a node has removes none of them', async () 
   await scenario.publish(a, topics.kept);
   await scenario.run(5_000);
   for (const liar of [a, b]) sendFalseGaps(liar, a.signer.origin);
-  a.process.pruning.holdings = () => ({ prunedFrom: 0, endSeq: 2, held: [] });
+  a.process.comparison.holdings = () => ({ prunedFrom: 0, endSeq: 2, held: [] });
   c.start();
   await scenario.run();
   assert.equal(c.replica.overtaken.size, 1);
@@ -294,7 +316,7 @@ test('one member that claims to have erased everything takes nothing from a new 
   await scenario.publishExpiring(a, 2);
   const id = await scenario.publish(a, topics.kept);
   await scenario.run();
-  b.process.pruning.holdings = () => ({ prunedFrom: 0, endSeq: 3, held: [] });
+  b.process.comparison.holdings = () => ({ prunedFrom: 0, endSeq: 3, held: [] });
   await scenario.restart(c, () => c.loseData());
   await scenario.run();
   assert.ok(shows(c, id));

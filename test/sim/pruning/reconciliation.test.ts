@@ -37,7 +37,7 @@ test('one wrong member takes nothing from a node while the third is down', async
   const [a, b, c] = scenario.nodes;
   const kept = await scenario.publish(a, topics.kept);
   const restore = await eraseAfterBackup(scenario, await scenario.publish(a, topics.kept));
-  b.process.pruning.holdings = () => ({ prunedFrom: 0, endSeq: 2, held: [] });
+  b.process.comparison.holdings = () => ({ prunedFrom: 0, endSeq: 2, held: [] });
   a.crash(false);
   await scenario.restart(c, restore);
   await scenario.run();
@@ -52,7 +52,7 @@ test('a node that is left alone before it has compared prunes on, and compares w
   const [a, b, c] = scenario.nodes;
   const id = await scenario.publish(a, topics.kept);
   await scenario.restart(c, await eraseAfterBackup(scenario, id));
-  while (c.process?.pruning?.state().isReconciled !== false) await scenario.run(10);
+  while (c.process?.comparison?.isReconciled !== false) await scenario.run(10);
   for (const node of [a, b]) node.crash(false);
   for (const node of [a, b]) await scenario.forget(node);
   await scenario.publishExpiring(c, 1);
@@ -104,18 +104,18 @@ for (const [where, damaged, later] of [
   });
 }
 
-test('an erased message does not stay after a repair has copied it from a backup', async () => {
+test('an erased message does not return when a repair copies its segment from a backup', async () => {
   const scenario = await Scenario.start();
   const [a, b, c] = scenario.nodes;
   const { origin } = a.signer;
   const id = await scenario.publish(a, topics.kept);
   await scenario.restart(c, await eraseAfterBackup(scenario, id));
-  c.process.pruning.reconcile = async () => {};
+  c.process.comparison.removeLeftovers = async () => {};
   await scenario.run(3_000);
   b.crash(false);
   while (!a.disk.flip(origin, a.disk.segments(origin)[0], 8 * 40)) await scenario.run(10);
   await scenario.run(4_000);
-  assert.ok(shows(a, id));
+  assert.equal(shapeOf(a, origin), 'erased');
   b.start();
   await scenario.restart(c);
   await scenario.run();
@@ -132,13 +132,13 @@ test('a member that lacks the newest gap is no witness, although it had everythi
   await scenario.publish(a, topics.kept);
   await scenario.run(500);
   const restore = c.copyFolder();
-  let reported = a.process.pruning.state();
+  let reported = a.process.comparison.state();
   await scenario.publishExpiring(a, 1);
   await scenario.run();
-  const [stale, held] = [a.process.pruning.state(), a.process.pruning.holdings(a.signer.origin, 0)];
+  const [stale, held] = [a.process.comparison.state(), a.process.comparison.holdings(a.signer.origin, 0)];
   await scenario.erase(b, id);
   await scenario.run();
-  Object.assign(a.process.pruning, { state: () => reported, holdings: () => held });
+  Object.assign(a.process.comparison, { state: () => reported, holdings: () => held });
   // The gap with the erasure arrives only after the first roll call.
   for (const node of [a, b]) node.alter = (message) => withoutLog(message, b.signer.origin);
   await scenario.restart(c, restore);

@@ -26,11 +26,11 @@ export function clusterHandlers(
       }
       return service.repair(request);
     },
-    forget({ node, dryRun }) {
-      const { name, origin, state } = requireMember(service, node);
+    async forget({ node, dryRun }) {
+      const { name, origin, state } = service.unlistedMember?.(node) ?? requireMember(service, node);
       requireGone({ name, state }, service.name);
       const missing = [...service.missingFrom(origin)];
-      if (!dryRun) service.forget(name);
+      if (!dryRun) await service.forget(name);
       return { node: service.name, member: { name, origin, state }, missing };
     },
   };

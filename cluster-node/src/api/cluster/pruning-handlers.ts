@@ -1,15 +1,25 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { RequestHandler } from 'express';
 import type { NodeFacade } from '../../node/node-facade.ts';
 import type { Handlers } from '../dispatcher.ts';
 
-/** What other nodes ask before they prune, and after they have missed entries that are pruned. */
+/** What other nodes ask before they destroy anything, and when they compare their messages. */
 export function pruningHandlers(service: NodeFacade): Handlers<'pruningState' | 'holdings'> {
-  const pruning = () => {
-    if (service.pruning !== undefined) return service.pruning;
+  const comparison = () => {
+    if (service.comparison !== undefined) return service.comparison;
     throw new GrapevineError('NOT_FOUND', `Node ${service.name} takes no part in pruning.`);
   };
   return {
-    pruningState: () => pruning().state(),
-    holdings: ({ id: origin, from }) => pruning().holdings(origin, from),
+    pruningState: () => comparison().state(),
+    holdings: ({ id: origin, from }) => comparison().holdings(origin, from),
+  };
+}
+
+/** Sets the header `Date` from the node's clock. It comes before the check of the caller, which a wrong clock fails. */
+export function tellTime(clock: Pick<Clock, 'wallMs'>): RequestHandler {
+  return (_request, response, next) => {
+    response.setHeader('date', new Date(clock.wallMs()).toUTCString());
+    next();
   };
 }

@@ -1,15 +1,20 @@
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
+import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import { peaks } from '@grapevine/shared/merkle/geometry.ts';
+import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import { withSegment } from '../../replication/core/grow-tree.ts';
+import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { leadsToHead } from '../../replication/wire/gap.ts';
-import { decodeSegment, type Gap, isAllErased, isGap } from '../../replication/wire/segment.ts';
+import { decodeSegment, type Gap, isAllErased, isGap, type SegmentRecord } from '../../replication/wire/segment.ts';
 import { noteErasure } from '../../storage/notes/erased-blocks.ts';
+import { hasEverPruned } from '../../storage/notes/kept-since.ts';
 import { noteMissed, noteRepaired } from '../../storage/notes/missed-entries.ts';
+import { noteHoles } from '../../storage/notes/unchecked-holes.ts';
 import { postpone } from '../../storage/retention/progress.ts';
-import { lacksBodies } from '../../storage/store/archived-segment.ts';
+import { encodeStoredSegment, lacksBodies } from '../../storage/store/archived-segment.ts';
 import type { Batch } from '../../storage/store/batch.ts';
 import { damaged, readStored, unlessDamaged } from '../../storage/store/damage.ts';
 import { readHead } from '../../storage/store/head-record.ts';
@@ -21,10 +26,12 @@ import { mayHaveGaps } from '../../storage/store/schema.ts';
 import type { LogChecks } from '../../storage/store/stored-log.ts';
 import { segmentAt, treeOf } from '../../storage/store/stored-log.ts';
 import { writeNodes } from '../../storage/store/tree-changes.ts';
+import { isHidden } from '../../storage/views/duplicates.ts';
 import { forgetErased } from '../../storage/views/erasure.ts';
-import { settleDuplicates, showReturned } from '../../storage/views/projection.ts';
+import { projectReturned } from '../../storage/views/projection.ts';
 import { checkSegmentViews, repairSegmentViews } from '../../storage/views/segment-views.ts';
 import { provenGap, storeGap } from '../../storage/views/stored-gaps.ts';
+import { isPosted, postingPlaceOf } from '../../storage/views/topic-postings.ts';
 import { type FoundSegment, readSegment } from './read-segment.ts';
 
 /**
@@ -35,7 +42,7 @@ import { type FoundSegment, readSegment } from './read-segment.ts';
  *
  * The views still list the segment's entries. Only its idempotency keys are checked again, and entries that are erased
  * in the copy are removed from the views. Bodies that were erased here but are present in the copy come back until the
- * next pass of retention.
+ * next pass of retention, unless this node prunes.
  */
 export function repairSegment(
   batch: Batch,
@@ -53,27 +60,43 @@ export function repairSegment(
     markRepaired(batch, record, repairWithGap(batch, indexes, checks, record, gap), nowMs);
     return true;
   }
-  const found = readSegment(origin, firstSeq, bytes, checks.hash);
+  const copy = readSegment(origin, firstSeq, bytes, checks.hash);
+  const found = hasEverPruned(batch) ? withoutErasedHere(batch, copy) : copy;
   const { head } = found.segment;
   if (lacksBodies(bytes)) throw refused(record, 'it has no bodies');
   if (head.size > record.endSeq) throw refused(record, `it reaches to ${head.size}`);
   if (!checks.verifier.verify(head)) throw refused(record, 'the signature of its head is not valid');
   const grown = withSegment(checks.hash, treeBefore(batch, origin, firstSeq, checks), found);
   if (grown === undefined) throw refused(record, 'it does not continue the log');
-  batch.put('segments', seqKey(origin, firstSeq), bytes);
+  batch.put('segments', seqKey(origin, firstSeq), found.segment.bytes);
   if (!isInOwnLog(batch, found, grown.frontier, checks)) throw refused(record, 'it is of another branch of the log');
   writeNodes(batch, origin, grown.nodes);
   markRepaired(batch, record, head.size, nowMs);
   if (mayHaveGaps(batch)) restoreIds(batch, indexes, found, own.ordinal);
-  indexes.reserve(batch, found.entries.length);
-  const entries = found.entries.filter((entry) => entry !== undefined);
-  showReturned(batch, found);
+  projectReturned(batch, indexes, found, own.ordinal);
   noteRepaired(batch);
   postpone(batch, { origin, firstSeq, untilMs: 0 });
-  // After a restart, the indexes read only entries newer than their last flush. These entries may be older.
-  if (settleDuplicates(batch, indexes, entries, own.ordinal) > 0) indexes.flush(batch);
-  if (entries.length < found.entries.length) forgetErased(batch, indexes, found.segment);
+  if (found.entries.includes(undefined)) {
+    forgetErased(batch, indexes, found.segment);
+    noteHoles(batch, found.segment);
+  }
   return true;
+}
+
+/**
+ * Returns a copy without the messages that the views do not list. The peer may have missed their erasure, whose record
+ * is gone. If they should be here, the comparison with the other members fetches them.
+ */
+function withoutErasedHere(data: Batch, copy: FoundSegment): FoundSegment {
+  const place = postingPlaceOf(copy.segment);
+  const isListed = (entry: LocalEntry, i: number): boolean =>
+    isInternalTopic(entry.topic) || isHidden(data, entry) || isPosted(data, entry.topic, place, i);
+  const entries = copy.entries.map((entry, i) => (entry !== undefined && isListed(entry, i) ? entry : undefined));
+  const records = copy.segment.records.map(
+    (record, i): SegmentRecord => (entries[i] ? record : { kind: 'erased', leafHash: hashAt(copy.leafHashes, i) }),
+  );
+  const segment = { ...copy.segment, records };
+  return { ...copy, entries, segment: { ...segment, bytes: encodeStoredSegment(segment) } };
 }
 
 /** Ends the quarantine of the entries before `endSeq`. */

@@ -31,11 +31,11 @@ export function messageLine(stored: CompleteEntry): string {
   return `${JSON.stringify({ ...messageJson(stored), idempotencyKey })}\n`;
 }
 
-/** Appends messages to a file in the folder `parent`, and flushes it. Throws `DISK_FULL` or `DISK_FAILED`. */
-export function appendMessages(parent: string, name: string, messages: readonly CompleteEntry[]): Promise<void> {
+/** Appends lines to a file in the folder `parent`, and flushes it. Throws `DISK_FULL` or `DISK_FAILED`. */
+export function appendLines(parent: string, name: string, lines: string): Promise<void> {
   return onDisk(async () => {
     makeFolder(parent);
-    await appendFile(join(parent, name), messages.map(messageLine).join(''), { mode: 0o600, flush: true });
+    await appendFile(join(parent, name), lines, { mode: 0o600, flush: true });
     for (const folder of [parent, join(parent, '..')]) await syncAndClose(await open(folder, 'r'));
   });
 }

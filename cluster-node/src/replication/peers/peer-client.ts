@@ -1,4 +1,4 @@
-import type { Holdings, PruningState } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
+import type { Holdings, RollCallResponse } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import { type EncodedRequest, encodeRequest } from '@grapevine/shared/contracts/encode-request.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { HeadsResponse, Member } from '@grapevine/shared/contracts/node-api.ts';
@@ -23,6 +23,9 @@ type PeerVote = Omit<ResponseOf<'vote'>, 'vector'> & { readonly vector: Vector }
 /** Maximum size of a JSON response, in bytes. The heads of 1,024 origins take less than 512 KiB. */
 const maxResponseBytes = 1024 * 1024;
 
+/** Bytes of segments that are fetched for one transaction. Commits wait some milliseconds meanwhile. */
+const batchBytes = 256 * 1024;
+
 /** Selects segments of a peer. */
 export interface SegmentsRequest {
   /** What this node already has, for at most 1,024 origins. */
@@ -43,15 +46,7 @@ export interface PeerAccess {
 }
 
 /** The operations with a JSON response that nodes call. */
-type PeerOperation =
-  | 'heads'
-  | 'root'
-  | 'originRoot'
-  | 'subtree'
-  | 'proveConsistency'
-  | 'vote'
-  | 'pruningState'
-  | 'holdings';
+type PeerOperation = 'heads' | 'root' | 'originRoot' | 'subtree' | 'proveConsistency' | 'vote' | 'holdings';
 
 /** Sends requests to another node's HTTP API. `signal` limits the time for all of them together. */
 export class PeerClient {
@@ -141,9 +136,20 @@ export class PeerClient {
     return body && { ...body, vector: decodeToken(body.vector) };
   }
 
-  /** Returns undefined if the peer is of a release before 0.4.0. */
-  pruningState(): Promise<PruningState | undefined> {
-    return this.#call('pruningState', {});
+  /** A peer tells its time in the header `Date`, also if it rejects the request because the two clocks differ. */
+  async rollCall(): Promise<RollCallResponse> {
+    const response = await this.#request(encodeRequest('pruningState', {}), ['cluster:read']);
+    const state = operations.pruningState.response.safeParse(await this.#bodyOf(response)).data;
+    // The header is rounded down to seconds. Equal clocks must not look as if the peer's were behind.
+    const wallMs = Date.parse(String(response.headers['date'])) + 999 || undefined;
+    if (response.status === 404) return { wallMs, state: 'earlier-release' };
+    return { wallMs, state: state ?? 'refused' };
+  }
+
+  /** Returns the segments of a log from the one with entry `from` on, until they reach `batchBytes`. */
+  async segmentsFrom(origin: string, from: number): Promise<Uint8Array[]> {
+    const request = { since: new Map([[origin, from]]), origins: [origin], limitBytes: batchBytes };
+    return (await Array.fromAsync(this.segments(request))).flat();
   }
 
   async holdings(origin: string, from: number): Promise<Holdings> {

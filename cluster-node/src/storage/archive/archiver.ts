@@ -13,6 +13,7 @@ import { unlessDamaged } from '../store/damage.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { segmentAt, treeOf } from '../store/stored-log.ts';
 import { allOf } from './all-of.ts';
+import type { ErasedEverywhere } from './erasable-bodies.ts';
 import { ObjectEraser } from './object-eraser.ts';
 import { ObjectRepairer } from './object-repairer.ts';
 import { ObjectUpdater, type ObjectUpdaterParts } from './object-updater.ts';
@@ -41,6 +42,7 @@ export interface ArchiverParts extends ObjectUpdaterParts {
   readonly clock: Clock;
   /** The copies that other nodes have of a segment. */
   readonly copies: CopySource;
+  readonly erasedEverywhere: ErasedEverywhere;
 }
 
 /** Time between passes in milliseconds. One that finds nothing to do takes a tenth of a millisecond. */
@@ -73,7 +75,7 @@ const batchBlocks = 16;
 /** Bytes of segments to verify before other work of the node continues: a millisecond. */
 const sliceBytes = 512 * 1024;
 
-const storing = { stores: true, erases: false };
+const storing = { stores: true, erases: new Set<number>() };
 
 /** Bodies that can be removed, by segment. */
 interface Removable {
@@ -89,7 +91,7 @@ interface Removable {
  *   stored once.
  * - It removes old bodies from the disk, after they were read back from the archive and verified. If the archive lacks
  *   any of them, this node stores them first, also those of other nodes' logs.
- * - It erases from the archive what was erased on this node. So every node cleans up what it has stored.
+ * - It erases from the archive what was erased on request, or has expired on every member.
  * - It repairs broken objects, and removes what interrupted writes have left.
  */
 export class Archiver implements Stoppable {
@@ -123,7 +125,7 @@ export class Archiver implements Stoppable {
     const offsetMs = Number.parseInt(parts.ownOrigin.slice(0, 8), 16) % maxOffsetMs;
     this.#eraser = new ObjectEraser({ ...parts, updater, offsetMs });
     const data = parts.store.flushed;
-    this.#repairer = new ObjectRepairer({ ...parts, data, updater, inTurn: (work) => this.#inTurn(work) });
+    this.#repairer = new ObjectRepairer({ ...parts, updater, inTurn: (work) => this.#inTurn(work) });
     this.#task = new BackgroundTask({
       name: this.name,
       everyMs: pauseMs,

@@ -27,6 +27,7 @@ export async function archivingNode(settings: Settings) {
     store: log,
     broken,
     async *copies() {},
+    erasedEverywhere: async (_, seqs) => new Set(seqs),
     usedBytes: () => 1e12,
     ownOrigin: own.id,
     options: { maxDiskBytes: 1 },

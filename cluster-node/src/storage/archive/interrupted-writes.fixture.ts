@@ -4,7 +4,6 @@ import { describe, test } from 'node:test';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { type Fault, faultKinds, type Relay, randomFault } from '@grapevine/test/fixtures/relay.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { nodeTreeHash as hash } from '../../replication/crypto/node-tree-hash.ts';
 import { objectsOf } from '../store/archive-blocks.ts';
 import type { Archive } from './archive.ts';
 import { ArchiveReader } from './archive-reader.ts';
@@ -42,7 +41,7 @@ export async function nodeWithOneBlock({ relay, archive, contents }: Engine) {
         return true;
       }),
     erase: () => erase(erased),
-    removeOrphans: () => removeOrphans({ archive, data: log.flushed, hash, clock }, new AbortController().signal),
+    removeOrphans: () => removeOrphans({ ...parts, data: log.flushed }, new AbortController().signal),
     async read() {
       const { items } = log.views.page({ topic: 'news', limit: 1_000, direction: 'forward' });
       const reader = new ArchiveReader({ ...parts, data: log.flushed });

@@ -12,6 +12,7 @@ import {
 import { blockName, largeNameAt, objectNamed, sharedNameAt } from '../store/archive-blocks.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { allOf } from './all-of.ts';
+import { type ErasedEverywhere, erasableBodies } from './erasable-bodies.ts';
 import type { ObjectUpdater } from './object-updater.ts';
 
 /** Time between two passes over the urgent notes, in milliseconds. Erasures that follow each other share a write. */
@@ -32,6 +33,7 @@ const maxUpdates = 4;
 export interface ObjectEraserParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly updater: ObjectUpdater;
+  readonly erasedEverywhere: ErasedEverywhere;
   readonly clock: Clock;
   /** Added to the time before the first pass over expired messages, so that nodes do not race for the same objects. */
   readonly offsetMs: number;
@@ -51,9 +53,17 @@ interface Pass {
 /** Notes, and the names of the objects that have to be cleaned before each can be forgotten. */
 type Work<Note> = Map<Note, readonly string[] | 'damaged'>;
 
+/** How notes of one kind end. */
+interface Ending<Note> {
+  /** `spared`: the erased entries whose bodies have stayed in one of the note's objects. */
+  readonly isDone: (note: Note, spared: ReadonlySet<number>) => boolean;
+  readonly forget: (done: Note[]) => Promise<void>;
+}
+
 /**
  * Erases from the archive what was erased on this node. Requested erasures take seconds. A block with expired messages
- * waits until no more of them expire, so that it is rewritten once and not for each message.
+ * waits until no more of them expire, so that it is rewritten once and not for each message. Its note stays until every
+ * member has let them expire.
  */
 export class ObjectEraser {
   readonly #parts: ObjectEraserParts;
@@ -82,7 +92,10 @@ export class ObjectEraser {
       [sharedNameAt(data, origin, seq), mayBeLarge ? largeNameAt(data, origin, seq) : undefined].filter(isName);
     return this.#turn(this.#urgent, async (pass) => {
       const { work } = take(pass, urgentNotes(data, pass.after), (note) => updater.local(() => namesOf(note)));
-      await this.#clean(pass, work, (done) => store.maintain((batch) => forgetUrgent(batch, done)));
+      await this.#clean(pass, work, {
+        isDone: ({ seq }, spared) => !spared.has(seq),
+        forget: (done) => store.maintain((batch) => forgetUrgent(batch, done)),
+      });
     });
   }
 
@@ -96,7 +109,10 @@ export class ObjectEraser {
       const { taken, work } = take(pass, expiryNotes(data, pass.after), namesOf);
       // Before the segments are read: a message that expires from now on keeps its note.
       if (taken.length > 0) await store.maintain((batch) => markLookedAt(batch, taken));
-      await this.#clean(pass, work, (done) => store.maintain((batch) => forgetExpiry(batch, done)));
+      await this.#clean(pass, work, {
+        isDone: (_, spared) => spared.size === 0,
+        forget: (done) => store.maintain((batch) => forgetExpiry(batch, done)),
+      });
     });
   }
 
@@ -120,28 +136,37 @@ export class ObjectEraser {
   }
 
   /** Erases from the objects, and forgets the notes whose objects are clean or noted as broken. */
-  async #clean<Note>(pass: Pass, work: Work<Note>, forget: (done: Note[]) => Promise<void>): Promise<void> {
+  async #clean<Note>(pass: Pass, work: Work<Note>, { isDone, forget }: Ending<Note>): Promise<void> {
     const waiting = new Set(namesIn(work)).values();
-    const cleaned = new Set<string>();
+    const cleaned = new Map<string, ReadonlySet<number> | undefined>();
     const cleanNext = async (): Promise<void> => {
-      for (const name of waiting) if (await this.#cleanObject(name)) cleaned.add(name);
+      for (const name of waiting) cleaned.set(name, await this.#cleanObject(name));
+    };
+    const isCleanFor = (note: Note, name: string): boolean => {
+      const spared = cleaned.get(name);
+      return spared !== undefined && isDone(note, spared);
     };
     try {
       await allOf(Array.from({ length: maxUpdates }, cleanNext));
     } finally {
-      const done = [...work].filter(([, names]) => names !== 'damaged' && names.every((name) => cleaned.has(name)));
+      const done = [...work].filter(([note, names]) => names !== 'damaged' && names.every((n) => isCleanFor(note, n)));
       if (done.length < work.size) pass.hasLeftWork = true;
       if (done.length > 0) await forget(done.map(([note]) => note));
     }
   }
 
-  /** Returns false if the node cannot tell what is erased, because some of its own segments are damaged. */
-  async #cleanObject(name: string): Promise<boolean> {
-    const { store, updater } = this.#parts;
+  /**
+   * Returns the erased entries whose bodies had to stay. Returns undefined if the node cannot tell what is erased,
+   * because some of its own segments are damaged.
+   */
+  async #cleanObject(name: string): Promise<ReadonlySet<number> | undefined> {
+    const { store, updater, erasedEverywhere } = this.#parts;
     const object = updater.local(() => objectNamed(store.flushed, name));
-    if (object === 'damaged') return false;
-    if (object !== undefined) await updater.erase(object);
-    return object?.isIncomplete !== true;
+    if (object === 'damaged') return undefined;
+    if (object === undefined) return new Set();
+    const { erases, spared } = await erasableBodies(store.flushed, erasedEverywhere, object);
+    if (erases.size > 0) await updater.erase(object, erases);
+    return object.isIncomplete ? undefined : spared;
   }
 }
 

@@ -3,9 +3,11 @@ import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Logger } from 'pino';
 import { decodeSegment, type Segment } from '../../replication/wire/segment.ts';
 import type { CopySource } from '../../replication/wire/segment-copies.ts';
+import { noteSpared } from '../notes/archived-remains.ts';
 import { objectNamed } from '../store/archive-blocks.ts';
-import type { KeyValueReader } from '../store/key-value.ts';
+import type { LogStore } from '../store/log-store.ts';
 import type { BrokenObjects } from './broken-objects.ts';
+import { type ErasedEverywhere, erasableBodies } from './erasable-bodies.ts';
 import type { ObjectUpdater } from './object-updater.ts';
 import { hasKind, type Segments, withBodies } from './objects.ts';
 
@@ -13,7 +15,8 @@ import { hasKind, type Segments, withBodies } from './objects.ts';
 const passObjects = 16;
 
 export interface ObjectRepairerParts {
-  readonly data: KeyValueReader;
+  readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
+  readonly erasedEverywhere: ErasedEverywhere;
   readonly broken: BrokenObjects;
   readonly updater: ObjectUpdater;
   /** The copies that other nodes have of a segment. */
@@ -75,16 +78,19 @@ export class ObjectRepairer {
 
   /** Returns the segments whose bodies are still lacking. */
   async #update(name: string, copies: Segments): Promise<readonly Segment[]> {
-    const { data, broken, updater, hash, logger } = this.#parts;
-    const object = updater.local(() => objectNamed(data, name));
+    const { store, broken, updater, erasedEverywhere, hash, logger } = this.#parts;
+    const object = updater.local(() => objectNamed(store.flushed, name));
     if (object === 'damaged') return [];
     // After a fork, the log may no longer have this object.
     if (object !== undefined) {
+      const { erases, spared } = await erasableBodies(store.flushed, erasedEverywhere, object);
       const segments = object.segments.map((local) => withBodies(local, copies, hash));
-      const { isBroken, lacking } = await updater.update({ ...object, segments }, { stores: true, erases: true });
+      const { isBroken, lacking } = await updater.update({ ...object, segments }, { stores: true, erases });
       if (isBroken || object.isIncomplete) return lacking;
       // Only now, because this removes orphans, which may have had the last copy of a body.
-      if (segments.some((local) => hasKind(local, 'erased')) && (await updater.erase(object)).isBroken) return [];
+      if (erases.size > 0 && (await updater.erase(object, erases)).isBroken) return [];
+      // The notes of a broken object were forgotten.
+      if (spared.size > 0) await store.maintain((batch) => noteSpared(batch, object));
     }
     if (await broken.set(name, false)) logger.info({ object: name }, 'a broken object of the archive is whole again');
     return [];

@@ -35,13 +35,13 @@ export class ObjectUpdater {
     return this.#noting(object, () => updateObject(archive, object, goal, hash));
   }
 
-  /** Removes what this node has erased from an object, from its orphans, and from writes that are on their way. */
-  async erase(object: ArchivedObject): Promise<UpdatedObject> {
+  /** Removes bodies from an object, from its orphans, and from writes that are on their way. */
+  async erase(object: ArchivedObject, erases: Goal['erases']): Promise<UpdatedObject> {
     const { archive, hash, onErased } = this.#parts;
     try {
       return await this.#noting(object, async () => {
         await archive.purge(object.name);
-        return updateObject(archive, object, { stores: false, erases: true }, hash);
+        return updateObject(archive, object, { stores: false, erases }, hash);
       });
     } finally {
       onErased();

@@ -22,8 +22,11 @@ export interface DecodedObject {
 export interface Goal {
   /** Whether the object must have all bodies that this node has. */
   readonly stores: boolean;
-  /** Whether the object must have no body that this node has erased. */
-  readonly erases: boolean;
+  /**
+   * The erased entries whose bodies must leave the object. Those of all others stay, because another member may need
+   * them.
+   */
+  readonly erases: ReadonlySet<number>;
 }
 
 export interface UpdatedObject {
@@ -70,13 +73,34 @@ export function recordIn(
 
 /** Returns a segment with those of its archived bodies that `copies` has with the correct hash. */
 export function withBodies(local: Segment, copies: Segments, hash: TreeHash): Segment {
-  if (!hasKind(local, 'archived')) return local;
-  const records = local.records.map((record, i) =>
-    record.kind === 'archived'
-      ? (recordIn(copies, local, local.firstSeq + i, record.leafHash, hash) ?? record)
-      : record,
+  return completed(local, copies, hash, ({ kind }) => kind === 'archived');
+}
+
+/** Like `withBodies`, but also with the bodies of erased entries, except for those in `erases`. */
+export function withSpared(local: Segment, copies: Segments, hash: TreeHash, erases: Goal['erases']): Segment {
+  return completed(local, copies, hash, ({ kind }, seq) => kind === 'archived' || !erases.has(seq));
+}
+
+/** The entries of some segments that this node has erased, ascending. */
+export function erasedIn(segments: readonly Segment[]): number[] {
+  return segments.flatMap(({ firstSeq, records }) =>
+    records.flatMap(({ kind }, i) => (kind === 'erased' ? firstSeq + i : [])),
   );
-  return { ...local, records, bytes: encodeStoredSegment({ ...local, records }) };
+}
+
+function completed(
+  local: Segment,
+  copies: Segments,
+  hash: TreeHash,
+  isWanted: (record: SegmentRecord, seq: number) => boolean,
+): Segment {
+  const records = local.records.map((record, i) => {
+    const seq = local.firstSeq + i;
+    if (record.kind === 'entry' || !isWanted(record, seq)) return record;
+    return recordIn(copies, local, seq, record.leafHash, hash) ?? record;
+  });
+  const isSame = records.every((record, i) => record === local.records[i]);
+  return isSame ? local : { ...local, records, bytes: encodeStoredSegment({ ...local, records }) };
 }
 
 export function hasKind({ records }: Segment, kind: SegmentRecord['kind']): boolean {
@@ -125,12 +149,15 @@ interface Plan extends Omit<UpdatedObject, 'written'> {
 
 function plan(object: ArchivedObject, decoded: DecodedObject, goal: Goal, hash: TreeHash): Plan {
   const { segments: stored } = decoded;
-  const known = object.segments.map((local) => withBodies(local, stored, hash));
+  const known = object.segments.map((local) => withSpared(local, stored, hash, goal.erases));
   const lacking = known.filter((segment) => hasKind(segment, 'archived'));
-  const isDamaged = decoded.isDamaged || lacking.some((segment) => hasBodyOf(stored, segment, 'archived'));
+  const isMissing = (record: SegmentRecord, seq: number): boolean =>
+    record.kind === 'archived' || (record.kind === 'erased' && !goal.erases.has(seq));
+  const isDamaged = decoded.isDamaged || known.some((segment) => hasBodyOf(stored, segment, isMissing));
+  const mayLoseBodies =
+    lacking.length > 0 || object.isIncomplete || erasedIn(known).some((seq) => !goal.erases.has(seq));
   // The damaged bytes may be all that is left of a body, or the damage may be in this response only.
-  if (isDamaged && (lacking.length > 0 || object.isIncomplete))
-    return { stored, lacking, isBroken: true, next: undefined };
+  if (isDamaged && mayLoseBodies) return { stored, lacking, isBroken: true, next: undefined };
   const state = { stored, lacking, isBroken: lacking.length > 0 };
   const byStart = new Map(known.map((segment) => [segment.firstSeq, segment]));
   if (isDamaged || (goal.stores && !hasAll(stored, object.segments))) {
@@ -139,7 +166,8 @@ function plan(object: ArchivedObject, decoded: DecodedObject, goal: Goal, hash: 
       : [];
     return { ...state, next: [...known.map(withoutLacking), ...inQuarantine].sort((a, b) => a.firstSeq - b.firstSeq) };
   }
-  if (!goal.erases || !known.some((local) => hasBodyOf(stored, local, 'erased'))) return { ...state, next: undefined };
+  if (!known.some((local) => hasBodyOf(stored, local, ({ kind }) => kind === 'erased')))
+    return { ...state, next: undefined };
   // Adds no bodies: another node may have erased one whose erasure has not reached this node yet.
   return { ...state, next: Array.from(stored.values(), (copy) => withoutErased(copy, byStart.get(copy.firstSeq))) };
 }
@@ -177,10 +205,10 @@ function isSame(a: Uint8Array, b: Uint8Array): boolean {
   return Buffer.compare(a, b) === 0;
 }
 
-/** Whether an object has a body, correct or not, in a place where `local` has a record of this kind. */
-function hasBodyOf(stored: Segments, local: Segment, kind: SegmentRecord['kind']): boolean {
+/** Whether an object has a body, correct or not, in a place where `local` has such a record. */
+function hasBodyOf(stored: Segments, local: Segment, isSuch: (record: SegmentRecord, seq: number) => boolean): boolean {
   const copy = stored.get(local.firstSeq);
-  return local.records.some((record, i) => record.kind === kind && copy?.records[i]?.kind === 'entry');
+  return local.records.some((record, i) => isSuch(record, local.firstSeq + i) && copy?.records[i]?.kind === 'entry');
 }
 
 function withoutLacking(segment: Segment): Omit<Segment, 'bytes'> {

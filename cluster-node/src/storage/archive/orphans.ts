@@ -9,7 +9,8 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { type ArchivedObject, blockStart, objectsOf } from '../store/archive-blocks.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import type { Archive, Orphan } from './archive.ts';
-import { decodeObject, type Segments, updateObject, withBodies } from './objects.ts';
+import { type ErasedEverywhere, erasableBodies } from './erasable-bodies.ts';
+import { decodeObject, type Segments, updateObject, withSpared } from './objects.ts';
 
 /**
  * Age at which an incomplete orphan is removed, in milliseconds. Far more than a write takes and than clocks differ.
@@ -21,6 +22,7 @@ export interface OrphanParts {
   readonly data: KeyValueReader;
   readonly hash: TreeHash;
   readonly clock: Clock;
+  readonly erasedEverywhere: ErasedEverywhere;
 }
 
 /**
@@ -37,7 +39,8 @@ export async function removeOrphans(parts: OrphanParts, stop: AbortSignal): Prom
   if (failures.length > 0) throw failures[0];
 }
 
-async function removeOrphan({ archive, data, hash, clock }: OrphanParts, orphan: Orphan): Promise<void> {
+async function removeOrphan(parts: OrphanParts, orphan: Orphan): Promise<void> {
+  const { archive, data, hash, clock, erasedEverywhere } = parts;
   const { segments: found, isDamaged } = decodeObject(orphan);
   if (isDamaged || found.size === 0) {
     if (clock.wallMs() - orphan.writtenMs > abandonedMs) await orphan.remove(undefined);
@@ -45,12 +48,15 @@ async function removeOrphan({ archive, data, hash, clock }: OrphanParts, orphan:
   }
   const object = objectWith(data, found);
   if (object === undefined) return;
-  const segments = object.segments.map((local) => withBodies(local, found, hash));
-  const { isBroken } = await updateObject(archive, { ...object, segments }, { stores: true, erases: false }, hash);
+  const { erases } = await erasableBodies(data, erasedEverywhere, object);
+  const segments = object.segments.map((local) => withSpared(local, found, hash, erases));
+  const { isBroken } = await updateObject(archive, { ...object, segments }, { stores: true, erases }, hash);
   // Another orphan of a broken object may have the bodies that it lacks.
   if (!isBroken) await archive.purge(object.name);
   // Messages may have been erased while their bodies were on the way.
-  await updateObject(archive, objectWith(data, found) ?? object, { stores: false, erases: true }, hash);
+  const now = objectWith(data, found) ?? object;
+  const erasable = await erasableBodies(data, erasedEverywhere, now);
+  await updateObject(archive, now, { stores: false, erases: erasable.erases }, hash);
   if (!isBroken) await orphan.remove(object.name);
 }
 

@@ -3,14 +3,14 @@
  *
  * ```
  * "archive used"                                 marks the data of nodes that have an archive; others need no notes
- * "archive without " · origin 16 · seq u48       an urgent erasure; empty if the message may have an object of its own
+ * "archive without " · origin 16 · seq u48    →  an urgent erasure: see `urgentKinds`
  * "archive expired " · origin 16 · start u48  →  looks u8 · isQuiet u8: a block in which messages were erased
  * ```
  */
-import { toHex } from '@grapevine/shared/encoding/bytes.ts';
+import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
-import { blockEntries, blockStart, isLarge } from '../store/archive-blocks.ts';
+import { type ArchivedObject, blockEntries, blockStart, isLarge, isOfLargeMessage } from '../store/archive-blocks.ts';
 import type { Batch } from '../store/batch.ts';
 import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
 import { afterPrefix, metaKey, seqKey, seqOfKey, successor } from '../store/keys.ts';
@@ -21,6 +21,9 @@ const expiryPrefix = metaKey('archive expired ');
 /** The mark and all notes. */
 export const archiveNotes: KeyRange = { from: metaKey('archive '), to: afterPrefix(metaKey('archive ')) };
 
+/** The values of urgent notes. `large`: the message may have an object of its own. */
+const urgentKinds = { large: new Uint8Array(0), requested: Uint8Array.of(0), both: Uint8Array.of(1) };
+
 export interface NotePlace {
   readonly origin: string;
   readonly seq: number;
@@ -29,6 +32,8 @@ export interface NotePlace {
 export interface UrgentNote extends NotePlace {
   /** Whether the message may have an object of its own. Once it is erased, its length is not known any more. */
   readonly mayBeLarge: boolean;
+  /** Whether its erasure was requested. Otherwise it may only have expired. */
+  readonly isRequested: boolean;
 }
 
 /** `seq` is the start of the block. */
@@ -46,22 +51,25 @@ export function useArchive(batch: Batch): void {
 
 /** Notes that a message is being erased from `segment`, for whatever reason. */
 export function noteArchived(batch: Batch, segment: Segment): void {
-  if (!usesArchive(batch)) return;
-  const { origin, firstSeq: seq } = segment;
-  // A large message shares its object with no other, so waiting would save no request.
-  if (isLarge(segment)) {
-    batch.put('meta', keyOf(urgentPrefix, { origin, seq }), new Uint8Array(0));
-    return;
-  }
-  const key = keyOf(expiryPrefix, { origin, seq: blockStart(seq) });
-  const [looks = 0, isQuiet] = batch.get('meta', key) ?? [];
-  if (isQuiet !== 0) batch.put('meta', key, Uint8Array.of(looks, 0));
+  if (usesArchive(batch)) noteErased(batch, { origin: segment.origin, seq: segment.firstSeq }, isLarge(segment));
+}
+
+/** Notes an object that still has bodies which this node has erased. */
+export function noteSpared(batch: Batch, object: ArchivedObject): void {
+  const [first] = object.segments;
+  if (first !== undefined) noteErased(batch, { origin: first.origin, seq: first.firstSeq }, isOfLargeMessage(object));
 }
 
 /** Notes that the erasure of a message was requested, also of one that has expired before. */
 export function noteUrgent(batch: Batch, place: NotePlace): void {
-  const key = keyOf(urgentPrefix, place);
-  if (usesArchive(batch) && batch.get('meta', key) === undefined) batch.put('meta', key, Uint8Array.of(0));
+  if (!usesArchive(batch)) return;
+  const kind = urgentAt(batch, place)?.mayBeLarge ? 'both' : 'requested';
+  batch.put('meta', keyOf(urgentPrefix, place), urgentKinds[kind]);
+}
+
+/** Whether the archive may still have a message whose erasure was requested. */
+export function isRequested(reader: KeyValueReader, place: NotePlace): boolean {
+  return urgentAt(reader, place)?.isRequested === true;
 }
 
 /** Whether an erased entry of `segment` has only expired, and its block waits for the next pass. */
@@ -71,7 +79,7 @@ export function waitsForExpiryPass(reader: KeyValueReader, { origin, firstSeq }:
 }
 
 export function* urgentNotes(reader: KeyValueReader, after: NotePlace | undefined): Generator<UrgentNote> {
-  for (const [place, value] of notes(reader, urgentPrefix, after)) yield { ...place, mayBeLarge: value.length === 0 };
+  for (const [place, value] of notes(reader, urgentPrefix, after)) yield decodeUrgent(place, value);
 }
 
 export function* expiryNotes(reader: KeyValueReader, after: NotePlace | undefined): Generator<ExpiryNote> {
@@ -87,13 +95,15 @@ export function markLookedAt(batch: Batch, blocks: readonly ExpiryNote[]): void 
 }
 
 /**
- * Deletes the urgent notes in `done`. A note stays if its message has turned out to be large since the note was read,
- * because the message's own object has not been removed then.
+ * Deletes the urgent notes in `done`. A note stays if it has changed since it was read. For example, its message has
+ * turned out to be large, and the message's own object has not been removed then.
  */
 export function forgetUrgent(batch: Batch, done: readonly UrgentNote[]): void {
   for (const note of done) {
-    const key = keyOf(urgentPrefix, note);
-    if (note.mayBeLarge || batch.get('meta', key)?.length !== 0) batch.delete('meta', key);
+    const now = urgentAt(batch, note);
+    if (now?.mayBeLarge === note.mayBeLarge && now.isRequested === note.isRequested) {
+      batch.delete('meta', keyOf(urgentPrefix, note));
+    }
   }
 }
 
@@ -116,6 +126,26 @@ export function hasNotes(reader: KeyValueReader, { origin, seq }: NotePlace): bo
 
 export function usesArchive(batch: Batch): boolean {
   return batch.get('meta', mark) !== undefined;
+}
+
+function noteErased(batch: Batch, place: NotePlace, hasOwnObject: boolean): void {
+  // A large message shares its object with no other, so waiting would save no request.
+  if (hasOwnObject) {
+    batch.put('meta', keyOf(urgentPrefix, place), urgentKinds[isRequested(batch, place) ? 'both' : 'large']);
+    return;
+  }
+  const key = keyOf(expiryPrefix, { ...place, seq: blockStart(place.seq) });
+  const [looks = 0, isQuiet] = batch.get('meta', key) ?? [];
+  if (isQuiet !== 0) batch.put('meta', key, Uint8Array.of(looks, 0));
+}
+
+function urgentAt(reader: KeyValueReader, place: NotePlace): UrgentNote | undefined {
+  const value = reader.get('meta', keyOf(urgentPrefix, place));
+  return value && decodeUrgent(place, value);
+}
+
+function decodeUrgent({ origin, seq }: NotePlace, value: Uint8Array): UrgentNote {
+  return { origin, seq, mayBeLarge: !equalBytes(value, urgentKinds.requested), isRequested: value.length > 0 };
 }
 
 function* notes(

@@ -14,15 +14,18 @@ import type { Batch } from '../store/batch.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { hasEverPruned } from './kept-since.ts';
 import { decodeNote, encodeNote, noteKey } from './pruning-notes.ts';
+import { noteHoles } from './unchecked-holes.ts';
 
 const missedKey = noteKey('missed');
 const comparingKey = noteKey('comparing');
 
+/** Notes a segment from another node that lacks entries. They may also be messages that it should not have erased. */
 export function noteMissed(batch: Batch, segment: Segment): void {
   noteMissedAt(batch, isGap(segment) ? 0 : hlcMs(segmentFirstHlc(segment)));
+  noteHoles(batch, segment);
 }
 
-/** A repair can bring back messages from a peer that has missed their erasure. */
+/** A comparison passes over damaged entries, so their repair calls for another one. */
 export function noteRepaired(batch: Batch): void {
   if (hasEverPruned(batch)) noteMissedAt(batch, 0);
 }

@@ -1,11 +1,12 @@
 /**
- * What pruning stores in the table `meta`:
+ * What pruning and the comparison with other members store in the table `meta`:
  *
  * ```
  * "pruning on", "pruning block …", "pruning queue …"    see erased-blocks.ts
  * "pruning missed", "pruning comparing"                 see missed-entries.ts
  * "pruning kept since"                                  see kept-since.ts
- * "pruning member …"                                    see pruning/roster.ts
+ * "pruning member …"                                    see members/roster.ts
+ * "pruning holes …"                                     see unchecked-holes.ts
  * "pruning dead"                                        see dead-records.ts
  * ```
  */

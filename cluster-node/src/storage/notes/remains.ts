@@ -12,6 +12,11 @@ const prefix = metaKey('remains ');
 /** Notes an erasure on request, whose text has to leave the node's files and the archive within seconds. */
 export function noteRemains(batch: Batch, origin: string, seq: number): void {
   noteUrgent(batch, { origin, seq });
+  noteOwnRemains(batch, origin, seq);
+}
+
+/** Like `noteRemains`, but without a say over the archive, which other members may need. */
+export function noteOwnRemains(batch: Batch, origin: string, seq: number): void {
   batch.put('meta', Buffer.concat([prefix, seqKey(origin, seq)]), new Uint8Array(0));
 }
 

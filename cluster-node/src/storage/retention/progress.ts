@@ -13,6 +13,7 @@
  */
 import { ByteReader, ByteWriter, equalBytes, fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
+import { uncheckAllHoles } from '../notes/unchecked-holes.ts';
 import type { Batch } from '../store/batch.ts';
 import { readStored, unlessDamaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
@@ -23,10 +24,19 @@ const rulesKey = Uint8Array.of(0);
 const cutPrefix = Uint8Array.of(2);
 const postponedPrefix = Uint8Array.of(3);
 
-/** Deletes all progress unless it belongs to the rules with this digest. */
+/** Whether this node has last erased by other rules than those with this digest. */
+export function hadOtherRules(reader: KeyValueReader, rules: Uint8Array): boolean {
+  const stored = reader.get('retention', rulesKey);
+  return stored !== undefined && !equalBytes(stored.subarray(0, rules.length), rules);
+}
+
+/**
+ * Deletes all progress unless it belongs to the rules with this digest. The earlier rules may have erased messages that
+ * these keep.
+ */
 export function resumeProgress(batch: Batch, rules: Uint8Array, nowMs: number): void {
-  const stored = batch.get('retention', rulesKey);
-  if (stored !== undefined && equalBytes(stored.subarray(0, rules.length), rules)) return;
+  if (hadOtherRules(batch, rules)) uncheckAllHoles(batch);
+  else if (batch.get('retention', rulesKey) !== undefined) return;
   for (const [key] of [...batch.range('retention', everything)]) batch.delete('retention', key);
   batch.put('retention', rulesKey, Uint8Array.of(...rules, ...encodeNumber(nowMs)));
 }

@@ -91,6 +91,11 @@ export function isLarge(segment: Segment): boolean {
   return segment.records.length === 1 && entryLength(segment, segment.firstSeq) > maxSharedRecordBytes;
 }
 
+/** Whether it is the object of one large message, also if this node has erased that. */
+export function isOfLargeMessage({ name, segments: [first] }: ArchivedObject): boolean {
+  return first !== undefined && name === largeName(first);
+}
+
 function isIncomplete(reader: KeyValueReader, start: number, segments: readonly Segment[]): boolean {
   return segments.some(({ origin, firstSeq }, i) => {
     if (i > 0) return firstSeq !== segments[i - 1]?.head.size;

@@ -62,16 +62,28 @@ function showEntry(batch: Batch, indexes: Indexes, entry: LocalEntry, ordinal: n
 }
 
 /**
+ * Updates the views for a stored segment whose entries, or some of them, have come back from a peer. It must be in the
+ * log of the origin with this `ordinal`.
+ */
+export function projectReturned(
+  batch: Batch,
+  indexes: Indexes,
+  returned: Pick<CheckedSegment, 'segment' | 'entries'>,
+  ordinal: number,
+): void {
+  indexes.reserve(batch, returned.entries.length);
+  showReturned(batch, returned);
+  const entries = returned.entries.filter((entry) => entry !== undefined);
+  // After a restart, the indexes read only entries newer than their last flush. These entries may be older.
+  if (settleDuplicates(batch, indexes, entries, ordinal) > 0) indexes.flush(batch);
+}
+
+/**
  * Checks again which messages own the idempotency keys of `entries`, after these could not be read for a while. Shows
  * and hides messages accordingly. The entries must be in the log of the origin with this `ordinal`. Returns how many
  * keys had to be added to the index.
  */
-export function settleDuplicates(
-  batch: Batch,
-  indexes: Indexes,
-  entries: Iterable<LocalEntry>,
-  ordinal: number,
-): number {
+function settleDuplicates(batch: Batch, indexes: Indexes, entries: Iterable<LocalEntry>, ordinal: number): number {
   let added = 0;
   for (const { author, idempotencyKey, seq } of entries) {
     if (idempotencyKey === undefined) continue;

@@ -1,4 +1,4 @@
-/** What nodes ask each other before they prune, and after they have missed entries that are pruned. */
+/** What nodes ask each other before they destroy anything, and when they compare their messages. */
 import { z } from 'zod';
 
 const seq = z
@@ -15,8 +15,18 @@ export const pruningStateSchema = z.object({
   isReconciled: z.boolean(),
   /** The node still has every erasure and every end of a key that was written after this time. */
   keptSinceMs: z.int().min(0),
+  /** The other members that it has not forgotten. Release 0.4.0 does not name them. */
+  members: z.array(z.string()).default([]),
 });
 export type PruningState = z.infer<typeof pruningStateSchema>;
+
+/** What a node learns when it asks a member for its state. */
+export interface RollCallResponse {
+  /** The time of the member's wall clock; undefined if it has not told it. */
+  readonly wallMs: number | undefined;
+  /** A member of a release before 0.4.0 has no state. One whose clock is far from the node's refuses to tell it. */
+  readonly state: PruningState | 'earlier-release' | 'refused';
+}
 
 /** Which entries of a log a node has not erased, from a requested entry on. */
 export const holdingsSchema = z.object({
@@ -25,5 +35,7 @@ export const holdingsSchema = z.object({
   /** The first entry that this response does not describe. The requested one if the node's log does not have it. */
   endSeq: seq,
   held: z.array(seq),
+  /** Entries that the node may lack by mistake, if it lacks them. Release 0.4.0 does not check that. */
+  unchecked: z.object({ firstSeq: seq, endSeq: seq }).optional(),
 });
 export type Holdings = z.infer<typeof holdingsSchema>;

@@ -10,6 +10,8 @@ import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import { requireSegment } from '../../integrity/forks/cut-log.ts';
 import { joinGaps, treeBeforeGap } from '../../replication/wire/gap.ts';
 import { type Gap, isAllErased, isGap, type Segment } from '../../replication/wire/segment.ts';
+import type { RollCall } from '../members/roll-call.ts';
+import { verdictOnMessage } from '../members/verdicts.ts';
 import { sizeOf } from '../store/head-record.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import type { LogStore } from '../store/log-store.ts';
@@ -19,12 +21,13 @@ import type { LogChecks } from '../store/stored-log.ts';
 import { entriesLeftIn, segmentAt, treeOf } from '../store/stored-log.ts';
 import { pruneSegments } from '../views/stored-gaps.ts';
 import type { Leftovers } from './leftovers.ts';
-import { RollCall, type RollCallParts } from './roll-call.ts';
+import type { Tally } from './tally.ts';
 
-export interface OvertakenParts extends RollCallParts {
+export interface OvertakenParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly checks: LogChecks;
   readonly leftovers: Leftovers;
+  readonly members: { newRollCall(): Pick<RollCall, 'poll'> };
 }
 
 /** Bytes of segments that one transaction removes. Commits wait a few milliseconds meanwhile. */
@@ -32,43 +35,32 @@ const stepBytes = 128 * 1024;
 
 /**
  * Prunes the end of a log, from the start of a peer's verified gap on. Does nothing while any member can continue the
- * log. Throws `UNAVAILABLE` if that would remove a message which only members with other rules have erased, or if the
- * gap is of another branch.
+ * log. Stops at messages that this node keeps, unless a majority has pruned them, and adds them to `tally`. Throws
+ * `UNAVAILABLE` if the gap is of another branch.
  */
-export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, stop: AbortSignal): Promise<void> {
-  const { store, checks, leftovers } = parts;
+export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, tally: Tally, stop: AbortSignal) {
+  const { store, checks, leftovers, members } = parts;
   const { origin } = gap;
   const size = sizeOf(store.flushed, origin);
-  const reports = await reportsOn(parts, origin, size);
-  const from = Math.max(gap.firstSeq, ...reports.map(({ prunedFrom }) => prunedFrom));
-  if (reports.length === 0 || from >= size) return;
+  const poll = await members.newRollCall().poll(origin, size);
+  const from = Math.max(gap.firstSeq, poll.prunedFrom ?? size);
+  if (from >= size) return;
   requireSameBranch(parts, gap);
-  const isWitnessed = reports.some(({ hasSameRules }) => hasSameRules);
+  // A member's vote on the entry after the log's end holds for its whole gap. None can be current: this node cannot
+  // receive their entries yet.
+  const votes = poll.votesOn(size).map((vote) => ({ ...vote, isCurrent: true }));
   while (!stop.aborted && sizeOf(store.flushed, origin) === size) {
     const segments = lastSegments(store.flushed, { origin, firstSeq: from, endSeq: size });
     if (segments.length <= 1 && segments.every(isGap)) return;
     const left = segments.map((segment) => ({ origin, seqs: entriesLeftIn(segment).map(({ seq }) => seq) }));
-    if (!isWitnessed && left.some((leftover) => leftovers.keptAmong(leftover).length > 0)) {
-      throw stuck(origin, 'nodes with other rules have pruned messages that this one keeps. Give all the same rules');
-    }
+    const kept = left.flatMap((leftover) => leftovers.keptAmong(leftover));
+    if (kept.length > 0 && verdictOnMessage(votes) !== 'give-up') return tally.addMessages(votes, kept.length);
     await leftovers.remove(left);
     await store.maintain((batch) => {
       const erased = lastSegments(batch, { origin, firstSeq: segments[0]?.firstSeq ?? from, endSeq: size });
       if (erased.length > 0 && erased.every(isAllErased)) pruneSegments(batch, checks, erased);
     });
   }
-}
-
-/** Asks each member whose copy of the log is longer than `size` where its pruned part begins. */
-async function reportsOn(parts: OvertakenParts, origin: string, size: number) {
-  const reports: { readonly prunedFrom: number; readonly hasSameRules: boolean }[] = [];
-  for (const { name, response } of await new RollCall(parts).take()) {
-    if (response === 'unreachable' || response === 'earlier-release') continue;
-    const holdings = await parts.peerNamed(name)?.holdings(origin, size);
-    if (holdings === undefined || holdings.endSeq <= size) continue;
-    reports.push({ prunedFrom: holdings.prunedFrom, hasSameRules: response === 'same-rules' });
-  }
-  return reports;
 }
 
 /**
@@ -83,7 +75,8 @@ function requireSameBranch({ store, checks: { hash } }: OvertakenParts, gap: Gap
     ? own.head.size >= gap.head.size || joinGaps(hash, own, gap) !== undefined
     : (isDamaged || own?.firstSeq === gap.firstSeq) && equalBytes(rootBefore(), treeBeforeGap(hash, gap).root());
   if (isSame) return;
-  throw stuck(gap.origin, 'it forked before a part that is pruned. Start this node with an empty data folder');
+  const found = `The log of origin ${gap.origin} cannot continue: it forked before a part that is pruned.`;
+  throw new GrapevineError('UNAVAILABLE', `${found} Start this node with an empty data folder.`);
 }
 
 /**
@@ -100,8 +93,4 @@ function lastSegments(reader: KeyValueReader, { origin, firstSeq, endSeq }: Stre
     bytes += segment.bytes.length;
   }
   return segments.reverse();
-}
-
-function stuck(origin: string, reason: string): GrapevineError {
-  return new GrapevineError('UNAVAILABLE', `The log of origin ${origin} cannot continue: ${reason}.`);
 }

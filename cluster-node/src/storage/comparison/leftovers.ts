@@ -3,7 +3,7 @@ import { erasuresTopic, queuesTopic, resultsTopic } from '@grapevine/shared/log/
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { isAllErased, type Segment } from '../../replication/wire/segment.ts';
-import { noteRemains } from '../notes/remains.ts';
+import { noteOwnRemains } from '../notes/remains.ts';
 import { hasExpired } from '../retention/by-age.ts';
 import type { RetentionRules } from '../retention/rules.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
@@ -20,7 +20,7 @@ export interface LeftoverParts {
   readonly rules: RetentionRules;
   readonly checks: LogChecks;
   readonly clock: Pick<Clock, 'wallMs'>;
-  /** Saves messages outside the store. Resolves once they are on disk. */
+  /** Saves messages outside the store if there is room. Resolves once they are on disk. */
   readonly setAside: (messages: readonly CompleteEntry[]) => Promise<void>;
 }
 
@@ -34,9 +34,9 @@ export interface Leftover {
 const passingTopics = new Set([queuesTopic, resultsTopic, erasuresTopic]);
 
 /**
- * Removes *leftovers*: entries that this node still has, although the other members have erased them. This node can no
- * longer learn why, for example because the record of the erasure is pruned. Leftovers that its own rules would keep
- * are first saved outside the store, so nothing is destroyed if the other members are wrong.
+ * Removes *leftovers*: entries that this node still has, although a majority has erased them. This node can no longer
+ * learn why, for example because the record of the erasure is pruned. Leftovers that no rule can have removed are first
+ * saved outside the store, in case the majority is wrong.
  */
 export class Leftovers {
   readonly #parts: LeftoverParts;
@@ -48,7 +48,7 @@ export class Leftovers {
   /** Whether this node is going to erase the entry anyway, whatever else it receives. */
   isPassing(entry: LocalEntry, segment: Segment): boolean {
     const { rules, clock } = this.#parts;
-    const endsKey = entry.key !== undefined && entry.body?.length === 0 && rules.of(entry.topic)?.keep !== undefined;
+    const endsKey = entry.body?.length === 0 && isReplaceable(rules, entry);
     return endsKey || passingTopics.has(entry.topic) || hasExpired(entry, segment, { rules, nowMs: clock.wallMs() });
   }
 
@@ -68,22 +68,31 @@ export class Leftovers {
 
   /** Erases the entries in one transaction. Throws `DataDamage`. */
   async remove(leftovers: readonly Leftover[]): Promise<void> {
-    const { store, checks, erasures, setAside } = this.#parts;
+    const { store, rules, checks, erasures, setAside } = this.#parts;
     const kept = leftovers.flatMap((leftover) => this.keptAmong(leftover));
     // Only entries with bodies are set aside. If a body was in the archive, the other members have removed it there.
-    const complete = kept.filter(isComplete);
-    if (complete.length > 0) await setAside(complete);
+    const unexplained = kept.filter(isComplete).filter(({ entry }) => !mayBeDisplaced(rules, entry));
+    if (unexplained.length > 0) await setAside(unexplained);
     await store.maintain((batch, indexes) => {
       for (const leftover of leftovers) {
         const segment = segmentOf(batch, leftover);
         if (segment !== undefined && !isAllErased(segment))
           eraseEntries(batch, indexes, checks.hash, segment, leftover.seqs);
       }
-      for (const { entry } of kept) noteRemains(batch, entry.origin, entry.seq);
+      for (const { entry } of kept) noteOwnRemains(batch, entry.origin, entry.seq);
     });
     // Wakes the eraser, which wipes the files.
     if (kept.length > 0) erasures.onDue();
   }
+}
+
+/** Whether the rules remove the message once newer ones have arrived. This node may never see those. */
+function mayBeDisplaced(rules: RetentionRules, entry: LocalEntry): boolean {
+  return rules.of(entry.topic)?.maxBytes !== undefined || isReplaceable(rules, entry);
+}
+
+function isReplaceable(rules: RetentionRules, { topic, key }: LocalEntry): boolean {
+  return key !== undefined && rules.replacedAgeOf(topic) !== undefined;
 }
 
 function segmentOf(reader: KeyValueReader, { origin, seqs: [first] }: Leftover): Segment | undefined {

@@ -1,0 +1,45 @@
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { BackgroundTask } from '../background/background-task.ts';
+import type { ClusterNode } from '../node/cluster-node.ts';
+import { httpUrl } from '../replication/membership-report.ts';
+import { PeerClient } from '../replication/peers/peer-client.ts';
+import { Members } from '../storage/members/members.ts';
+import { RetentionRules } from '../storage/retention/rules.ts';
+import type { NodeData } from './open-data.ts';
+import type { NodeNetwork } from './open-network.ts';
+import { runTask, type Startup } from './startup.ts';
+
+/** Time limit for one request to another member, in milliseconds. It reads for some milliseconds to respond. */
+const requestMs = 5_000;
+/** Time between two looks at the members that gossip lists, in milliseconds. Retention runs as often. */
+const everyMs = 1_000;
+
+/** Starts to follow the other members, their clocks and their rules. `stopping` ends all requests to them. */
+export function watchMembers(
+  startup: Startup,
+  { store }: NodeData,
+  { access }: NodeNetwork,
+  { replica }: ClusterNode,
+  stopping: AbortSignal,
+): Members {
+  const { config, logger } = startup;
+  const { pruneAfterSeconds, gossip, retention } = config.node;
+  const members = new Members({
+    rules: new RetentionRules(retention),
+    pruneAfterSeconds,
+    forgetAfterMs: gossip.forgetAfterMs,
+    store: store.log,
+    views: store.views,
+    replica,
+    clock: systemClock,
+    peerNamed(name) {
+      const member = replica.membership.reachable().find((one) => one.name === name);
+      if (member === undefined) return undefined;
+      const signal = AbortSignal.any([stopping, AbortSignal.timeout(requestMs)]);
+      return new PeerClient({ name, http: httpUrl(member) }, access, signal);
+    },
+  });
+  const run = async (): Promise<undefined> => void (await members.watch());
+  runTask(startup, new BackgroundTask({ name: 'members', activity: 'asking the other members', everyMs, run, logger }));
+  return members;
+}

@@ -1,0 +1,164 @@
+import type { Agreement, HolesReport, LeftoversReport } from '@grapevine/shared/contracts/cluster/agreement.ts';
+import type { Holdings, PruningState } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
+import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import type { Replica } from '../../replication/core/replica.ts';
+import type { Gap } from '../../replication/wire/segment.ts';
+import type { Members } from '../members/members.ts';
+import { hasEverPruned, keptSinceMs } from '../notes/kept-since.ts';
+import { hasMissed } from '../notes/missed-entries.ts';
+import { hasNewHoles, takenHoles, uncheckedIn } from '../notes/unchecked-holes.ts';
+import { hadOtherRules, resumeProgress } from '../retention/progress.ts';
+import { sizeOf } from '../store/head-record.ts';
+import type { KeyValueReader } from '../store/key-value.ts';
+import type { Stretch } from '../store/quarantine.ts';
+import type { RequestedErasures } from '../views/requested-erasures.ts';
+import type { Views } from '../views/views.ts';
+import { holdingsFrom } from './holdings.ts';
+import { HoleSearch, type HoleSearchParts } from './hole-search.ts';
+import { LeftoverSearch } from './leftover-search.ts';
+import { type LeftoverParts, Leftovers } from './leftovers.ts';
+import { pruneOvertakenEnd } from './overtaken-log.ts';
+import { Tally } from './tally.ts';
+
+export interface ComparisonParts
+  extends Omit<LeftoverParts, 'clock'>,
+    Pick<HoleSearchParts, 'pause' | 'requireRoom' | 'onFetched'> {
+  /** Undefined if this node does not prune. */
+  readonly pruneAfterSeconds: number | undefined;
+  readonly members: Members;
+  readonly erasures: Pick<RequestedErasures, 'has' | 'isRequested' | 'onDue'>;
+  readonly views: Pick<Views, 'vector'>;
+  readonly replica: Pick<Replica, 'membership' | 'overtaken' | 'mayWrite'>;
+  /** Makes the node stop writing to its log, and take a new origin. */
+  readonly retire: (reason: string) => void;
+}
+
+/**
+ * Time for which messages must be disputed before an operator is asked, in milliseconds. Nodes erase an expired message
+ * up to some seconds apart.
+ */
+const disputeMs = 10_000;
+
+/**
+ * Equal roots mean equal hashes, but not that nodes have erased the same messages. This part brings a node in line with
+ * the other members in both directions: it removes *leftovers*, and fills *holes*. It has no timers: its user calls
+ * `removeLeftovers` and `fillHoles` again and again.
+ */
+export class Comparison {
+  readonly #parts: ComparisonParts & { readonly leftovers: Leftovers };
+  readonly #rules: Uint8Array;
+  readonly #leftoverSearch: LeftoverSearch;
+  readonly #holeSearch: HoleSearch;
+  /** What the last rounds have left undecided. */
+  #leftovers = new Tally();
+  #holes = new Tally();
+  #disputedSinceMs: number | undefined;
+
+  constructor(parts: ComparisonParts) {
+    const timed = { ...parts, clock: parts.members.clock };
+    this.#parts = { ...parts, leftovers: new Leftovers(timed) };
+    this.#rules = parts.rules.digest();
+    this.#leftoverSearch = new LeftoverSearch(this.#parts);
+    this.#holeSearch = new HoleSearch(timed);
+  }
+
+  /**
+   * Whether this node has no need to look for leftovers. Without pruning, it never has: erasures and ends of keys then
+   * stay for ever, so an entry that it has missed cannot be one of them.
+   */
+  get isReconciled(): boolean {
+    const { store, replica, pruneAfterSeconds } = this.#parts;
+    const prunes = pruneAfterSeconds !== undefined || hasEverPruned(store.flushed);
+    return replica.overtaken.size === 0 && !(prunes && hasMissed(store.flushed, Number.POSITIVE_INFINITY));
+  }
+
+  /**
+   * Whether this node may hold messages that the other members have erased long ago, and is going to find out. During a
+   * dispute it is not, and its rules must keep its disk from filling.
+   */
+  mayHaveLeftovers(reader: KeyValueReader): boolean {
+    const { replica, members, pruneAfterSeconds = Number.POSITIVE_INFINITY } = this.#parts;
+    if (this.#leftovers.disputed > 0 || members.isAlone) return false;
+    const dueMs = Math.max(keptSinceMs(reader), members.clock.wallMs() - pruneAfterSeconds * 1_000);
+    return replica.overtaken.size > 0 || hasMissed(reader, dueMs);
+  }
+
+  /** The stretch of a log in which this node may lack messages by mistake; undefined if there is none. */
+  uncheckedIn(origin: string): Stretch | undefined {
+    const { flushed } = this.#parts.store;
+    if (!hadOtherRules(flushed, this.#rules)) return uncheckedIn(flushed, origin);
+    return { origin, firstSeq: 0, endSeq: sizeOf(flushed, origin) };
+  }
+
+  /** This node's response to a roll call. */
+  state(): PruningState {
+    const { store, views, members } = this.#parts;
+    return {
+      token: encodeToken(views.vector()),
+      rules: members.rulesDigest,
+      isReconciled: this.isReconciled,
+      keptSinceMs: keptSinceMs(store.flushed),
+      members: members.roster.names,
+    };
+  }
+
+  /** Tells another member which entries of a log this node has not erased, from `from` on. Throws `DataDamage`. */
+  holdings(origin: string, from: number): Holdings {
+    const holdings = holdingsFrom(this.#parts.store.flushed, origin, from);
+    const unchecked = this.uncheckedIn(origin);
+    return { ...holdings, ...(unchecked && { unchecked: { firstSeq: unchecked.firstSeq, endSeq: unchecked.endSeq } }) };
+  }
+
+  report(): Agreement {
+    const { members } = this.#parts;
+    const leftovers = members.isAlone || this.isReconciled ? null : this.#leftoversReport();
+    return { ...members.differences(), leftovers, holes: members.isAlone ? null : this.#holesReport() };
+  }
+
+  /** Lets overtaken logs continue, and removes what the entries that this node has missed would have removed. */
+  async removeLeftovers(stop: AbortSignal): Promise<void> {
+    const { replica, members } = this.#parts;
+    const tally = new Tally();
+    const failures: unknown[] = [];
+    for (const gap of [...replica.overtaken.values()]) {
+      // One log that is stuck must not hold up the others.
+      await this.#overcome(gap, tally, stop).catch((error: unknown) => failures.push(error));
+    }
+    if (failures.length > 0) throw failures[0];
+    if (!this.isReconciled && replica.overtaken.size === 0) await this.#leftoverSearch.round(tally, stop);
+    this.#leftovers = tally;
+    this.#disputedSinceMs = tally.disputed > 0 ? (this.#disputedSinceMs ?? members.clock.monotonicMs()) : undefined;
+  }
+
+  /** Fetches the messages that this node lacks by mistake. */
+  async fillHoles(stop: AbortSignal): Promise<void> {
+    const { store, members } = this.#parts;
+    // Retention does this too, but it does not run if the new rules are empty.
+    if (hadOtherRules(store.flushed, this.#rules)) {
+      await store.maintain((batch) => resumeProgress(batch, this.#rules, members.clock.wallMs()));
+    }
+    const tally = new Tally();
+    if (hasNewHoles(store.flushed) || takenHoles(store.flushed).length > 0) await this.#holeSearch.round(tally, stop);
+    this.#holes = tally;
+  }
+
+  async #overcome(gap: Gap, tally: Tally, stop: AbortSignal): Promise<void> {
+    const { replica, retire } = this.#parts;
+    const isWriting = gap.origin === replica.membership.self.origin && replica.mayWrite;
+    if (isWriting) retire('other nodes have pruned later entries of its log');
+    else await pruneOvertakenEnd(this.#parts, gap, tally, stop);
+  }
+
+  #leftoversReport(): LeftoversReport {
+    const { messages, differing, awaited } = this.#leftovers;
+    const nowMs = this.#parts.members.clock.monotonicMs();
+    const needsDecision = nowMs - (this.#disputedSinceMs ?? nowMs) >= disputeMs;
+    return { messages, erasedAt: [...differing], waitsFor: [...awaited], needsDecision };
+  }
+
+  #holesReport(): HolesReport | null {
+    if (takenHoles(this.#parts.store.flushed).length === 0) return null;
+    const { messages, pruned, differing, awaited } = this.#holes;
+    return { messages, pruned, keptAt: [...differing], waitsFor: [...awaited] };
+  }
+}

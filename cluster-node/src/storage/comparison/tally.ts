@@ -1,0 +1,33 @@
+import { type Vote, verdictOnMessage, withCopy } from '../members/verdicts.ts';
+
+/** What one round of a search has left undecided, for operators. */
+export class Tally {
+  messages = 0;
+  /** Messages that only an operator can decide on. */
+  disputed = 0;
+  /** Messages that this node has pruned, although a witness keeps them. */
+  pruned = 0;
+  /** The members whose copies differ from this node's. */
+  readonly differing = new Set<string>();
+  /** The members whose votes do not count now. */
+  readonly awaited = new Set<string>();
+
+  /** Adds `count` messages that this node keeps, and on which the members have voted alike. */
+  addMessages(votes: readonly Vote[], count: number): void {
+    this.#add(votes, [...withCopy(votes, 'erased'), ...withCopy(votes, 'hole')], count);
+    if (verdictOnMessage(votes) === 'disputed') this.disputed += count;
+  }
+
+  /** Adds an entry of which this node has only the hash. */
+  addHole(votes: readonly Vote[]): void {
+    this.#add(votes, withCopy(votes, 'kept'), 1);
+  }
+
+  #add(votes: readonly Vote[], differing: readonly Vote[], count: number): void {
+    if (differing.length > 0) this.messages += count;
+    for (const { name } of differing) this.differing.add(name);
+    for (const { name, copy, hasSameRules, isReconciled } of votes) {
+      if (copy === 'unknown' || !hasSameRules || !isReconciled) this.awaited.add(name);
+    }
+  }
+}

@@ -1,0 +1,71 @@
+/**
+ * On whose word a node gives up a message, takes one back, or removes one from the archive. Each function gets one vote
+ * for every other member.
+ */
+
+/** What another member says about one entry. */
+export interface Vote {
+  readonly name: string;
+  /**
+   * - `kept`: it has the message.
+   * - `erased`: it has erased the entry, has this node's rules, and has no reason to suspect a mistake.
+   * - `hole`: it has only the hash, but has other rules, or has not checked yet whether it should have the message.
+   * - `not-received`: its copy of the log ends before the entry.
+   * - `unknown`: it has not responded.
+   */
+  readonly copy: 'kept' | 'erased' | 'hole' | 'not-received' | 'unknown';
+  readonly hasSameRules: boolean;
+  /** False while it has to compare its own messages, because it may have missed their erasure. */
+  readonly isReconciled: boolean;
+  /**
+   * Whether it and this node have received each other's entries since the comparison began. A member that was just
+   * restored from a backup notices only then that it has missed erasures.
+   */
+  readonly isCurrent: boolean;
+}
+
+export function isMajority(count: number, members: number): boolean {
+  return count > members / 2;
+}
+
+/** A *witness* is a member whose messages can be taken as right. */
+export function isWitness({ hasSameRules, isReconciled, isCurrent }: Vote): boolean {
+  return hasSameRules && isReconciled && isCurrent;
+}
+
+/**
+ * For a message that this node's rules keep, but whose erasure it may have missed. It is `undecided` while a later vote
+ * can settle it, and `disputed` if only an operator can.
+ */
+export function verdictOnMessage(votes: readonly Vote[]): 'keep' | 'give-up' | 'undecided' | 'disputed' {
+  const members = votes.length + 1;
+  const [kept, erased] = [withCopy(votes, 'kept'), withCopy(votes, 'erased')];
+  if (kept.some(isWitness)) return 'keep';
+  if (isMajority(erased.filter(isWitness).length, members)) return 'give-up';
+  if (votes.length === 0 || withCopy(votes, 'unknown').length > 0) return 'undecided';
+  // After a long partition, every member has to compare, and none is a witness.
+  if (erased.length === 0 && isMajority(kept.length + 1, members)) return 'keep';
+  const mayBecomeMajority = erased.length > 0 && isMajority(erased.length + withCopy(votes, 'hole').length, members);
+  const mayChange = kept.some(({ isReconciled }) => isReconciled) || votes.some(({ hasSameRules }) => !hasSameRules);
+  return mayBecomeMajority || mayChange ? 'undecided' : 'disputed';
+}
+
+/** For an entry of which this node has only the hash, perhaps by its own mistake or by that of its source. */
+export function verdictOnHole(votes: readonly Vote[]): 'fetch' | 'leave' | 'undecided' {
+  const kept = withCopy(votes, 'kept');
+  if (kept.some(isWitness)) return 'fetch';
+  if (withCopy(votes, 'unknown').length > 0) return 'undecided';
+  if (kept.length === 0) return 'leave';
+  // Members that have to compare wait for this node's vote, so it must not wait for them.
+  const isAboutToBeWitness = kept.some(({ hasSameRules, isReconciled }) => hasSameRules && isReconciled);
+  return withCopy(votes, 'erased').length > 0 && !isAboutToBeWitness ? 'leave' : 'undecided';
+}
+
+/** Whether no other member can need the archive's copy of a message. */
+export function isErasedEverywhere(votes: readonly Vote[]): boolean {
+  return votes.every(({ copy }) => copy === 'erased' || copy === 'hole');
+}
+
+export function withCopy(votes: readonly Vote[], copy: Vote['copy']): Vote[] {
+  return votes.filter((vote) => vote.copy === copy);
+}

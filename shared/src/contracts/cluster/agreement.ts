@@ -1,0 +1,45 @@
+/** What a node reports about differences between members that equal roots do not show. */
+import { z } from 'zod';
+
+const namesSchema = z.array(z.string());
+const countSchema = z.int().min(0);
+
+const memberDifferencesSchema = z.object({
+  /** The members, perhaps this node too, whose clocks are more than 30 s from those of most. Negative: behind. */
+  wrongClocks: z.array(z.object({ node: z.string(), aheadSeconds: z.number() })),
+  /** The members whose `retention` or `pruneAfterSeconds` differs from this node's. */
+  otherRules: namesSchema,
+});
+export type MemberDifferences = z.infer<typeof memberDifferencesSchema>;
+
+/** The node may show erased messages, because it has missed entries that are gone everywhere. */
+const leftoversSchema = z.object({
+  /** The messages that it has found to be erased at some members, but not at a majority. */
+  messages: countSchema,
+  /** Those members. */
+  erasedAt: namesSchema,
+  /** The members that do not respond, have other rules, or have to compare their own messages first. */
+  waitsFor: namesSchema,
+  /** Whether no majority is possible, so that an operator has to decide which nodes are right. */
+  needsDecision: z.boolean(),
+});
+export type LeftoversReport = z.infer<typeof leftoversSchema>;
+
+/** The node may lack messages of which it has the hashes, because it or its source has erased them too early. */
+const holesSchema = z.object({
+  /** The messages that it has found at other members, and cannot fetch yet. */
+  messages: countSchema,
+  /** Those of them that it can never fetch, because it has pruned them. */
+  pruned: countSchema,
+  /** The members that keep them. */
+  keptAt: namesSchema,
+  /** The members that do not respond, have other rules, or have to compare their own messages first. */
+  waitsFor: namesSchema,
+});
+export type HolesReport = z.infer<typeof holesSchema>;
+
+export const agreementSchema = memberDifferencesSchema.extend({
+  leftovers: leftoversSchema.nullable(),
+  holes: holesSchema.nullable(),
+});
+export type Agreement = z.infer<typeof agreementSchema>;
