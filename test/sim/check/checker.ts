@@ -215,7 +215,8 @@ export class Checker {
       throw new SafetyViolation('C11', `${name} dated ${place} ${hlcMs(hlc) - latestMs} ms too late`);
     }
     const aheadMs = hlcMs(hlc) - clock.wallMs();
-    if (aheadMs > maxAheadMs + counterMs) {
+    // Nodes ignore a clock that shows a time before 2023: it counts as not set.
+    if (aheadMs > maxAheadMs + counterMs && clock.wallMs() >= Date.UTC(2023, 0)) {
       throw new SafetyViolation('C11', `${name} dated ${place} ${aheadMs} ms ahead of its own clock`);
     }
   }
