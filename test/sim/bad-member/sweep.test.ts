@@ -1,0 +1,13 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { sweep } from '../sweep/sweep.ts';
+
+describe('a cluster with one bad member', () => {
+  it('loses nothing, brings back nothing that was erased, and heals', async () => {
+    const { failures, situations } = await sweep({ from: 1, count: 10, overrides: { hasBadMember: true }, jobs: 1 });
+    assert.deepEqual(failures, []);
+    for (const situation of ['clock ahead', 'wrong rules', 'sound member replaced', 'body only in the archive']) {
+      assert.ok(situations.has(situation), situation);
+    }
+  });
+});
