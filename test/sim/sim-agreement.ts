@@ -62,9 +62,15 @@ export function agreementOf(
   return { members, comparison, pruning: new Pruning({ ...common, members, comparison, onDamage: () => undefined }) };
 }
 
-/** Whether the node's status says that it may have missed erasures, and has not found out which. */
-export function reportsOpenComparison({ process }: SimNode): boolean {
-  return (process?.comparison?.report().leftovers ?? null) !== null;
+/** Whether the node's status says that it may show erased messages, or lack retained ones that it could fetch. */
+export function reportsComparison({ process }: SimNode): boolean {
+  const { leftovers = null, holes = null } = process?.comparison?.report() ?? {};
+  return leftovers !== null || holes?.pruned === 0;
+}
+
+/** Whether the node's status says that no majority decides on some of its messages. */
+export function asksForDecision({ process }: SimNode): boolean {
+  return process?.comparison?.report().leftovers?.needsDecision === true;
 }
 
 function peerOf({ process, clock, disk }: SimNode, callersClock: Clock): Peer | undefined {

@@ -35,8 +35,7 @@ function drawSettings(seed: number, random: SeededRandom, wanted: number | undef
   const drawn = pick(random, [2, 2, 3, 3, 3, 3, 5]);
   const nodes = wanted ?? drawn;
   const archiveAfterSeconds = pick(random, [0, 0, 1]);
-  // Where nodes forget by themselves, a bad member that is cut off decides alone about the archive, and may do so.
-  const forgetsSoon = random.below(4) === 0 && archiveAfterSeconds === 0;
+  const forgetsSoon = random.below(4) === 0;
   return {
     ...usualSettings,
     seed,

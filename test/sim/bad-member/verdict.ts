@@ -4,7 +4,7 @@ import { segmentAt } from '../../../cluster-node/src/storage/store/stored-log.ts
 import { showSame } from '../check/end-checks.ts';
 import { type Broken, SafetyViolation } from '../check/violation.ts';
 import { trueWallMs } from '../node-clock.ts';
-import { reportsOpenComparison } from '../sim-agreement.ts';
+import { asksForDecision, reportsComparison } from '../sim-agreement.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { World } from '../world.ts';
 import { type Ledger, nameOf } from './ledger.ts';
@@ -76,8 +76,8 @@ export class Verdict {
     const hasMissed = (node: SimNode): boolean =>
       causes.length > 0 &&
       !this.#ledger.historyOf(node).erased.has(message) &&
-      causes.every((cause) => !stores(node, cause) && nodes.some((other) => storedForm(other, cause) === 'pruned'));
-    const isUndecided = (node: SimNode): boolean => hasMissed(node) && reportsOpenComparison(node);
+      causes.every((cause) => !stores(node, cause) && nodes.some((other) => isDropped(other, cause)));
+    const isUndecided = (node: SimNode): boolean => hasMissed(node) && asksForDecision(node);
     const [holder] = holders;
     if (holder === undefined) {
       if (archive?.holds(message.id) === true) this.#found(broken, `the archive had ${nameOf(message)}`);
@@ -100,8 +100,9 @@ export class Verdict {
       const text = `${node.name} had ${nameOf(message)} only as ${form}, and ${holders.length} nodes could read it,`;
       const isSound = this.#ledger.isSound(node);
       const hasJoinedLater = this.#ledger.historyOf(node).sinceMs > (message.securedMs ?? Number.POSITIVE_INFINITY);
-      // In a pair, a node cannot take back what it has pruned, and must not if it may have missed the erasure.
-      const isAloneWithIt = nodes.length === 2 && (form === 'pruned' || this.#undecided.has(node));
+      // In a pair, a node cannot take back what it has pruned, and must not if its peer may have missed the erasure.
+      const isDisputed = this.#undecided.has(node) || holders.some(asksForDecision);
+      const isAloneWithIt = nodes.length === 2 && (form === 'pruned' || isDisputed);
       if (isSound && hasJoinedLater) this.#found('C18', text);
       else if (this.#isMajority(pruned.length)) this.#mayDiffer = true;
       else if (isAloneWithIt) this.#allowInPair(holders);
@@ -111,7 +112,7 @@ export class Verdict {
 
   #allowInPair(holders: readonly SimNode[]): void {
     this.#mayDiffer = true;
-    for (const holder of holders.filter(reportsOpenComparison)) this.#undecided.add(holder);
+    for (const holder of holders.filter(asksForDecision)) this.#undecided.add(holder);
   }
 
   #checkArrived(message: WrittenMessage): void {
@@ -124,7 +125,7 @@ export class Verdict {
     const { nodes, settings } = this.#world;
     const expired = this.#ledger.messages.filter((message) => hasExpired(message, this.#ledger.rules, this.#wallMs));
     for (const node of nodes) {
-      if (reportsOpenComparison(node)) this.#found('L10', `${node.name} still had to compare its messages`);
+      if (reportsComparison(node)) this.#found('L10', `${node.name} still had to compare its messages`);
       const left = settings.pruneAfterSeconds > 0 ? expired.find((one) => this.#isPrunable(node, one)) : undefined;
       if (left !== undefined) this.#found('L10', `${node.name} had not pruned ${nameOf(left)}`);
     }
@@ -146,4 +147,9 @@ export class Verdict {
   #isMajority(count: number): boolean {
     return 2 * count > this.#world.nodes.length;
   }
+}
+
+function isDropped(node: SimNode, place: Place): boolean {
+  const form = storedForm(node, place);
+  return form === 'erased' || form === 'pruned';
 }
