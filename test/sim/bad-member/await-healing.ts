@@ -30,6 +30,7 @@ export async function awaitHealing(world: World, ledger: Ledger): Promise<number
     if (violation !== undefined && afterMs >= timeoutMs) throw violation;
     if (violation !== undefined) continue;
     if (!verdict.needsOperator) checkDisks(world);
+    else world.situations.reached(world.nodes.length === 2 ? 'pair needs an operator' : 'cluster needs an operator');
     await readBodies(world, ledger);
     for (const node of world.nodes) world.watcher.ended(node);
     return afterMs;

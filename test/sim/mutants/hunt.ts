@@ -13,7 +13,7 @@ export interface SweepHunt {
   /** Seeds to try, from 1 on. */
   readonly seeds: number;
   /** The kinds of faults and their duration, or undefined to simulate work queues instead of a whole cluster. */
-  readonly overrides: Pick<PlanOverrides, 'faults' | 'endMs'> | undefined;
+  readonly overrides: Pick<PlanOverrides, 'faults' | 'endMs' | 'hasBadMember'> | undefined;
 }
 
 /** The first seed that broke a guarantee, if any did. */
@@ -22,6 +22,7 @@ export type SweepHuntResult = { readonly seed: number; readonly message: string 
 /** With the right faults, the first ten seeds catch nearly every mutant. */
 const mostSeeds = 300;
 const endMs = 6_000;
+const overridesOf = { queues: undefined, 'bad member': { hasBadMember: true } };
 /** A test file takes seconds. A mutant may make it hang, which counts as caught. */
 const testTimeoutMs = 120_000;
 const maxOutputBytes = 16 * 1024 * 1024;
@@ -35,9 +36,9 @@ export async function hunt(mutant: Mutant, signal?: AbortSignal): Promise<string
   const { patches, caughtBy } = mutant;
   const install = installUrl(patches);
   if ('test' in caughtBy) return huntByTest(install, caughtBy.test);
-  const overrides = 'faults' in caughtBy ? { faults: caughtBy.faults, endMs } : undefined;
+  const overrides = 'faults' in caughtBy ? { faults: caughtBy.faults, endMs } : overridesOf[caughtBy.simulation];
   const found = await huntBySweep({ install, seeds: mostSeeds, overrides }, signal);
-  const where = 'faults' in caughtBy ? `under ${caughtBy.faults.join(', ')}` : 'of the queues';
+  const where = 'faults' in caughtBy ? `under ${caughtBy.faults.join(', ')}` : `in the simulation "${caughtBy.simulation}"`;
   return found && `seed ${found.seed} ${where}: ${found.message.split('\n')[0]}`;
 }
 

@@ -3,7 +3,7 @@ export interface Mutant {
   /** What the broken code does. */
   readonly name: string;
   readonly patches: readonly Patch[];
-  readonly caughtBy: SweepCatch | QueueCatch | TestCatch;
+  readonly caughtBy: SweepCatch | SimulationCatch | TestCatch;
 }
 
 /** `find` must occur in the file exactly once. */
@@ -19,9 +19,9 @@ export interface SweepCatch {
   readonly faults: readonly string[];
 }
 
-export interface QueueCatch {
-  /** The simulation of work queues exposes it. */
-  readonly simulation: 'queues';
+export interface SimulationCatch {
+  /** The simulation of work queues exposes it, or that of a cluster with one bad member. */
+  readonly simulation: 'queues' | 'bad member';
 }
 
 export interface TestCatch {

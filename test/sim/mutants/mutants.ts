@@ -4,6 +4,7 @@
  */
 
 import type { Mutant } from './mutant.ts';
+import { badMemberMutants } from './bad-member-mutants.ts';
 import { pruningMutants } from './pruning-mutants.ts';
 import { queueMutants } from './queue-mutants.ts';
 
@@ -524,4 +525,5 @@ export const mutants: readonly Mutant[] = [
   },
   ...queueMutants,
   ...pruningMutants,
+  ...badMemberMutants,
 ];

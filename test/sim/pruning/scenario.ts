@@ -38,10 +38,10 @@ export class Scenario {
     while (await this.world.step(untilMs));
   }
 
-  /** Publishes one message by itself, and returns its id. */
-  publish(node: SimNode, topic: string, body = 'text', key?: string): Promise<string> {
+  /** Publishes `count` equal messages in one segment, and returns the id of the first. */
+  publish(node: SimNode, topic: string, body = 'text', key?: string, count = 1): Promise<string> {
     const message = { topic, body, contentType: 'text/plain', headers: {}, ...(key === undefined ? {} : { key }) };
-    return this.#idOf(node.process?.publish('ada', { messages: [message], acks: 1, timeoutMs: 0 }));
+    return this.#idOf(node.process?.publish('ada', { messages: Array(count).fill(message), acks: 1, timeoutMs: 0 }));
   }
 
   async publishExpiring(node: SimNode, count: number): Promise<void> {

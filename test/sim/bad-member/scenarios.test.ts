@@ -1,0 +1,153 @@
+/** Mistakes of one member whose effects random plans seldom show, or repair too quickly to be seen. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { decodeSegment, encodeSegment } from '../../../cluster-node/src/replication/wire/segment.ts';
+import { actKindOf } from '../acts/all-acts.ts';
+import { Scenario, shapeOf, shows, topics } from '../pruning/scenario.ts';
+
+const yearMs = 365 * 86_400_000;
+const mistyped = [{ topics: '*', maxAgeSeconds: 1 }];
+
+const reportOf = ({ process }) => process.comparison.report();
+const setRules = (scenario, node, rules) => scenario.restart(node, () => Object.assign(node, { rules }));
+
+function cutOff({ world }, { index }, forMs) {
+  const act = { atMs: 0, kind: 'partition', nodes: [index], direction: 'both', forMs };
+  actKindOf(act).perform(world, act);
+}
+
+/** Publishes a message that should stay, and lets the third node erase it by a mistyped rule. */
+async function eraseByMistake(scenario) {
+  const [, , c] = scenario.nodes;
+  const id = await scenario.publish(c, topics.kept);
+  await scenario.run(500);
+  await setRules(scenario, c, { retention: mistyped });
+  await scenario.run(5_000);
+  assert.equal(shows(c, id), false);
+  return id;
+}
+
+test('a clock that jumps ahead erases nothing early, and the others name it', async () => {
+  const scenario = await Scenario.start({ eraseAfterSeconds: 30 });
+  const [a, , c] = scenario.nodes;
+  const id = await scenario.publish(a, topics.expiring);
+  c.clock.offsetMs = yearMs;
+  await scenario.run(15_000);
+  assert.ok(shows(c, id));
+  for (const node of [a, c]) assert.deepEqual(reportOf(node).wrongClocks, [{ node: c.name, aheadSeconds: 31_536_000 }]);
+  await scenario.run(20_000);
+  assert.equal(shows(c, id), false);
+});
+
+test('a node that starts alone waits before it follows its clock, and later takes back what that has cost', async () => {
+  const scenario = await Scenario.start({ eraseAfterSeconds: 3_600, forgetAfterMs: 10_000 });
+  const [a, , c] = scenario.nodes;
+  const id = await scenario.publish(a, topics.expiring);
+  await scenario.run(3_000);
+  cutOff(scenario, c, 20_000);
+  await scenario.restart(c, () => Object.assign(c.clock, { offsetMs: yearMs }));
+  await scenario.run(8_000);
+  assert.ok(shows(c, id));
+  await scenario.run(10_000);
+  assert.equal(shows(c, id), false);
+  await scenario.restart(c, () => Object.assign(c.clock, { offsetMs: 0 }));
+  await scenario.run();
+  assert.ok(shows(c, id));
+});
+
+test('a node that is cut off prunes nothing, while the majority goes on', async () => {
+  const scenario = await Scenario.start({ forgetAfterMs: 3_000 });
+  const [a, , c] = scenario.nodes;
+  await scenario.publishExpiring(a, 1);
+  await scenario.run(200);
+  cutOff(scenario, c, 40_000);
+  await scenario.run(30_000);
+  assert.deepEqual([shapeOf(a, a.signer.origin), shapeOf(c, a.signer.origin)], ['gap 1', 'erased']);
+});
+
+test('a new node waits for an absent member, which has the last copy', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const id = await eraseByMistake(scenario);
+  b.crash(false);
+  await scenario.run(8_000);
+  await scenario.restart(a, () => a.loseData());
+  await scenario.run();
+  assert.equal(shows(a, id), false);
+  assert.ok(reportOf(a).holes.waitsFor.includes(b.name));
+  b.start();
+  await scenario.run();
+  assert.ok(shows(a, id));
+  assert.deepEqual(reportOf(a).otherRules, [c.name]);
+});
+
+test('a node prunes no hole while it cannot fetch the message', async () => {
+  const scenario = await Scenario.start();
+  const [, , c] = scenario.nodes;
+  const id = await eraseByMistake(scenario);
+  await setRules(scenario, c, {});
+  await scenario.run(100);
+  c.process.comparison.fillHoles = async () => {};
+  await scenario.run();
+  assert.equal(shapeOf(c, c.signer.origin), 'erased');
+  await scenario.restart(c);
+  await scenario.run(5_000);
+  assert.ok(shows(c, id));
+  scenario.requireSteady();
+});
+
+test('a node takes no other bytes than it had', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const id = await eraseByMistake(scenario);
+  const alter = (bytes) => {
+    const segment = decodeSegment(bytes);
+    const records = segment.records.map((record) => ({ ...record, bytes: record.bytes.with(-1, 0) }));
+    return encodeSegment({ ...segment, records });
+  };
+  const [genuine] = a.disk.segments(c.signer.origin);
+  for (const { disk } of [a, b]) disk.log.segmentsFrom = () => [alter(genuine)];
+  await setRules(scenario, c, {});
+  await scenario.run(5_000);
+  assert.equal(shapeOf(c, c.signer.origin), 'erased');
+  delete b.disk.log.segmentsFrom;
+  await scenario.run(5_000);
+  assert.ok(shows(c, id));
+});
+
+test('a message whose erasure was requested is not fetched from a node that has yet to remove it', async () => {
+  const scenario = await Scenario.start({ pruneAfterSeconds: 3_600 });
+  const [a, b, c] = scenario.nodes;
+  const id = await eraseByMistake(scenario);
+  const { origin } = c.signer;
+  const [segments, holdings] = [a.disk.segments(origin), a.process.comparison.holdings(origin, 0)];
+  await scenario.erase(b, id);
+  await scenario.run(2_000);
+  a.disk.log.segmentsFrom = () => segments;
+  a.process.comparison.holdings = () => holdings;
+  const filled = scenario.world.situations.has('hole filled');
+  await setRules(scenario, c, {});
+  await scenario.run(5_000);
+  assert.deepEqual([filled, scenario.world.situations.has('hole filled')], [false, false]);
+  assert.equal(reportOf(c).holes, null);
+});
+
+test('a corrected node fetches nothing from a backup that has missed an erasure', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const id = await scenario.publish(a, topics.kept, 'text', undefined, 2);
+  await scenario.run(500);
+  const restore = a.copyFolder();
+  await scenario.erase(b, id);
+  await scenario.run();
+  await setRules(scenario, c, { retention: [{ topics: 'other', maxAgeSeconds: 1 }] });
+  await scenario.run(2_000);
+  b.crash(false);
+  await scenario.restart(a, restore);
+  await setRules(scenario, c, {});
+  await scenario.run();
+  assert.deepEqual([shows(a, id), shows(c, id)], [true, false]);
+  b.start();
+  await scenario.run();
+  assert.equal(shows(a, id), false);
+});

@@ -1,0 +1,86 @@
+import type { Mutant } from './mutant.ts';
+
+const scenarios = { test: 'test/sim/bad-member/scenarios.test.ts' };
+
+function mutant(
+  name: string,
+  file: string,
+  [find, replace]: readonly [string, string],
+  caughtBy: Mutant['caughtBy'] = { simulation: 'bad member' },
+): Mutant {
+  return { name, patches: [{ file: `cluster-node/src/storage/${file}`, find, replace }], caughtBy };
+}
+
+/** One for each rule that keeps a single member's mistake from destroying anything. */
+export const badMemberMutants: readonly Mutant[] = [
+  mutant(
+    'follows its own clock',
+    'members/agreed-clock.ts',
+    ['Math.min(this.#own.wallMs(), Math.floor(this.monotonicMs() + offsetMs))', 'this.#own.wallMs()'],
+    scenarios,
+  ),
+  mutant(
+    'follows its own clock after a start',
+    'members/agreed-clock.ts',
+    ['this.#mayActAlone() ? this.#own.wallMs() : 0', 'this.#own.wallMs()'],
+    scenarios,
+  ),
+  mutant(
+    'trusts what it has erased by an unconfirmed clock',
+    'members/members.ts',
+    ['await store.maintain(uncheckAllHoles)', 'void 0'],
+    scenarios,
+  ),
+  mutant(
+    'forgets the majority while it is cut off',
+    'members/roster.ts',
+    ['!isMajority(membership.reachable().length + 1, this.#origins.size + 1)', 'false'],
+    scenarios,
+  ),
+  mutant(
+    'overlooks members that only others know',
+    'members/roll-call.ts',
+    ['[...standings, ...absent.map(unreachable)]', 'standings'],
+    scenarios,
+  ),
+  mutant(
+    'counts members that have to compare',
+    'members/verdicts.ts',
+    ['hasSameRules && isReconciled && isCurrent', 'hasSameRules && isCurrent'],
+    { test: 'test/sim/pruning/pruning.test.ts' },
+  ),
+  mutant('empties the archive by itself', 'members/verdicts.ts', [
+    "votes.every(({ copy }) => copy === 'erased' || copy === 'hole')",
+    'true',
+  ]),
+  mutant('leaves expired bodies in the archive', 'members/verdicts.ts', [
+    "votes.every(({ copy }) => copy === 'erased' || copy === 'hole')",
+    'false',
+  ]),
+  mutant('keeps the holes that it has copied', 'notes/missed-entries.ts', ['  noteHoles(batch, segment);', '']),
+  mutant('keeps the holes that its earlier rules have made', 'retention/progress.ts', ['uncheckAllHoles(batch);', '{}']),
+  mutant(
+    'prunes unchecked holes',
+    'pruning/pruning.ts',
+    ['unchecked === undefined || ', 'true || '],
+    scenarios,
+  ),
+  mutant(
+    'fetches from a member that has missed an erasure',
+    'comparison/hole-search.ts',
+    ['.filter(isWitness)', ''],
+    scenarios,
+  ),
+  mutant(
+    'fetches other bytes than its tree has',
+    'comparison/fill-holes.ts',
+    [' && equalBytes(id, treeOf(batch, origin).node(0, entry.seq))', ''],
+    scenarios,
+  ),
+  mutant(
+    'fetches what was erased on request',
+    'comparison/fill-holes.ts',
+    ['erasures.isRequested(toHex(id))', 'false'],
+    scenarios,
+  ),
+];
