@@ -72,6 +72,19 @@ test('does not copy an outdated version from a server that is behind', async (t)
   assert.deepEqual(await contents(), [second]);
 });
 
+test('does not copy a response with a damaged body', async (t) => {
+  const { source, move, contents } = await open('flipped', ['a']);
+  const found = await source.get('a');
+  const damaged = { ...found, bytes: found.bytes.with(-1, found.bytes.at(-1) ^ 1) };
+  const faulty = t.mock.method(source, 'get', async () => damaged);
+  assert.match((await move()).problems.join(), /^a: .*does not match its digest/);
+  assert.deepEqual(await contents(), [undefined]);
+  faulty.mock.restore();
+  t.mock.method(source, 'get', async () => damaged, { times: 1 });
+  assert.deepEqual((await move()).problems, []);
+  assert.deepEqual(await contents(), [first]);
+});
+
 test('never replaces what a node has written, or a copy with a damaged object', async () => {
   const { source, moved, move, contents } = await open('late', ['a', 'b', 'c']);
   await move();

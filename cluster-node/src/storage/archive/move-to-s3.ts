@@ -7,6 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { MoveReport } from '@grapevine/shared/contracts/cluster/archive-move.ts';
 import { archiveFailure, isArchiveFailure } from './archive-failure.ts';
 import type { NatsArchive } from './nats-archive.ts';
+import { matchesDigest } from './nats-object.ts';
 import { decodeObject } from './objects.ts';
 import { noBytes, type S3Bucket } from './s3-bucket.ts';
 import { checkBucket } from './s3-check.ts';
@@ -81,6 +82,9 @@ async function copy({ source, target, isQuick }: Move, name: string): Promise<'c
   if (found?.version !== version) throw archiveFailure('the object was changed while it was read');
   const { segments, isDamaged } = decodeObject(found);
   if (found !== undefined && (isDamaged || segments.size === 0)) throw new Error('It is damaged in NATS.');
+  // The move has no logs to verify bodies with. The next attempt may get a sound response.
+  if (found !== undefined && !matchesDigest(found))
+    throw archiveFailure('the object in NATS does not match its digest');
   const bytes = found?.bytes ?? noBytes;
   const isCopied = async (): Promise<boolean> => {
     const stored = await target.call(never, (signal) => target.read(name, signal));

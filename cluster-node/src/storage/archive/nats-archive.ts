@@ -15,6 +15,7 @@ import { callArchive, callMs } from './call-archive.ts';
 import type { NatsBucket } from './nats-bucket.ts';
 import {
   deleteNatsObject,
+  type NatsObject,
   natsObjectNames,
   natsObjectVersion,
   readNatsObject,
@@ -67,7 +68,7 @@ export class NatsArchive implements Archive {
     await this.#call(({ bucket }) => writeNatsObject(bucket, name, bytes, replaces?.version, callMs));
   }
 
-  get(name: string): Promise<StoredObject | undefined> {
+  get(name: string): Promise<NatsObject | undefined> {
     return this.#callRepeatedly(({ bucket }) => readNatsObject(bucket, name));
   }
 

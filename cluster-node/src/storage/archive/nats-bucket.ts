@@ -21,6 +21,7 @@ export const descriptionSchema = z.looseObject({
   nuid: z.string(),
   size: z.number().int().min(0),
   chunks: z.number().int().min(0),
+  digest: z.string().optional(),
   deleted: z.boolean().optional(),
   metadata: z.record(z.string(), z.string()).nullish(),
 });

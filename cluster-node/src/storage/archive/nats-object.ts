@@ -27,6 +27,7 @@ import {
  */
 const placesKey = 'grapevine-chunks';
 const placesSchema = z.array(z.number().int().min(1));
+const digestPrefix = 'SHA-256=';
 
 /**
  * How long the leader of the bucket may take before another server is asked, in milliseconds. Electing a new leader
@@ -36,16 +37,31 @@ const leaderMs = 500;
 /** Bytes of a chunk. Servers accept messages of 1 MiB by default, and larger chunks save little. */
 const usualChunkBytes = 512 * 1024;
 
+export interface NatsObject extends StoredObject {
+  /** What its writer has noted about the content. `matchesDigest` compares them. */
+  readonly digest: string | undefined;
+}
+
+/** Whether the bytes are those that were written. True for an object without a digest. */
+export function matchesDigest({ bytes, digest }: NatsObject): boolean {
+  // Clients differ in whether they pad it.
+  return !digest || padded(digest.replace(digestPrefix, '').replaceAll('=', '')) === sha256Of(bytes);
+}
+
+function sha256Of(bytes: Uint8Array): string {
+  return padded(createHash('sha256').update(bytes).digest('base64url'));
+}
+
 /**
  * Reads an object; undefined if there is none. Any server with a replica can respond, so reads continue while the
  * servers elect a leader. The client library reads through a consumer instead, which NATS may place on a server that
  * has just failed.
  */
-export async function readNatsObject(bucket: NatsBucket, name: string): Promise<StoredObject | undefined> {
+export async function readNatsObject(bucket: NatsBucket, name: string): Promise<NatsObject | undefined> {
   const found = await readDescription(bucket, name);
   if (found === null) return undefined;
   const description = descriptionSchema.parse(found.json());
-  const { size, deleted } = description;
+  const { size, deleted, digest } = description;
   if (deleted === true) return undefined;
   if (size > maxObjectBytes) throw new Error(`expected an object of at most ${maxObjectBytes} bytes, found ${size}`);
   const chunks = (await chunksAtPlaces(bucket, description)) ?? (await searchChunks(bucket, description));
@@ -54,7 +70,7 @@ export async function readNatsObject(bucket: NatsBucket, name: string): Promise<
     // Only the leader can tell lost chunks from those of an object that was replaced meanwhile.
     if ((await newestDescription(bucket, name))?.seq !== found.seq)
       throw new Error(`${name} was changed by another node`);
-    return { bytes: new Uint8Array(0), version: `${found.seq}` };
+    return { bytes: new Uint8Array(0), version: `${found.seq}`, digest };
   }
   const bytes = new Uint8Array(size);
   let at = 0;
@@ -62,7 +78,7 @@ export async function readNatsObject(bucket: NatsBucket, name: string): Promise<
     bytes.set(data, at);
     at += data.length;
   }
-  return { bytes, version: `${found.seq}` };
+  return { bytes, version: `${found.seq}`, digest };
 }
 
 /**
@@ -93,7 +109,7 @@ export async function writeNatsObject(
     nuid,
     size: bytes.length,
     chunks: chunks.length,
-    digest: `SHA-256=${padded(createHash('sha256').update(bytes).digest('base64url'))}`,
+    digest: digestPrefix + sha256Of(bytes),
     deleted: false,
     options: { max_chunk_size: chunkBytes },
     metadata: {

@@ -2,12 +2,14 @@
 import { ByteReader, equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import { decodeSegment, encodeSegment, type Segment, type SegmentRecord } from '../../replication/wire/segment.ts';
 import { encodeFrames } from '../../replication/wire/segment-frames.ts';
 import type { ArchivedObject } from '../store/archive-blocks.ts';
 import { encodeStoredSegment } from '../store/archived-segment.ts';
 import type { Archive, StoredObject } from './archive.ts';
 import { archiveFailure } from './archive-failure.ts';
+import { confirmRead } from './confirm-read.ts';
 
 /** The segments of an object by their first entries. They are not verified. */
 export type Segments = ReadonlyMap<number, Segment>;
@@ -97,7 +99,12 @@ export async function updateObject(
   const { name } = object;
   let found = await archive.get(name);
   for (let writes = 1; ; writes++) {
-    const { next, ...state } = plan(object, decodeObject(found), goal, hash);
+    let planned = plan(object, decodeObject(found), goal, hash);
+    if (planned.reliesOnRead && found !== undefined) {
+      found = await confirmRead(name, found, () => archive.get(name));
+      planned = plan(object, decodeObject(found), goal, hash);
+    }
+    const { next, reliesOnRead: _, ...state } = planned;
     if (next === undefined) return { ...state, written: 0 };
     try {
       return { ...state, written: await write(archive, name, next, found) };
@@ -121,11 +128,14 @@ export async function readBack(archive: Archive, { name, segments }: ArchivedObj
 interface Plan extends Omit<UpdatedObject, 'written'> {
   /** The new content; undefined if the object stays as it is. */
   readonly next: readonly Omit<Segment, 'bytes'>[] | undefined;
+  /** Whether `next` has or lacks something only because the response does, so that no hash of this node verifies it. */
+  readonly reliesOnRead?: boolean;
 }
 
 function plan(object: ArchivedObject, decoded: DecodedObject, goal: Goal, hash: TreeHash): Plan {
   const { segments: stored } = decoded;
-  const known = object.segments.map((local) => withBodies(local, stored, hash));
+  const own = object.segments.map((local) => withSoundBodies(local, stored, object.tree, hash));
+  const known = own.map((local) => withBodies(local, stored, hash));
   const lacking = known.filter((segment) => hasKind(segment, 'archived'));
   const isDamaged = decoded.isDamaged || lacking.some((segment) => hasBodyOf(stored, segment, 'archived'));
   // The damaged bytes may be all that is left of a body, or the damage may be in this response only.
@@ -133,15 +143,36 @@ function plan(object: ArchivedObject, decoded: DecodedObject, goal: Goal, hash: 
     return { stored, lacking, isBroken: true, next: undefined };
   const state = { stored, lacking, isBroken: lacking.length > 0 };
   const byStart = new Map(known.map((segment) => [segment.firstSeq, segment]));
-  if (isDamaged || (goal.stores && !hasAll(stored, object.segments))) {
+  if (isDamaged || (goal.stores && !hasAll(stored, own))) {
     const inQuarantine = object.isIncomplete
       ? [...stored.values()].filter(({ firstSeq }) => !byStart.has(firstSeq))
       : [];
-    return { ...state, next: [...known.map(withoutLacking), ...inQuarantine].sort((a, b) => a.firstSeq - b.firstSeq) };
+    const next = [...known.map(withoutLacking), ...inQuarantine].sort((a, b) => a.firstSeq - b.firstSeq);
+    return { ...state, next, reliesOnRead: lacking.length > 0 || object.isIncomplete };
   }
   if (!goal.erases || !known.some((local) => hasBodyOf(stored, local, 'erased'))) return { ...state, next: undefined };
   // Adds no bodies: another node may have erased one whose erasure has not reached this node yet.
-  return { ...state, next: Array.from(stored.values(), (copy) => withoutErased(copy, byStart.get(copy.firstSeq))) };
+  const next = Array.from(stored.values(), (copy) => withoutErased(copy, byStart.get(copy.firstSeq)));
+  const isKnown = !object.isIncomplete && lacking.length === 0 && isSame(encodeObject(next), encodeObject(known));
+  return { ...state, next, reliesOnRead: !isKnown };
+}
+
+/** Returns a segment with the archive's bodies in place of those that are damaged on this node. */
+function withSoundBodies(local: Segment, stored: Segments, tree: NodeReader, hash: TreeHash): Segment {
+  const copy = stored.get(local.firstSeq);
+  if (copy === undefined || isSame(local.bytes, copy.bytes)) return local;
+  const records = local.records.map((record, i) => {
+    const other = copy.records[i];
+    if (record.kind !== 'entry' || other?.kind !== 'entry' || isSame(record.bytes, other.bytes)) return record;
+    const seq = local.firstSeq + i;
+    return recordIn(stored, local, seq, tree.node(0, seq), hash) ?? record;
+  });
+  if (records.every((record, i) => record === local.records[i])) return local;
+  return { ...local, records, bytes: encodeStoredSegment({ ...local, records }) };
+}
+
+function encodeObject(segments: readonly Omit<Segment, 'bytes'>[]): Uint8Array {
+  return encodeFrames(segments.map(encodeSegment));
 }
 
 /** Returns the number of bytes that the archive has confirmed. */
@@ -155,7 +186,7 @@ async function write(
     await archive.delete(name, found);
     return 0;
   }
-  const bytes = encodeFrames(segments.map(encodeSegment));
+  const bytes = encodeObject(segments);
   await archive.put(name, bytes, found);
   return bytes.length;
 }

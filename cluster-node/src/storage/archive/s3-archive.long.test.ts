@@ -59,6 +59,14 @@ const likeCeph = await proxy(
 );
 archiveContract('a server that refuses ETags in quotes, as Ceph does', () => open({ endpoint: likeCeph }));
 
+const withObjectLock = await proxy(
+  ({ method, headers }, response) =>
+    method === 'PUT' && !('content-md5' in headers) && refuse(response, 400, 'InvalidRequest'),
+);
+archiveContract('a server that needs Content-MD5, as a bucket with Object Lock does', () =>
+  open({ endpoint: withObjectLock }),
+);
+
 let checksAtR2 = 0;
 const likeR2 = await proxy(({ method, url }, response) => {
   if (method === 'PUT') response.setHeader('x-amz-version-id', '7e73');
@@ -136,6 +144,36 @@ test('a purge writes nothing after a lost race, and only once for the writes bef
     await archive.purge('a');
     assert.deepEqual(await archive.get('a'), read);
   }
+});
+
+describe('one damaged response does not replace an object', () => {
+  /** Opens an archive with the object `a`, whose next read returns `body` with the right ETag. */
+  async function withDamagedRead(body) {
+    let version: string | undefined;
+    const endpoint = await proxy(({ method, url }, response) => {
+      if (version === undefined || method !== 'GET' || !/\/a(\?|$)/.test(url)) return false;
+      response.writeHead(200, { etag: version }).end(body);
+      version = undefined;
+      return true;
+    });
+    const options = { endpoint, prefix: `p${prefixes++}/` };
+    await open(options).put('a', one, undefined);
+    const restarted = open(options, 0);
+    ({ version } = await restarted.get('a'));
+    return restarted;
+  }
+
+  test('in a purge', async () => {
+    const archive = await withDamagedRead(new Uint8Array(17));
+    await archive.purge('a');
+    assert.deepEqual((await archive.get('a'))?.bytes, one);
+  });
+
+  test('if it looks like a tombstone', async () => {
+    const archive = await withDamagedRead(new Uint8Array(16));
+    await assert.rejects(archive.put('a', Uint8Array.of(2), undefined), { code: 'ARCHIVE_UNAVAILABLE' });
+    assert.deepEqual((await archive.get('a'))?.bytes, one);
+  });
 });
 
 describe('the check', () => {

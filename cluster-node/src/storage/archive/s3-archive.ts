@@ -1,5 +1,6 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Archive, Orphan, StoredObject } from './archive.ts';
+import { confirmRead } from './confirm-read.ts';
 import { defaultS3Times, noBytes, S3Bucket, type S3Options, type Write } from './s3-bucket.ts';
 import { checkBucket } from './s3-check.ts';
 
@@ -46,13 +47,14 @@ export class S3Archive implements Archive {
       if (await this.#write(name, { bytes, replaces: replaces?.version }, signal)) return;
       // To the caller, a tombstone is no object.
       const found = replaces === undefined ? await this.#bucket.read(name, signal) : undefined;
-      if (found?.bytes.length === 0 && (await this.#write(name, { bytes, replaces: found.version }, signal))) return;
+      const empty = found?.bytes.length === 0 ? await this.#confirm(name, found) : undefined;
+      if (empty?.bytes.length === 0 && (await this.#write(name, { bytes, replaces: empty.version }, signal))) return;
       throw new Error(`${name} was changed by another node`);
     });
   }
 
   async get(name: string): Promise<StoredObject | undefined> {
-    const found = await this.#bucket.call(this.#closed.signal, (signal) => this.#bucket.read(name, signal));
+    const found = await this.#read(name);
     return found?.bytes.length === 0 ? undefined : found;
   }
 
@@ -63,8 +65,9 @@ export class S3Archive implements Archive {
   /** Gives the object a new version, so that S3 refuses writes that are still on their way. */
   async purge(name: string): Promise<void> {
     if (!this.#unconfirmed.has(name) && !this.#mayGetEarlierWrite(name)) return;
+    const first = await this.#read(name);
+    const found = first && (await this.#confirm(name, first));
     await this.#change(async (signal) => {
-      const found = await this.#bucket.read(name, signal);
       // If this is refused, the version has changed too.
       await this.#write(name, { bytes: found?.bytes ?? noBytes, replaces: found?.version }, signal);
       this.#noteNewVersion(name);
@@ -77,6 +80,15 @@ export class S3Archive implements Archive {
   async close(): Promise<void> {
     this.#closed.abort();
     this.#bucket.close();
+  }
+
+  #read(name: string): Promise<StoredObject | undefined> {
+    return this.#bucket.call(this.#closed.signal, (signal) => this.#bucket.read(name, signal));
+  }
+
+  /** The ETag cannot verify a read: it is no hash of the content in buckets that encrypt with KMS, for example. */
+  #confirm(name: string, found: StoredObject): Promise<StoredObject | undefined> {
+    return confirmRead(name, found, () => this.#read(name));
   }
 
   async #change(run: (signal: AbortSignal) => Promise<void>): Promise<void> {

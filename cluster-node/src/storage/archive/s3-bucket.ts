@@ -3,7 +3,7 @@
  * depends only on its content. A deleted object is a *tombstone* with nothing after these bytes. So a key never returns
  * to an earlier state, in which a delayed write could succeed.
  */
-import { randomBytes } from 'node:crypto';
+import { hash, randomBytes } from 'node:crypto';
 import {
   GetObjectCommand,
   HeadObjectCommand,
@@ -71,8 +71,7 @@ export class S3Bucket {
       ...(endpoint === undefined ? {} : { endpoint, forcePathStyle: true, region: 'us-east-1' }),
       ...(region === undefined ? {} : { region }),
       requestHandler: { connectionTimeout: times.silenceMs, socketTimeout: times.silenceMs },
-      // The signature covers what is written, and nodes verify what they read. Not all servers accept further
-      // checksums.
+      // Writes have `Content-MD5`, and nodes verify what they read. Not all servers accept further checksums.
       requestChecksumCalculation: 'WHEN_REQUIRED',
       responseChecksumValidation: 'WHEN_REQUIRED',
       // It would open a new connection for each large object.
@@ -119,6 +118,8 @@ export class S3Bucket {
         : { IfMatch: this.habits.wantsBareTags ? replaces.replaceAll('"', '') : replaces }),
       ...(label === undefined ? {} : { Metadata: { [labelKey]: label } }),
       Body: body,
+      // A bucket with Object Lock refuses writes without a checksum. Every server accepts this one.
+      ContentMD5: hash('md5', body, 'base64'),
     });
     try {
       return writtenOf(await this.#client.send(command, { abortSignal }));

@@ -6,12 +6,13 @@
  * content, also when they do not have all bodies.
  */
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
+import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import { entryLength, isGap, maxSharedRecordBytes, type Segment } from '../../replication/wire/segment.ts';
 import { unlessDamaged } from './damage.ts';
 import { sizeOf } from './head-record.ts';
 import type { KeyValueReader } from './key-value.ts';
 import { seqKey, seqOfKey } from './keys.ts';
-import { decodeStoredSegment, gapAt, segmentAt } from './stored-log.ts';
+import { decodeStoredSegment, gapAt, segmentAt, treeOf } from './stored-log.ts';
 
 export const blockEntries = 256;
 
@@ -21,6 +22,8 @@ export interface ArchivedObject {
   readonly segments: readonly Segment[];
   /** Whether some may be missing, because they are in quarantine. */
   readonly isIncomplete: boolean;
+  /** The tree of their log. */
+  readonly tree: NodeReader;
 }
 
 export function blockStart(seq: number): number {
@@ -38,11 +41,12 @@ export function objectsOf(reader: KeyValueReader, origin: string, start: number)
   const segments = Array.from(reader.range('segments', range), ([key, bytes]) =>
     decodeStoredSegment(origin, seqOfKey(key), bytes),
   );
-  const large = segments.filter(isLarge).map(largeObject);
+  const tree = treeOf(reader, origin);
+  const large = segments.filter(isLarge).map((segment) => largeObject(segment, tree));
   const shared = segments.filter((segment) => !isLarge(segment) && !isGap(segment));
   return shared.length === 0 || name === undefined
     ? large
-    : [{ name, segments: shared, isIncomplete: isIncomplete(reader, start, segments) }, ...large];
+    : [{ name, segments: shared, isIncomplete: isIncomplete(reader, start, segments), tree }, ...large];
 }
 
 /** The start of the block after the one at `start`, leaving out those that lie within a gap. */
@@ -56,7 +60,9 @@ export function objectNamed(reader: KeyValueReader, name: string): ArchivedObjec
   const [, origin = '', large, seq] = /^(\w+)\/(large\/)?(\d+)-/.exec(name) ?? [];
   if (large === undefined) return objectsOf(reader, origin, Number(seq))?.find((object) => object.name === name);
   const segment = segmentAt(reader, origin, Number(seq));
-  return segment !== undefined && largeName(segment) === name ? largeObject(segment) : undefined;
+  return segment !== undefined && largeName(segment) === name
+    ? largeObject(segment, treeOf(reader, origin))
+    : undefined;
 }
 
 /** The name of the object that has the bodies of a segment. Undefined or throws like `objectsOf`. */
@@ -99,8 +105,8 @@ function isIncomplete(reader: KeyValueReader, start: number, segments: readonly 
   });
 }
 
-function largeObject(segment: Segment): ArchivedObject {
-  return { name: largeName(segment), segments: [segment], isIncomplete: false };
+function largeObject(segment: Segment, tree: NodeReader): ArchivedObject {
+  return { name: largeName(segment), segments: [segment], isIncomplete: false, tree };
 }
 
 function largeName({ origin, firstSeq, head }: Segment): string {
