@@ -6,6 +6,7 @@ import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import {
   databaseFolder,
   databaseIdentity,
+  isOriginal,
   readOriginDatabase,
   recordOriginDatabase,
 } from '../../storage/data-folder/database-identity.ts';
@@ -31,10 +32,10 @@ export async function rebuildFolder(dataDir: string, onProgress: RebuildOptions[
     mkdirSync(unfinished, { mode: 0o700 });
     try {
       await fill(unfinished, dataDir, onProgress);
-      const isOriginal = readOriginDatabase(dataDir) === databaseIdentity(dataDir);
+      const wasOriginal = isOriginal(readOriginDatabase(dataDir), databaseIdentity(dataDir));
       await renameDurably(dataFile(unfinished), dataFile(databaseFolder(dataDir)));
       // The new file has the same logs, so the node keeps its origin.
-      if (isOriginal) recordOriginDatabase(dataDir, databaseIdentity(dataDir));
+      if (wasOriginal) recordOriginDatabase(dataDir, databaseIdentity(dataDir));
     } finally {
       rmSync(unfinished, { recursive: true, force: true });
     }

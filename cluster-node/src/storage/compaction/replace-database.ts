@@ -9,6 +9,7 @@ import {
   databaseFolder,
   databaseIdentity,
   fileIdentity,
+  isOriginal,
   originDatabaseFile,
 } from '../data-folder/database-identity.ts';
 import { votesFile } from '../data-folder/voter-state.ts';
@@ -30,7 +31,7 @@ function noteFile(dataDir: string): string {
 export async function replaceDatabase(dataDir: string): Promise<void> {
   const [copy, file] = [compactCopy(dataDir), dataFile(databaseFolder(dataDir))];
   await flushPath(copy);
-  await createLike(statSync(file), noteFile(dataDir), fileIdentity(file) + fileIdentity(copy));
+  await createLike(statSync(file), noteFile(dataDir), fileIdentity(dataDir, file) + fileIdentity(dataDir, copy));
   await flushPath(databaseFolder(dataDir));
   await renameDurably(copy, file);
 }
@@ -53,10 +54,11 @@ export async function finishCompaction(dataDir: string): Promise<void> {
 
 async function passOnIdentity(dataDir: string, note: string): Promise<void> {
   const identity = databaseIdentity(dataDir);
+  const [before = '', after] = note.split(/(?<=\n)/);
   for (const path of [originDatabaseFile(dataDir), votesFile(dataDir)]) {
     const recorded = readIfPresent(path);
     // A folder that was copied before or after the replacement must still count as a copy (R4).
-    if (recorded === undefined || recorded + identity !== note) continue;
+    if (!isOriginal(recorded, before) || !isOriginal(after, identity)) continue;
     const unfinished = `${path}.new`;
     rmSync(unfinished, { force: true });
     await createLike(statSync(path), unfinished, identity);

@@ -1,8 +1,9 @@
-import { statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { realpathSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { unusable } from '../store/disk-trouble.ts';
 import { readIfPresent } from '../store/durable-file.ts';
 import { dataFile } from '../store/lmdb-key-value.ts';
+import { ownerFile } from './folder-owner.ts';
 
 /** The folder of the database within a data folder. */
 export function databaseFolder(dataDir: string): string {
@@ -15,17 +16,29 @@ export function originDatabaseFile(dataDir: string): string {
 }
 
 /**
- * Changes when the file is copied, but not when it is written, renamed, mounted elsewhere or given to another user.
- * Inodes alone are reused.
+ * Changes when the file is copied, but not when it is written, renamed or mounted elsewhere. Inodes alone are reused,
+ * so it includes the file's time of birth. If the system reports none, the last change of the file `owner` takes its
+ * place, which no copy of the folder can keep. Only then does it also change with the folder's user or permissions.
  */
 export function databaseIdentity(dataDir: string): string {
-  return fileIdentity(dataFile(databaseFolder(dataDir)));
+  return fileIdentity(dataDir, dataFile(databaseFolder(dataDir)));
 }
 
-/** The identity that the database has once this file is renamed to it. */
-export function fileIdentity(path: string): string {
+/** The identity that the database of a folder has once this file is renamed to it. */
+export function fileIdentity(dataDir: string, path: string): string {
   const { ino, birthtimeNs } = statSync(path, { bigint: true });
-  return `${ino} ${birthtimeNs}\n`;
+  if (reportsBirths(realpathSync(path))) return `${ino} ${birthtimeNs}\n`;
+  const owner = statSync(ownerFile(dataDir), { bigint: true, throwIfNoEntry: false });
+  return `${ino} owner ${owner?.ctimeNs ?? 0}\n`;
+}
+
+/**
+ * Without the system call statx, Node reports the last change of each file as its birth. Both times of a new file can
+ * be equal anyway, but not those of all folders above it.
+ */
+function reportsBirths(path: string): boolean {
+  const { birthtimeNs, ctimeNs } = statSync(path, { bigint: true });
+  return birthtimeNs !== ctimeNs || (dirname(path) !== path && reportsBirths(dirname(path)));
 }
 
 /**
@@ -33,7 +46,24 @@ export function fileIdentity(path: string): string {
  * origin's log.
  */
 export function isCopy(recorded: string | undefined, identity: string): boolean {
+  if (recorded !== undefined && isEarlierForm(recorded, identity)) return false;
   return recorded !== undefined && recorded !== identity;
+}
+
+/**
+ * On a system without times of birth, releases before 0.5.0 recorded the last change of the database. The folder is
+ * still the same one if its file `owner` is not newer than that.
+ */
+function isEarlierForm(recorded: string, identity: string): boolean {
+  const [, recordedInode, changedNs] = /^(\d+) (\d+)\n$/.exec(recorded) ?? [];
+  const [, inode, ownerNs] = /^(\d+) owner (\d+)\n$/.exec(identity) ?? [];
+  if (changedNs === undefined || ownerNs === undefined) return false;
+  return inode === recordedInode && BigInt(ownerNs) <= BigInt(changedNs);
+}
+
+/** Whether a database is known to be the recorded one. */
+export function isOriginal(recorded: string | undefined, identity: string): boolean {
+  return recorded !== undefined && !isCopy(recorded, identity);
 }
 
 /** Returns undefined if nothing was recorded. Throws `DATA_DIR_UNUSABLE`. */

@@ -4,7 +4,10 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { unusable } from '../store/disk-trouble.ts';
 import { readIfPresent } from '../store/durable-file.ts';
 
-const fileName = 'owner';
+/** Is written once, at the first start. `database-identity.ts` relies on that. */
+export function ownerFile(dataDir: string): string {
+  return join(dataDir, 'owner');
+}
 
 /**
  * Records in a data folder which node it belongs to, and rejects every other node. If two nodes swapped folders, each
@@ -12,7 +15,7 @@ const fileName = 'owner';
  * folder, and `DATA_DIR_UNUSABLE` or `DISK_FULL` if the file cannot be read or written.
  */
 export function claimFolder(dataDir: string, node: string): void {
-  const path = join(dataDir, fileName);
+  const path = ownerFile(dataDir);
   const owner = readIfPresent(path)?.trim();
   // The file is empty if a crash came between creating and writing it.
   if (owner === undefined || owner === '') {

@@ -21,7 +21,7 @@ export function hasLostVotes(dataDir: string, isEmpty: boolean): boolean {
   const identity = databaseIdentity(dataDir);
   // Without the file, the node has never voted.
   const isLost = isEmpty || isCopy(recorded, identity);
-  if (isLost || recorded === undefined) write(dataDir, isLost ? 'lost\n' : identity);
+  if (isLost || recorded !== identity) write(dataDir, isLost ? 'lost\n' : identity);
   return isLost;
 }
 
