@@ -225,6 +225,7 @@ describe('repair', () => {
     firstSeq: 4,
     endSeq: 9,
     messages: [{ seq: 4, id: fork.own, topic: 'news', author: 'ann' }],
+    rewritten: { revocations: 1, erasures: 2 },
   };
   const adopted: OriginRepair = { ...counts, origin: 'cd'.repeat(16), state: 'adopted', left: [], fork, setAside };
 
@@ -234,7 +235,7 @@ describe('repair', () => {
     origins {
       origin state size checked damaged mended treeNodes
       left { firstSeq endSeq damage why } fork { seq own other peer }
-      setAside { peer folder firstSeq endSeq messages { seq id topic author } }
+      setAside { peer folder firstSeq endSeq messages { seq id topic author } rewritten { revocations erasures } }
     }
   }
 }`;

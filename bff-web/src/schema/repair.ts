@@ -3,6 +3,7 @@ import {
   maxRangesListed,
   type OriginRepair,
   type RepairReport,
+  type RewrittenRecords,
   repairRequestSchema,
   type SetAsideReport,
 } from '@grapevine/shared/contracts/cluster/repair.ts';
@@ -53,6 +54,14 @@ const SetAsideMessageType = builder.objectRef<SetAsideReport['messages'][number]
   }),
 });
 
+const RewrittenRecordsType = builder.objectRef<RewrittenRecords>('RewrittenRecords').implement({
+  description: 'What a node has written again in its own log, because only its replaced history had it.',
+  fields: (t) => ({
+    revocations: t.expose('revocations', { type: 'BigInt' }),
+    erasures: t.expose('erasures', { type: 'BigInt', description: 'The number of erased messages.' }),
+  }),
+});
+
 const SetAsideType = builder.objectRef<SetAsideReport>('SetAside').implement({
   description: 'A replaced history of a node, and the folder that it was saved to.',
   fields: (t) => ({
@@ -66,6 +75,12 @@ const SetAsideType = builder.objectRef<SetAsideReport>('SetAside').implement({
     messages: t.expose('messages', {
       type: [SetAsideMessageType],
       description: `The first of these messages, at most ${maxMessagesListed}; the folder contains all of them.`,
+    }),
+    rewritten: t.field({
+      type: RewrittenRecordsType,
+      nullable: true,
+      description: 'Null if the node is of a release before 0.5.0. Repeat its revocations and erasures then.',
+      resolve: ({ rewritten }) => rewritten,
     }),
   }),
 });

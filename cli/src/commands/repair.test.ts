@@ -111,6 +111,7 @@ test('--adopt shows the fork, asks for confirmation, and prints what was set asi
     firstSeq: 4,
     endSeq: 7,
     messages: [{ seq: 4, id: fork.own, topic: 'news', author: 'ann\u001b[2J' }],
+    rewritten: { revocations: 1, erasures: 2 },
   };
   const adopted = { ...sound, state: 'adopted', fork, setAside };
   const confirmed = { isTerminal: true, stdin: ['y\n'] };
@@ -128,8 +129,24 @@ test('--adopt shows the fork, asks for confirmation, and prints what was set asi
 ${origin} now has the history of node-2. node-1 had different entries 4 to 6; they are kept in its data folder, in set-aside/x:
   4  ${fork.own}  news  ann\\u001b[2J
   and 2 more
+node-1 has written the revocations and erasures among them again, so they stay in force (revocations: 1, erasures: 2).
+Repeat any changes of schemas and groups among them. See docs/recovery.md.
 `,
   );
+});
+
+test('--adopt works with a BFF of release 0.4.0, and says that revocations and erasures may be missing', async () => {
+  const message = 'Cannot query field "rewritten" on type "SetAside".';
+  const setAside = { peer: 'node-2', folder: 'set-aside/x', firstSeq: 4, endSeq: 7, messages: [] };
+  const origins = [{ ...sound, state: 'adopted', fork, setAside }];
+  await using gateway = await fakeGateway(({ body }, response) =>
+    body.query.includes('rewritten')
+      ? sendJson(response, 400, { errors: [{ message, extensions: { code: 'INVALID_ARGUMENT' } }] })
+      : sendJson(response, 200, { data: { repair: { node: 'node-1', dryRun: false, complete: true, origins } } }),
+  );
+  const { code, stdout } = await runCommand(['repair', 'node-1', '--adopt', 'node-2', '--yes', ...gateway.target]);
+  assert.equal(code, 0);
+  assert.match(stdout, /earlier release: check the revocations and erasures among them/);
 });
 
 test('damage that remains is printed with the reason, and the exit code is 1', async () => {

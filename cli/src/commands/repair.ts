@@ -24,13 +24,15 @@ interface RepairOptions extends TargetOptions {
   readonly json?: boolean;
 }
 
-const mutation = `mutation ($node: ID!, $origin: ID, $from: ID, $adopt: ID, $dryRun: Boolean) {
+const mutationWith = (
+  newerFields: string,
+): string => `mutation ($node: ID!, $origin: ID, $from: ID, $adopt: ID, $dryRun: Boolean) {
   repair(node: $node, origin: $origin, from: $from, adopt: $adopt, dryRun: $dryRun) {
     node dryRun complete
     origins {
       origin state size checked damaged mended treeNodes
       left { firstSeq endSeq damage why } fork { seq own other peer }
-      setAside { peer folder firstSeq endSeq messages { seq id topic author } }
+      setAside { peer folder firstSeq endSeq messages { seq id topic author } ${newerFields} }
     }
   }
 }`;
@@ -52,7 +54,7 @@ export function addRepair(program: Command, context: Context, setExitCode: SetEx
 Shows the planned repairs and asks for confirmation. The command checks logs and their trees; nodes check their topics and
 indexes themselves all the time.
 A forked log has two histories, and an operator decides which one stays. --adopt replaces the history on <node> with
-that of the other node, and keeps the old one in a separate folder. Other logs are not changed. See docs/recovery.md.
+that of the other node, and keeps the old one in a separate folder. Its revocations and erasures stay in force. See docs/recovery.md.
 Needs a token with the scope cluster:admin.
 Exit codes: ${exitCodes.ok} no damage left · ${exitCodes.failed} damaged, forked, not fully checked, or not confirmed · ${exitCodes.unreachable} node unreachable · ${exitCodes.usage} wrong usage, or no terminal to ask and no --yes
 Examples:
@@ -73,7 +75,14 @@ Examples:
     const client = await gatewayFor(context, options);
     const call = async (isDry: boolean): Promise<RepairReport> => {
       const responseSchema = z.object({ repair: repairReportSchema });
-      return (await client.graphql(responseSchema, mutation, { node, origin, from, adopt, dryRun: isDry })).repair;
+      const callWith = (newerFields: string) =>
+        client.graphql(responseSchema, mutationWith(newerFields), { node, origin, from, adopt, dryRun: isDry });
+      const { repair } = await callWith('rewritten { revocations erasures }').catch((error: unknown) => {
+        // A BFF of release 0.4.0 names the field that it does not know, and runs nothing.
+        if (error instanceof Error && error.message.includes('"rewritten"')) return callWith('');
+        throw error;
+      });
+      return repair;
     };
     const print = (report: RepairReport): void => {
       context.stdout.write(`${json ? printableJson(report) : describe(report, adopt, context)}\n`);
@@ -178,13 +187,17 @@ function describeFork({ origin, state, fork }: OriginRepair, node: string): stri
 
 function describeSetAside({ origin, setAside }: OriginRepair, node: string): string[] {
   if (setAside === null) return [];
-  const { peer, folder, firstSeq, endSeq, messages } = setAside;
+  const { peer, folder, firstSeq, endSeq, messages, rewritten } = setAside;
   const hidden = endSeq - firstSeq - messages.length;
   return [
     '',
     `${origin} now has the history of ${peer}. ${node} had different ${entries(firstSeq, endSeq - 1)}; they are kept in its data folder, in ${printableLine(folder)}:`,
     ...messages.map(({ seq, id, topic, author }) => `  ${seq}  ${id}  ${topic}  ${printableLine(author)}`),
     ...(hidden > 0 ? [`  and ${hidden} more`] : []),
+    rewritten === null
+      ? `${node} or the BFF is of an earlier release: check the revocations and erasures among them, and repeat those that are missing.`
+      : `${node} has written the revocations and erasures among them again, so they stay in force (revocations: ${rewritten.revocations}, erasures: ${rewritten.erasures}).`,
+    'Repeat any changes of schemas and groups among them. See docs/recovery.md.',
   ];
 }
 

@@ -66,6 +66,7 @@ export function createIntegrity({ config, logger }: Startup, node: ClusterNode, 
     },
     folder: setAsideFolder(dataDir),
     ownOrigin: node.origin,
+    write: (record) => node.driver.publisher.writeRecord(record, { acks: 1, timeoutMs: 0 }),
   };
   const repairs = new Repairs({
     ...common,

@@ -38,8 +38,11 @@ function publish(node: NodeApi, ...bodies: readonly string[]) {
 test('a node that wrote alone after a restored backup reports its fork, continues under a new origin, and adopts the other history on request', async () => {
   const { path: dataDir } = resources.use(await temporaryFolder());
   const [folder, backup] = [join(dataDir, 'node-1'), join(dataDir, 'backup')];
+  let secret = '';
   const oldOrigin = await withCluster(dataDir, { nodes: 2 }, async (first, all) => {
     await publish(first, 'one', 'two');
+    const { results } = await all[1].publish({ messages: [{ topic: 'notes', body: 'private' }] });
+    secret = results[0].id;
     await untilRootsEqual(all);
     return (await first.root()).origin;
   });
@@ -50,7 +53,10 @@ test('a node that wrote alone after a restored backup reports its fork, continue
   });
   await rm(folder, { recursive: true });
   await cp(backup, folder, { recursive: true });
-  await withCluster(dataDir, { nodes: 1 }, (alone) => publish(alone, 'another three'));
+  await withCluster(dataDir, { nodes: 1 }, async (alone) => {
+    await publish(alone, 'another three');
+    await alone.erase([secret]);
+  });
   await withCluster(dataDir, { nodes: 2, single: false }, async (first, all) => {
     const second = all[1] ?? assert.fail();
     await until('it has another origin', async () => (await first.root()).origin !== oldOrigin, 60_000);
@@ -79,14 +85,16 @@ test('a node that wrote alone after a restored backup reports its fork, continue
     const [setAside] = await readdir(join(folder, 'set-aside'));
     assert.match(
       adopted.stdout,
-      new RegExp(`had different entry 2; they are kept in its data folder, in set-aside/${setAside}`),
+      new RegExp(`had different entries 2 to 3; they are kept in its data folder, in set-aside/${setAside}`),
     );
     const kept = await readFile(join(folder, 'set-aside', setAside ?? '', 'messages.jsonl'), 'utf8');
-    assert.deepEqual([JSON.parse(kept).seq, JSON.parse(kept).body], [2, 'another three']);
+    assert.partialDeepStrictEqual(JSON.parse(kept.split('\n')[0]), { seq: 2, body: 'another three' });
+    assert.match(adopted.stdout, /stay in force \(revocations: 0, erasures: 1\)/);
     await untilRootsEqual(all);
     for (const node of all) {
       const shown = (await node.topic('fork')).map(({ body }) => body);
       assert.deepEqual(shown, ['one', 'two', 'three', 'four'], node.name);
+      assert.equal((await node.raw(`/v1/messages/${secret}`)).status, 410, node.name);
     }
     const agreed = async () => {
       const { ending, stdout } = await grapevine('status', '--data-dir', dataDir);

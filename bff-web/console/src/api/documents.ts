@@ -36,7 +36,7 @@ export const documents = {
   repair: `mutation Repair($node: ID!, $adopt: ID, $origin: ID, $dryRun: Boolean) {
     repair(node: $node, adopt: $adopt, origin: $origin, dryRun: $dryRun) {
       complete dryRun
-      origins { origin state left { firstSeq endSeq damage why } setAside { folder firstSeq endSeq messages { seq id topic author } } }
+      origins { origin state left { firstSeq endSeq damage why } setAside { folder firstSeq endSeq messages { seq id topic author } rewritten { revocations erasures } } }
     }
   }`,
 

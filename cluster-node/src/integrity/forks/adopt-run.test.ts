@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import type { OriginRepair } from '@grapevine/shared/contracts/cluster/repair.ts';
 import type { Member } from '@grapevine/shared/contracts/node-api.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog, startHlc, type TestMessage } from '@grapevine/test/fixtures/origin-log.ts';
@@ -17,7 +18,13 @@ import { readAgeCursor, writeAgeCursor } from '../../storage/retention/progress.
 import type { Table } from '../../storage/store/key-value.ts';
 import { everything, seqKey } from '../../storage/store/keys.ts';
 import type { CheckedSegment, Maintenance } from '../../storage/store/log-store.ts';
+import { entryIn, segmentAt } from '../../storage/store/stored-log.ts';
+import { versionsRecord } from '../../storage/views/erased-versions.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
+import { erasureRecord } from '../../storage/views/requested-erasures.ts';
+import { revocationRecord } from '../../storage/views/revocation-record.ts';
+import { schemaRecord } from '../../storage/views/schema-record.ts';
+import { keyOfTopic } from '../../storage/views/state-records.ts';
 import { segmentsOf } from '../damage/scrubber.fixture.ts';
 import { checkData } from '../fsck/fsck.ts';
 import { Problems } from '../fsck/problems.ts';
@@ -80,11 +87,14 @@ describe('adopting the other branch of a forked log', () => {
   let store: MemoryLogStore;
   let other: MemoryLogStore;
   let calls: string[];
+  /** The log that the node writes now. */
+  let successor: OriginLog;
 
   beforeEach(async () => {
     folder = mkdtempSync(join(tmpdir(), 'grapevine-adopt-'));
     [store, other] = [await storeWith([...own, bob]), await storeWith([...others, bob])];
     calls = [];
+    successor = new OriginLog('successor', startHlc + 20_000n);
   });
   afterEach(() => rmSync(folder, { recursive: true }));
 
@@ -102,7 +112,8 @@ describe('adopting the other branch of a forked log', () => {
         release: (origin) => void calls.push(`release ${origin}`),
       },
       folder: join(folder, 'set-aside'),
-      ownOrigin: 'c'.repeat(32),
+      ownOrigin: successor.id,
+      write: (record) => store.log.commit([successor.segment([record])]),
       clock: systemClock,
       logger: createLogger({ name: 'test', level: 'silent' }),
       ...changes,
@@ -209,6 +220,66 @@ describe('adopting the other branch of a forked log', () => {
     const all = new Set(kept().segments.map((bytes) => bytes.toHex()));
     assert.deepEqual(all, new Set(own.slice(2).map(({ segment }) => segment.bytes.toHex())));
     assert.deepEqual(fsck(store), []);
+  });
+
+  describe('with revocations and erasures in the rejected branch', () => {
+    const secret = bob.leafHashes.subarray(32, 64).toHex();
+    const before = { hlc: startHlc + 15_000n, origin: bob.segment.origin, seq: 9 };
+    const ban = (id) => revocationRecord('ops', { kind: 'principal', id, issuedUntilMs: 2e12, expiresMs: 2e12 });
+    const records = [
+      ...Array.from({ length: 70 }, (_, i) => ban(`mallory-${i}`)),
+      versionsRecord({ author: 'ops', ofAnyAuthor: true, key: keyOfTopic('news', 'address'), before }),
+      erasureRecord('ops', [{ id: secret, topic: 'news' }]),
+    ];
+    const schema = schemaRecord('ops', { pattern: 'news', version: 1, schema: false });
+    const protective = branch([{ body: large }], [{ body: large }], [...records, schema], [{ body: large }]);
+    const rewritten = () =>
+      Array.from({ length: successor.size }, (_, seq) => entryIn(segmentAt(store.disk, successor.id, seq), seq));
+    const contentOf = ({ topic, author, body }) => [topic, author, body.toHex()];
+
+    beforeEach(async () => {
+      store = await storeWith([bob, ...protective]);
+    });
+
+    async function assertProtected() {
+      store = await store.crash();
+      assert.equal(new Set(store.log.revocations.current(0).map(({ id }) => id)).size, 70);
+      assert.ok(store.log.erasures.has(secret));
+    }
+
+    it('writes them again, and nothing else', async () => {
+      const [report] = await adopt();
+      assert.deepEqual(report.setAside.rewritten, { revocations: 70, erasures: 1 });
+      assert.deepEqual(rewritten().map(contentOf), records.map(contentOf));
+      await assertProtected();
+    });
+
+    for (const crashAt of [1, 2, 3]) {
+      it(`keeps them after a crash before change ${crashAt} of the log`, async () => {
+        let changes = 0;
+        const maintain = (change) => (++changes < crashAt ? store.log.maintain(change) : assert.fail('It crashes.'));
+        await assert.rejects(adopt({ store: { flushed: store.log.flushed, maintain } }), /It crashes/);
+        await assertProtected();
+        assert.equal((await adopt())[0].state, 'adopted');
+        await assertProtected();
+      });
+    }
+
+    it('keeps the branch if they cannot be written', async () => {
+      const held = contents(store);
+      const [report] = await adopt({ write: () => Promise.reject(new GrapevineError('DISK_FULL', 'It is full.')) });
+      assert.deepEqual([report.state, report.left[0].why], ['forked', 'It is full.']);
+      assert.deepEqual(contents(store), held);
+    });
+
+    it('does not sign a damaged one', async () => {
+      const key = seqKey(alice, 7);
+      const value = store.disk.get('segments', key);
+      const at = Buffer.from(value).indexOf('mallory-3');
+      await store.disk.write([{ table: 'segments', key, value: value.with(at, value[at] ^ 1) }]);
+      assert.match((await adopt())[0].left[0].why, /does not match its hash: repair this log first/);
+      assert.equal(successor.size, 0);
+    });
   });
 
   it('changes nothing in a dry run, if the peer sends invalid segments, or if the log is its own', async () => {

@@ -9,19 +9,21 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Logger } from 'pino';
+import type { EntryDraft } from '../../replication/wire/entry-draft.ts';
 import type { CopySource } from '../../replication/wire/segment-copies.ts';
 import type { Bodies } from '../../storage/archive/bodies.ts';
 import { damaged } from '../../storage/store/damage.ts';
 import { sizeOf } from '../../storage/store/head-record.ts';
 import { seqKey } from '../../storage/store/keys.ts';
 import type { CheckedSegment, LogStore } from '../../storage/store/log-store.ts';
-import type { LogChecks } from '../../storage/store/stored-log.ts';
+import { type LogChecks, treeOf } from '../../storage/store/stored-log.ts';
 import { appendSegment } from '../../storage/views/append-segment.ts';
 import { type FoundSegment, readSegment } from '../damage/read-segment.ts';
 import type { AdoptRequest, RepairTask } from '../damage/repair-task.ts';
 import { cutLog } from './cut-log.ts';
 import type { FoundFork } from './find-fork.ts';
 import { type Branch, fetchBranch } from './other-branch.ts';
+import { ProtectiveRecords } from './protective-records.ts';
 import { SetAside } from './set-aside.ts';
 import { forkToJson } from './signed-head.ts';
 
@@ -50,6 +52,8 @@ export interface AdoptParts {
   readonly folder: string;
   /** The origin under which this node writes. */
   readonly ownOrigin: string;
+  /** Appends a record to that origin's log, in the order of the calls. Resolves once it is on disk. */
+  readonly write: (record: EntryDraft) => Promise<unknown>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -66,9 +70,10 @@ interface Progress {
  * Replaces this node's branch of forked logs with that of one peer, because an operator decided so.
  *
  * Nothing is destroyed: the entries that the peer does not have are first written to a folder, with the evidence of the
- * fork. Then they are removed from the log, newest first. The transaction that removes the last of them also appends
- * the first segments of the other branch. So after a crash the log is always a prefix of one branch, and the same
- * request continues the work. The rest of the other branch arrives by gossip.
+ * fork, and the revocations and erasures among them to this node's own log. Then they are removed from the log, newest
+ * first. The transaction that removes the last of them also appends the first segments of the other branch. So after a
+ * crash the log is always a prefix of one branch, no ban is lifted, and the same request continues the work. The rest
+ * of the other branch arrives by gossip.
  */
 export class AdoptRun implements RepairTask {
   complete = false;
@@ -148,25 +153,29 @@ export class AdoptRun implements RepairTask {
     }
   }
 
-  /** Writes this node's branch to a folder. */
+  /** Writes this node's branch to a folder, and its protective records to this node's own log. */
   async #setAside(fork: FoundFork, { size: from }: Branch): Promise<SetAsideReport> {
-    const { store, folder, clock, logger } = this.#parts;
+    const { store, folder, write, clock, logger } = this.#parts;
     const { origin, seq: firstSeq } = fork;
     const { adopt: peer } = this.#request;
     const endSeq = sizeOf(store.flushed, origin);
     const messages: SetAsideReport['messages'] = [];
+    const protective = new ProtectiveRecords(treeOf(store.flushed, origin), write);
     await using kept = await SetAside.create(folder, forkToJson(fork, peer, clock.wallMs()), clock.wallMs());
     for (let next = from; next < endSeq; ) {
       this.#stop.throwIfAborted();
       const found = await this.#read(origin, next);
       await kept.add(found);
+      await protective.add(found, firstSeq);
       messages.push(...messagesIn(found, firstSeq, maxMessagesListed - messages.length));
       next = found.segment.head.size;
       await nextTurn();
     }
     await kept.finish();
-    logger.warn({ origin, firstSeq, endSeq, folder: kept.name }, 'set a branch of a forked log aside');
-    return { peer, folder: kept.name, firstSeq, endSeq, messages };
+    await protective.flush();
+    const { counts: rewritten } = protective;
+    logger.warn({ origin, firstSeq, endSeq, folder: kept.name, rewritten }, 'set a branch of a forked log aside');
+    return { peer, folder: kept.name, firstSeq, endSeq, messages, rewritten };
   }
 
   async #read(origin: string, firstSeq: number): Promise<FoundSegment> {

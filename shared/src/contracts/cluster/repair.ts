@@ -67,6 +67,14 @@ const repairForkSchema = z.object({
 /** Messages that the response lists from a replaced history; the folder contains all of them. */
 export const maxMessagesListed = 16;
 
+/** What a node has written again in its own log, because only the replaced history had it. */
+const rewrittenSchema = z.object({
+  revocations: sizeSchema,
+  /** The number of erased messages. */
+  erasures: sizeSchema,
+});
+export type RewrittenRecords = z.infer<typeof rewrittenSchema>;
+
 /** A replaced history of this node, and the folder that it was saved to. */
 const setAsideSchema = z.object({
   /** Name of the member whose history replaced it. */
@@ -80,6 +88,8 @@ const setAsideSchema = z.object({
   messages: z
     .array(z.object({ seq: sizeSchema, id: hashSchema, topic: z.string(), author: z.string() }))
     .max(maxMessagesListed),
+  /** Null from nodes before release 0.5.0, which write nothing again. */
+  rewritten: rewrittenSchema.nullable().default(null),
 });
 export type SetAsideReport = z.infer<typeof setAsideSchema>;
 

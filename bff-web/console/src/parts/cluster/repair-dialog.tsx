@@ -104,7 +104,7 @@ function RepairOutcome({ report }: { readonly report: RepairReport }) {
   );
 }
 
-function SetAside({ folder, firstSeq, endSeq, messages }: SetAsideReport) {
+function SetAside({ folder, firstSeq, endSeq, messages, rewritten }: SetAsideReport) {
   return (
     <li>
       <b>{span(firstSeq, endSeq)}</b> had other content on this node; saved to <code>{printable(folder)}</code>:
@@ -118,6 +118,10 @@ function SetAside({ folder, firstSeq, endSeq, messages }: SetAsideReport) {
           </li>
         ))}
       </ul>
+      {rewritten === null
+        ? 'This node is of an earlier release: repeat the revocations and erasures among these entries.'
+        : `Written again, so that they stay in force: revocations: ${count(rewritten.revocations)}, erasures: ${count(rewritten.erasures)}.`}{' '}
+      Repeat any changes of schemas and groups among them.
     </li>
   );
 }
