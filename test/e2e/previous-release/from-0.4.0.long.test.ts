@@ -1,0 +1,115 @@
+/**
+ * A rolling upgrade from release 0.4.0 while its nodes expire and prune messages, so that new nodes open logs with gaps
+ * and exchange them with old ones. Each step continues with the cluster of the step before.
+ */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { setInterval as ticks } from 'node:timers/promises';
+import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
+import { releasedCheckout } from '../../fixtures/released-checkout.ts';
+import { until } from '../../fixtures/until.ts';
+import { root } from '../../runner/test-files.ts';
+import { grapevine } from '../command.ts';
+import { type Application, startApplication } from './application.ts';
+import { bffs, checkFeatures, nodes, startReleased, type Upgrade } from './rolling-upgrade.ts';
+
+const settings = {
+  GRAPEVINE_NODE__RETENTION: JSON.stringify([{ topics: 'events', maxAgeSeconds: 1 }]),
+  GRAPEVINE_NODE__PRUNE_AFTER_SECONDS: '2',
+};
+const deadlineMs = 120_000;
+const steps = [
+  ['one new node beside two old ones', ['node-1']],
+  ['old BFFs on new nodes', ['node-2', 'node-3']],
+  ['an old gateway before new BFFs', bffs],
+  ['only new processes', ['gateway']],
+] as const;
+
+const released = releasedCheckout('0.4.0');
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+let upgrade: Upgrade;
+let application: Application;
+let load: ReturnType<typeof startLoad>;
+
+before(async () => {
+  upgrade = await startReleased(resources, released, settings);
+  application = startApplication(upgrade.connectOld());
+  load = startLoad(upgrade.connectOld());
+  resources.defer(load.stop);
+});
+
+test('the old nodes have gaps', () => untilNextEventIsPruned());
+
+for (const [index, [name, processes]] of steps.entries()) {
+  test(name, async (t) => {
+    for (const process of processes) await upgrade.cluster.run(process, root, settings);
+    await checkFeatures(t, upgrade, index);
+  });
+}
+
+test('the new nodes go on pruning', () => untilNextEventIsPruned());
+
+test('every node has all kept messages with their proofs and no erased one, and no process logged an error', async () => {
+  const { cluster } = upgrade;
+  const { kept, erased, errors } = load;
+  await load.stop();
+  assert.deepEqual(errors, []);
+  await application.assertComplete(cluster);
+  for (const node of cluster.nodes) {
+    const stored = await node.topic('orders');
+    assert.deepEqual(new Map(stored.map(({ id, body }) => [id, body])), kept, node.name);
+    assert.deepEqual((await node.messages(erased)).filter(Boolean), [], node.name);
+    for (const { id } of [stored[0], stored.at(-1)])
+      assert.ok(verifyMessageProof(JSON.parse((await node.raw(`/v1/messages/${id}/proof`)).text)).entry);
+  }
+  assert.deepEqual(cluster.errors, []);
+});
+
+test('the data of every node is sound', async () => {
+  await Promise.all(nodes.map((name) => upgrade.cluster.stop(name)));
+  for (const name of nodes) {
+    const { ending, stdout } = await grapevine('fsck', join(upgrade.dataDir, name));
+    assert.equal(ending, 0, stdout);
+  }
+});
+
+/** Publishes an event at each node, between the kept messages of its log, and waits until no node knows their ids. */
+async function untilNextEventIsPruned() {
+  const { cluster } = upgrade;
+  const messages = [{ topic: 'events', body: 'passing' }];
+  const published = await until('all nodes have events', async () => {
+    const responses = await Promise.all(cluster.nodes.map((node) => node.publish({ messages, acks: 3 })));
+    return responses.every(({ acknowledged }) => acknowledged) && responses;
+  });
+  for (const { results } of published) {
+    for (const node of cluster.nodes) {
+      const isPruned = async () => (await node.raw(`/v1/messages/${results[0].id}`)).status === 404;
+      await until(`${node.name} has pruned an event`, isPruned, deadlineMs);
+    }
+  }
+}
+
+/** Five times a second, publishes 20 events that expire, an order that stays, and one that it erases. */
+function startLoad(library) {
+  const [kept, erased, errors] = [new Map(), [], []];
+  let isOver = false;
+  const run = async () => {
+    for await (const _ of ticks(200)) {
+      if (isOver) return;
+      await Promise.all(Array.from({ length: 20 }, (_, i) => library.publish('events', i)));
+      const body = `order ${kept.size}`;
+      kept.set((await library.publish('orders', body, { acks: 2 })).id, body);
+      const { id } = await library.publish('orders', 'regretted', { acks: 2 });
+      await library.erase(id);
+      erased.push(id);
+    }
+  };
+  const running = run().catch((error) => errors.push(error));
+  const stop = async () => {
+    isOver = true;
+    await running;
+  };
+  return { kept, erased, errors, stop };
+}
