@@ -461,8 +461,8 @@ export const mutants: readonly Mutant[] = [
     name: 'does not show bodies that a repaired segment restores',
     patches: [
       {
-        file: 'cluster-node/src/integrity/damage/repair-segment.ts',
-        find: '  showReturned(batch, found);\n',
+        file: 'cluster-node/src/storage/views/projection.ts',
+        find: '  showReturned(batch, returned);\n',
         replace: '',
       },
     ],

@@ -165,3 +165,45 @@ test('the backlog grows during an outage, and is gone after it', async () => {
   await node.run(minuteMs);
   assert.deepEqual(archiver.backlogMs, { storing: 0, erasing: 0 });
 });
+
+/** A node whose peers keep the entries in `kept`. */
+async function nodeAmongKeepers(archive, kept) {
+  const erasedEverywhere = async (_, seqs) => new Set(seqs).difference(kept);
+  return archivingNode({ archive, erasedEverywhere, options: {} });
+}
+
+test('an expired body stays until every member has erased it, and a requested one does not', async () => {
+  const [archive, kept] = [new MemoryArchive(), new Set([0, 1, 2, 256, 257])];
+  const node = await nodeAmongKeepers(archive, kept);
+  const { log, own } = node;
+  await addBlocks(node, 1);
+  for (const name of ['large-256', 'large-257']) await log.commit([own.segment([{ body: name.padEnd(90_000) }])]);
+  await log.commit([own.segment(notes(own, 254))]);
+  await node.run();
+  const texts = ['note-0-end', 'note-1-end', 'note-2-end', 'note-3-end', 'large-256', 'large-257'];
+  const left = () => texts.filter((text) => archive.has(text));
+  const runPasses = async () => {
+    for (const _ of range(0, 4)) await node.run(20 * minuteMs);
+  };
+  await node.expire(0, 1, 3, 256, 257);
+  await node.erase(1, 2, 257);
+  await node.run(5_000);
+  assert.deepEqual(left(), ['note-0-end', 'note-3-end', 'large-256']);
+  await runPasses();
+  assert.deepEqual(left(), ['note-0-end', 'large-256']);
+  kept.clear();
+  await runPasses();
+  assert.deepEqual([left(), node.archiver.backlogMs.erasing], [[], 0]);
+});
+
+test('a node that stores the missing bodies of an object leaves those in it that it has let expire', async () => {
+  const archive = new MemoryArchive();
+  const [first, second] = await Promise.all([0, 1].map(() => nodeAmongKeepers(archive, new Set([0, 1]))));
+  const segment = first.own.segment(notes(first.own, 256));
+  for (const [seq, node] of [first, second].entries()) {
+    await node.log.commit([segment]);
+    await node.expire(seq);
+    await node.run();
+  }
+  assert.deepEqual([archive.has('note-0-end'), archive.has('note-1-end')], [true, true]);
+});
