@@ -35,7 +35,7 @@ for (const [damage, change, settings] of [
     await node.erase(5);
     const found = await archive.get(name);
     t.mock.method(archive, 'get', async () => ({ ...found, bytes: change(found.bytes) }), { times: 1 });
-    await update({ stores: false, erases: true });
+    await update({ stores: false, erases: new Set([5]) });
     assert.deepEqual([archive.has('note-5-end'), archive.has('note-200-end')], [false, true]);
   });
 }
@@ -46,7 +46,7 @@ test('an erasure fails without a write while every response is different', async
   const found = await archive.get(name);
   let seq = 100;
   t.mock.method(archive, 'get', async () => ({ ...found, bytes: flipped(found.bytes, `note-${seq++}-end`) }));
-  await assert.rejects(update({ stores: false, erases: true }), { code: 'ARCHIVE_UNAVAILABLE' });
+  await assert.rejects(update({ stores: false, erases: new Set([5]) }), { code: 'ARCHIVE_UNAVAILABLE' });
   assert.equal(archive.objects.get(name), found);
 });
 
@@ -54,8 +54,8 @@ test('a body that is damaged on the node does not replace the sound one in the a
   const { archive, node, update } = await withBlock({ options: {} });
   const key = seqKey(node.own.id, 128);
   await node.disk.write([{ table: 'segments', key, value: flipped(node.disk.get('segments', key), 'note-200-end') }]);
-  assert.equal((await update({ stores: true, erases: false })).written, 0);
+  assert.equal((await update({ stores: true, erases: new Set() })).written, 0);
   await node.erase(5);
-  await update({ stores: true, erases: true });
+  await update({ stores: true, erases: new Set([5]) });
   assert.deepEqual([archive.has('note-5-end'), archive.has('note-200-end')], [false, true]);
 });

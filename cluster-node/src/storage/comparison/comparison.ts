@@ -115,8 +115,11 @@ export class Comparison {
     return { ...members.differences(), leftovers, holes: members.isAlone ? null : this.#holesReport() };
   }
 
-  /** Lets overtaken logs continue, and removes what the entries that this node has missed would have removed. */
-  async removeLeftovers(stop: AbortSignal): Promise<void> {
+  /**
+   * Lets overtaken logs continue, and removes what the entries that this node has missed would have removed. Returns
+   * whether the votes have left something undecided.
+   */
+  async removeLeftovers(stop: AbortSignal): Promise<boolean> {
     const { replica, members } = this.#parts;
     const tally = new Tally();
     const failures: unknown[] = [];
@@ -128,10 +131,11 @@ export class Comparison {
     if (!this.isReconciled && replica.overtaken.size === 0) await this.#leftoverSearch.round(tally, stop);
     this.#leftovers = tally;
     this.#disputedSinceMs = tally.disputed > 0 ? (this.#disputedSinceMs ?? members.clock.monotonicMs()) : undefined;
+    return !tally.isEmpty;
   }
 
-  /** Fetches the messages that this node lacks by mistake. */
-  async fillHoles(stop: AbortSignal): Promise<void> {
+  /** Fetches the messages that this node lacks by mistake. Returns whether the votes have left something undecided. */
+  async fillHoles(stop: AbortSignal): Promise<boolean> {
     const { store, members } = this.#parts;
     // Retention does this too, but it does not run if the new rules are empty.
     if (hadOtherRules(store.flushed, this.#rules)) {
@@ -140,6 +144,7 @@ export class Comparison {
     const tally = new Tally();
     if (hasNewHoles(store.flushed) || takenHoles(store.flushed).length > 0) await this.#holeSearch.round(tally, stop);
     this.#holes = tally;
+    return !tally.isEmpty;
   }
 
   async #overcome(gap: Gap, tally: Tally, stop: AbortSignal): Promise<void> {

@@ -12,6 +12,10 @@ export class Tally {
   /** The members whose votes do not count now. */
   readonly awaited = new Set<string>();
 
+  get isEmpty(): boolean {
+    return this.messages === 0 && this.awaited.size === 0;
+  }
+
   /** Adds `count` messages that this node keeps, and on which the members have voted alike. */
   addMessages(votes: readonly Vote[], count: number): void {
     this.#add(votes, [...withCopy(votes, 'erased'), ...withCopy(votes, 'hole')], count);
