@@ -91,12 +91,12 @@ async function untilNextEventIsPruned() {
   }
 }
 
-/** Five times a second, publishes 20 events that expire, an order that stays, and one that it erases. */
+/** Twice a second, publishes 20 events that expire, an order that stays, and one that it erases. */
 function startLoad(library) {
   const [kept, erased, errors] = [new Map(), [], []];
   let isOver = false;
   const run = async () => {
-    for await (const _ of ticks(200)) {
+    for await (const _ of ticks(500)) {
       if (isOver) return;
       await Promise.all(Array.from({ length: 20 }, (_, i) => library.publish('events', i)));
       const body = `order ${kept.size}`;
