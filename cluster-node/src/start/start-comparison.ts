@@ -15,8 +15,8 @@ import type { NodeData } from './open-data.ts';
 import { runTask, type Startup } from './startup.ts';
 
 /**
- * Limits of the time between two rounds of a search, in milliseconds. Within them, rounds take a tenth of the time,
- * because they repeat for as long as a member is down.
+ * Limits of the time between two rounds of a search, in milliseconds. Within them, rounds that leave something
+ * undecided again take a tenth of the time, because they repeat for as long as a member is down.
  */
 const betweenRoundsMs = { min: 1_000, max: 60_000 };
 /** Pause after each part of a log, in milliseconds: about as long as reading it takes. */
@@ -51,14 +51,17 @@ export function startComparison(
     },
     retire: (reason) => node.driver.retire(reason),
   });
-  const repeat = (name: string, activity: string, round: (stop: AbortSignal) => Promise<void>): void => {
+  const repeat = (name: string, activity: string, round: (stop: AbortSignal) => Promise<boolean>): void => {
     const { min, max } = betweenRoundsMs;
+    let undecidedRounds = 0;
     const run = async (stop: AbortSignal): Promise<number> => {
       const startedMs = systemClock.monotonicMs();
-      await round(stop).catch((error: unknown) => {
+      const isUndecided = await round(stop).catch((error: unknown) => {
         if (error instanceof DataDamage) node.suspect(error);
         throw error;
       });
+      undecidedRounds = isUndecided ? undecidedRounds + 1 : 0;
+      if (undecidedRounds < 2) return min;
       return Math.max(min, Math.min(max, 9 * (systemClock.monotonicMs() - startedMs)));
     };
     runTask(startup, new BackgroundTask({ name, activity, everyMs: min, run, logger }));
