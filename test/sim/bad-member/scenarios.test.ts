@@ -151,3 +151,19 @@ test('a corrected node fetches nothing from a backup that has missed an erasure'
   await scenario.run();
   assert.equal(shows(a, id), false);
 });
+
+test('a backup does not outvote an erasure although the other nodes have just changed their rules', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const id = await scenario.publish(a, topics.kept, 'text', undefined, 2);
+  await scenario.run(500);
+  const restore = c.copyFolder();
+  await scenario.erase(b, id);
+  await scenario.run();
+  for (const node of scenario.nodes) node.crash(false);
+  restore();
+  for (const node of scenario.nodes) await setRules(scenario, node, { eraseAfterSeconds: 5 });
+  await scenario.run();
+  assert.deepEqual([shows(a, id), shows(b, id)], [false, false]);
+  assert.ok(reportOf(c).leftovers.needsDecision);
+});

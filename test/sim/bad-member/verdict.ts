@@ -78,12 +78,10 @@ export class Verdict {
       !this.#ledger.historyOf(node).erased.has(message) &&
       causes.every((cause) => !stores(node, cause) && nodes.some((other) => isDropped(other, cause)));
     const isUndecided = (node: SimNode): boolean => hasMissed(node) && asksForDecision(node);
-    // Members that have to compare their own messages do not count.
-    const erasers = nodes.filter((node) => !holders.includes(node) && !asksForDecision(node));
     const [holder] = holders;
     if (holder === undefined) {
       if (archive?.holds(message.id) === true) this.#found(broken, `the archive had ${nameOf(message)}`);
-    } else if (!this.#isMajority(erasers.length) && holders.every(isUndecided)) {
+    } else if (!this.#isMajority(nodes.length - holders.length) && holders.every(isUndecided)) {
       for (const node of holders) this.#undecided.add(node);
     } else {
       this.#found(broken, `${holder.name} had ${nameOf(message)}`);

@@ -58,13 +58,11 @@ export const badMemberMutants: readonly Mutant[] = [
     'false',
   ]),
   mutant('keeps the holes that it has copied', 'notes/missed-entries.ts', ['  noteHoles(batch, segment);', '']),
-  mutant('keeps the holes that its earlier rules have made', 'retention/progress.ts', ['uncheckAllHoles(batch);', '{}']),
-  mutant(
-    'prunes unchecked holes',
-    'pruning/pruning.ts',
-    ['unchecked === undefined || ', 'true || '],
-    scenarios,
-  ),
+  mutant('keeps the holes that its earlier rules have made', 'retention/progress.ts', [
+    'uncheckAllHoles(batch);',
+    '{}',
+  ]),
+  mutant('prunes unchecked holes', 'pruning/pruning.ts', ['unchecked === undefined || ', 'true || '], scenarios),
   mutant(
     'fetches from a member that has missed an erasure',
     'comparison/hole-search.ts',
@@ -81,6 +79,12 @@ export const badMemberMutants: readonly Mutant[] = [
     'fetches what was erased on request',
     'comparison/fill-holes.ts',
     ['erasures.isRequested(toHex(id))', 'false'],
+    scenarios,
+  ),
+  mutant(
+    'forgets what it has erased on request',
+    'notes/remains.ts',
+    ['  markRequested(batch, origin, seq);\n', ''],
     scenarios,
   ),
 ];

@@ -38,7 +38,8 @@ export async function hunt(mutant: Mutant, signal?: AbortSignal): Promise<string
   if ('test' in caughtBy) return huntByTest(install, caughtBy.test);
   const overrides = 'faults' in caughtBy ? { faults: caughtBy.faults, endMs } : overridesOf[caughtBy.simulation];
   const found = await huntBySweep({ install, seeds: mostSeeds, overrides }, signal);
-  const where = 'faults' in caughtBy ? `under ${caughtBy.faults.join(', ')}` : `in the simulation "${caughtBy.simulation}"`;
+  const where =
+    'faults' in caughtBy ? `under ${caughtBy.faults.join(', ')}` : `in the simulation "${caughtBy.simulation}"`;
   return found && `seed ${found.seed} ${where}: ${found.message.split('\n')[0]}`;
 }
 

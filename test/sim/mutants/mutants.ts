@@ -3,8 +3,8 @@
  * test file. Code whose mutants survive is not tested.
  */
 
-import type { Mutant } from './mutant.ts';
 import { badMemberMutants } from './bad-member-mutants.ts';
+import type { Mutant } from './mutant.ts';
 import { pruningMutants } from './pruning-mutants.ts';
 import { queueMutants } from './queue-mutants.ts';
 

@@ -59,11 +59,16 @@ export const pruningMutants: readonly Mutant[] = [
   mutant(
     'believes a single witness',
     'storage/members/verdicts.ts',
-    'isMajority(erased.filter(isWitness).length, members)',
-    'erased.some(isWitness)',
+    'isMajority(counting.length, members)',
+    'counting.length > 0',
     'test/sim/pruning/reconciliation.test.ts',
   ),
-  mutant('keeps writing to a log that ends inside a gap', 'storage/comparison/comparison.ts', 'if (isWriting)', 'if (false)'),
+  mutant(
+    'keeps writing to a log that ends inside a gap',
+    'storage/comparison/comparison.ts',
+    'if (isWriting)',
+    'if (false)',
+  ),
   mutant(
     'keeps the views of messages that a gap has repaired',
     'integrity/damage/repair-segment.ts',

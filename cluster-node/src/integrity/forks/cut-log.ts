@@ -4,6 +4,7 @@ import { hashesInTile, leavesOfTile, tileLevels, tileWidth } from '@grapevine/sh
 import { hashLength, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
 import { isGap } from '../../replication/wire/segment.ts';
+import { forgetRequested } from '../../storage/notes/erased-on-request.ts';
 import { lowerAgeCursors } from '../../storage/retention/progress.ts';
 import type { Batch } from '../../storage/store/batch.ts';
 import { damaged } from '../../storage/store/damage.ts';
@@ -40,6 +41,7 @@ export function cutLog(batch: Batch, indexes: Indexes, hash: TreeHash, origin: s
     const seqs = segment.records.map((_, i) => segment.firstSeq + i);
     if (!isGap(segment)) eraseEntries(batch, indexes, hash, segment, seqs);
     batch.delete('segments', seqKey(origin, segment.firstSeq));
+    forgetRequested(batch, { origin, firstSeq: segment.firstSeq, endSeq: segment.head.size });
     cutHead(batch, origin, segment.firstSeq);
     end = segment.firstSeq;
     bytes += segment.bytes.length;

@@ -179,6 +179,9 @@ export class Gossip {
     }
     if (received.type === 'pull-request' && !received.vector.every((one) => this.#isClear(one))) {
       this.#messageSender.respondToNamed(peer, received);
+      // After a partition, each side may have closed the other's logs. Neither could then tell what the other lacks.
+      const hasClosing = this.#ports.log.closedLogs.newest !== undefined;
+      if (hasClosing) this.#messageSender.requestInFull(peer, this.#puller.newsRequestId());
       return nothing;
     }
     let message = received;

@@ -1,3 +1,4 @@
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { maxPayload } from '../wire/limits.ts';
 import type { Address, MemberDigest, NodeMessage, PullRequest } from '../wire/messages.ts';
@@ -77,11 +78,19 @@ export class MessageSender {
    * chosen. The shorter form, with one entry for all closed logs, is used if it fits and lists `wanted` separately.
    */
   request(to: Recipient, parameters: PullParameters, wanted: string | undefined): void {
+    const summary = this.#ports.flushed.summary();
+    this.#request(to, parameters, wanted, wanted === undefined || summary.has(wanted) ? summary : undefined);
+  }
+
+  /** Asks for news with a vector that names each log, so that the peer needs to know no closing. */
+  requestInFull(to: Recipient, requestId: number): void {
+    this.#request(to, { requestId, budget: 0, partials: [], members: [] }, undefined, undefined);
+  }
+
+  #request(to: Recipient, parameters: PullParameters, wanted: string | undefined, summary: Vector | undefined): void {
     const { flushed } = this.#ports;
     const room = requestRoom(this.#options.maxDatagramBytes, parameters.members, parameters.partials);
-    const summary = flushed.summary();
-    const isNamed = wanted === undefined || summary.has(wanted);
-    const described = isNamed && summary.size <= room ? summary : flushed.vector;
+    const described = summary !== undefined && summary.size <= room ? summary : flushed.vector;
     const { range, vector } = sliceVector(described, room, this.round, wanted);
     this.send(to, { type: 'pull-request', ...parameters, range, vector, root: flushed.root() });
   }

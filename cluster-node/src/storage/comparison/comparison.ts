@@ -92,11 +92,12 @@ export class Comparison {
 
   /** This node's response to a roll call. */
   state(): PruningState {
-    const { store, views, members } = this.#parts;
+    const { store, views, members, replica } = this.#parts;
     return {
       token: encodeToken(views.vector()),
       rules: members.rulesDigest,
       isReconciled: this.isReconciled,
+      hasCompared: this.#leftoverSearch.hasComparedAll && replica.overtaken.size === 0,
       keptSinceMs: keptSinceMs(store.flushed),
       members: members.roster.names,
     };

@@ -3,6 +3,7 @@ import { isInternalTopic, resultsTopic } from '@grapevine/shared/log/internal-to
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { checkSegmentContent, isGap, type Segment } from '../../replication/wire/segment.ts';
+import { wasRequested } from '../notes/erased-on-request.ts';
 import { hasExpired } from '../retention/by-age.ts';
 import { postpone } from '../retention/progress.ts';
 import type { RetentionRules } from '../retention/rules.ts';
@@ -54,7 +55,8 @@ export function fillHoles(
       const record = copy.records[i];
       // The archive has lost the body of any other record, and no hash covers its remaining fields.
       const id = record?.kind === 'entry' ? parts.checks.hash.leaf(record.bytes) : undefined;
-      if (record === undefined || id === undefined || !isKept(parts, entry, id, copy)) outcome.unwanted.push(entry.seq);
+      const isWanted = id !== undefined && isKept(parts, entry, id, copy) && !wasRequested(batch, origin, entry.seq);
+      if (record === undefined || !isWanted) outcome.unwanted.push(entry.seq);
       else if (isGap(own)) outcome.pruned.push(entry.seq);
       else if (records[i]?.kind === 'erased' && equalBytes(id, treeOf(batch, origin).node(0, entry.seq))) {
         records[i] = record;

@@ -1,5 +1,6 @@
 import type { Holdings } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import { isGap, type Segment, segmentFirstSeq } from '../../replication/wire/segment.ts';
+import { requestedIn } from '../notes/erased-on-request.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { decodeStoredSegment, segmentBytesFrom } from '../store/stored-log.ts';
 
@@ -14,7 +15,12 @@ export function holdingsFrom(reader: KeyValueReader, origin: string, from: numbe
   const held = segments.flatMap(({ firstSeq, records }) =>
     records.flatMap(({ kind }, i) => (kind === 'erased' ? [] : firstSeq + i)),
   );
-  return { prunedFrom: isGap(first) ? first.firstSeq : from, endSeq: segments.at(-1)?.head.size ?? from, held };
+  const endSeq = segments.at(-1)?.head.size ?? from;
+  const final = [
+    ...segments.filter(isGap).map(({ firstSeq, head }) => ({ firstSeq, endSeq: head.size })),
+    ...requestedIn(reader, { origin, firstSeq: from, endSeq }).map((seq) => ({ firstSeq: seq, endSeq: seq + 1 })),
+  ];
+  return { prunedFrom: isGap(first) ? first.firstSeq : from, endSeq, held, final };
 }
 
 /** Some segments in a row, starting with the one that contains entry `from`. Throws `DataDamage`. */

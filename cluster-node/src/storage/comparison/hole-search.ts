@@ -6,9 +6,10 @@ import type { RollCall } from '../members/roll-call.ts';
 import { isWitness, verdictOnHole, withCopy } from '../members/verdicts.ts';
 import { endCheck, hasNewHoles, takeHoles, takenHoles } from '../notes/unchecked-holes.ts';
 import type { LogStore } from '../store/log-store.ts';
+import { contains } from '../store/quarantine.ts';
 import { type FillParts, fillHoles } from './fill-holes.ts';
 import type { Tally } from './tally.ts';
-import { contains, type PolledPart, type Search, type WalkParts, walkStretch } from './walk-stretch.ts';
+import { type PolledPart, type Search, type WalkParts, walkStretch } from './walk-stretch.ts';
 
 export interface HoleSearchParts extends WalkParts, FillParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;

@@ -4,15 +4,15 @@ import type { Members } from '../members/members.ts';
 import type { RollCall } from '../members/roll-call.ts';
 import { verdictOnMessage } from '../members/verdicts.ts';
 import { keptSinceMs } from '../notes/kept-since.ts';
-import { beginComparison, endComparison, forgetMissedSince, hasMissed } from '../notes/missed-entries.ts';
+import { beginComparison, endComparison, forgetMissedSince, hasMissed, hasNewMisses } from '../notes/missed-entries.ts';
 import type { Batch } from '../store/batch.ts';
 import { readHeads } from '../store/head-record.ts';
 import type { LogStore } from '../store/log-store.ts';
-import type { Stretch } from '../store/quarantine.ts';
+import { contains, type Stretch } from '../store/quarantine.ts';
 import { entriesLeftIn } from '../store/stored-log.ts';
 import type { Leftover, Leftovers } from './leftovers.ts';
 import type { Tally } from './tally.ts';
-import { contains, type PolledPart, type Search, type WalkParts, walkStretch } from './walk-stretch.ts';
+import { type PolledPart, type Search, type WalkParts, walkStretch } from './walk-stretch.ts';
 
 export interface LeftoverSearchParts extends WalkParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
@@ -35,17 +35,24 @@ export class LeftoverSearch {
   #rollCall: RollCall;
   /** What is left to compare. Undefined before the first round. */
   #rest: readonly Stretch[] | undefined;
+  #hasEndedRound = false;
 
   constructor(parts: LeftoverSearchParts) {
     this.#parts = parts;
     this.#rollCall = parts.members.newRollCall();
   }
 
+  /** Whether a round has gone through all logs, and the node has missed nothing since. */
+  get hasComparedAll(): boolean {
+    return this.#hasEndedRound && !hasNewMisses(this.#parts.store.flushed);
+  }
+
   /** Call it again after a pause until the node is reconciled, also if it throws. */
   async round(tally: Tally, stop: AbortSignal): Promise<void> {
     const { store, members } = this.#parts;
     if (!(await this.#isWorthwhile(tally))) return;
-    if (this.#rest === undefined) {
+    if (this.#rest === undefined || hasNewMisses(store.flushed)) {
+      this.#hasEndedRound = false;
       this.#rest = await store.maintain(begin);
       // Witnesses must have the entries that this node has missed.
       this.#rollCall = members.newRollCall();
@@ -62,6 +69,7 @@ export class LeftoverSearch {
     }
     if (rest.length === 0) await store.maintain(endComparison);
     this.#rest = rest.length === 0 ? undefined : rest;
+    this.#hasEndedRound = rest.length > 0;
   }
 
   /** False if no member responds, or if the missed entries are so new that no member has dropped an erasure among them. */

@@ -57,7 +57,3 @@ export async function walkStretch(
   }
   return rest;
 }
-
-export function contains({ firstSeq, endSeq }: Stretch, seq: number): boolean {
-  return seq >= firstSeq && seq < endSeq;
-}

@@ -1,8 +1,9 @@
 import type { Holdings } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
+import { contains } from '../store/quarantine.ts';
 import type { Vote } from './verdicts.ts';
 
 /** What one member has said about a part of a log. */
-export interface PollResponse extends Omit<Vote, 'copy'> {
+export interface PollResponse extends Omit<Vote, 'copy' | 'isFinal'> {
   /** Undefined if it has not responded. */
   readonly holdings: Holdings | undefined;
 }
@@ -34,6 +35,7 @@ export class Poll {
     return this.#responses.map(({ holdings, held, ...member }) => ({
       ...member,
       copy: held.has(seq) ? 'kept' : absenceOf(seq, holdings, member.hasSameRules),
+      isFinal: holdings?.final?.some((stretch) => contains(stretch, seq)) ?? true,
     }));
   }
 }
@@ -42,6 +44,6 @@ function absenceOf(seq: number, holdings: Holdings | undefined, hasSameRules: bo
   if (holdings === undefined) return 'unknown';
   const { endSeq, unchecked } = holdings;
   if (seq >= endSeq) return 'not-received';
-  const isUnchecked = unchecked !== undefined && seq >= unchecked.firstSeq && seq < unchecked.endSeq;
+  const isUnchecked = unchecked !== undefined && contains(unchecked, seq);
   return hasSameRules && !isUnchecked ? 'erased' : 'hole';
 }

@@ -32,6 +32,8 @@ export interface Standing {
   readonly name: string;
   readonly response: 'same-rules' | 'other-rules' | 'earlier-release' | 'unreachable';
   readonly isReconciled: boolean;
+  /** Whether it is reconciled, or waits only for votes on some of its messages. */
+  readonly hasCompared: boolean;
   /** As in `PruningState`. Infinite if the member does not respond. */
   readonly keptSinceMs: number;
   /**
@@ -90,8 +92,9 @@ export class RollCall {
     const responses = await askEach(await this.take(), async (standing) => {
       const responds = standing.response === 'same-rules' || standing.response === 'other-rules';
       const holdings = responds ? await this.#call(standing.name, (peer) => peer.holdings(origin, from)) : undefined;
-      const { name, response, isReconciled, common } = standing;
-      return { name, hasSameRules: response === 'same-rules', isReconciled, isCurrent: common !== undefined, holdings };
+      const { name, response, isReconciled, hasCompared, common } = standing;
+      const [hasSameRules, isCurrent] = [response === 'same-rules', common !== undefined];
+      return { name, hasSameRules, isReconciled, hasCompared, isCurrent, holdings };
     });
     return new Poll(from, responses);
   }
@@ -111,7 +114,8 @@ export class RollCall {
       advance(exchange, this.#own(), reported, (vector) => views.expand(vector));
       const response = state.rules === rulesDigest ? 'same-rules' : 'other-rules';
       const { isReconciled, keptSinceMs } = state;
-      return { name, response, isReconciled, keptSinceMs, common: exchange.common, isBehind };
+      const hasCompared = isReconciled || state.hasCompared;
+      return { name, response, isReconciled, hasCompared, keptSinceMs, common: exchange.common, isBehind };
     });
     return standing ?? unreachable(name);
   }
@@ -134,8 +138,8 @@ export class RollCall {
 }
 
 function unreachable(name: string): Standing {
-  const keptSinceMs = Number.POSITIVE_INFINITY;
-  return { name, response: 'unreachable', isReconciled: false, keptSinceMs, common: undefined, isBehind: false };
+  const unknown = { isReconciled: false, hasCompared: false, keptSinceMs: Number.POSITIVE_INFINITY };
+  return { ...unknown, name, response: 'unreachable', common: undefined, isBehind: false };
 }
 
 async function askEach<Member, Result>(members: readonly Member[], ask: (member: Member) => Promise<Result>) {

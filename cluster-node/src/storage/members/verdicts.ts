@@ -14,9 +14,13 @@ export interface Vote {
    * - `unknown`: it has not responded.
    */
   readonly copy: 'kept' | 'erased' | 'hole' | 'not-received' | 'unknown';
+  /** For a hole: whether the member has pruned the entry or erased it on request, or cannot rule that out. */
+  readonly isFinal: boolean;
   readonly hasSameRules: boolean;
-  /** False while it has to compare its own messages, because it may have missed their erasure. */
+  /** False while it may keep messages whose erasure it has missed. */
   readonly isReconciled: boolean;
+  /** False while it still has to compare its own messages. It may wait for votes on some of them afterwards. */
+  readonly hasCompared: boolean;
   /**
    * Whether it and this node have received each other's entries since the comparison began. A member that was just
    * restored from a backup notices only then that it has missed erasures.
@@ -39,13 +43,14 @@ export function isWitness({ hasSameRules, isReconciled, isCurrent }: Vote): bool
  */
 export function verdictOnMessage(votes: readonly Vote[]): 'keep' | 'give-up' | 'undecided' | 'disputed' {
   const members = votes.length + 1;
-  const [kept, erased] = [withCopy(votes, 'kept'), withCopy(votes, 'erased')];
+  const [kept, erased, holes] = [withCopy(votes, 'kept'), withCopy(votes, 'erased'), withCopy(votes, 'hole')];
   if (kept.some(isWitness)) return 'keep';
-  if (isMajority(erased.filter(isWitness).length, members)) return 'give-up';
+  const counting = erased.filter(({ hasCompared, isCurrent }) => hasCompared && isCurrent);
+  if (isMajority(counting.length, members)) return 'give-up';
   if (votes.length === 0 || withCopy(votes, 'unknown').length > 0) return 'undecided';
-  // After a long partition, every member has to compare, and none is a witness.
-  if (erased.length === 0 && isMajority(kept.length + 1, members)) return 'keep';
-  const mayBecomeMajority = erased.length > 0 && isMajority(erased.length + withCopy(votes, 'hole').length, members);
+  // After a long partition, no member is a witness. But none knows of a reason to erase the message either.
+  if (erased.length === 0 && !holes.some(({ isFinal }) => isFinal)) return 'keep';
+  const mayBecomeMajority = erased.length > 0 && isMajority(erased.length + holes.length, members);
   const mayChange = kept.some(({ isReconciled }) => isReconciled) || votes.some(({ hasSameRules }) => !hasSameRules);
   return mayBecomeMajority || mayChange ? 'undecided' : 'disputed';
 }
@@ -54,11 +59,11 @@ export function verdictOnMessage(votes: readonly Vote[]): 'keep' | 'give-up' | '
 export function verdictOnHole(votes: readonly Vote[]): 'fetch' | 'leave' | 'undecided' {
   const kept = withCopy(votes, 'kept');
   if (kept.some(isWitness)) return 'fetch';
-  if (withCopy(votes, 'unknown').length > 0) return 'undecided';
-  if (kept.length === 0) return 'leave';
-  // Members that have to compare wait for this node's vote, so it must not wait for them.
   const isAboutToBeWitness = kept.some(({ hasSameRules, isReconciled }) => hasSameRules && isReconciled);
-  return withCopy(votes, 'erased').length > 0 && !isAboutToBeWitness ? 'leave' : 'undecided';
+  if (isAboutToBeWitness || withCopy(votes, 'unknown').length > 0) return 'undecided';
+  // Members that may have missed the erasure wait for this node's vote, so it must not wait for them.
+  if (withCopy(votes, 'erased').length > 0) return 'leave';
+  return kept.length === 0 && votes.every(({ hasSameRules }) => hasSameRules) ? 'leave' : 'undecided';
 }
 
 /** Whether no other member can need the archive's copy of a message. */

@@ -41,6 +41,11 @@ export function hasMissed(reader: KeyValueReader, untilMs: number): boolean {
   return (note !== undefined && decodeNote(note) <= untilMs) || reader.get('meta', comparingKey) !== undefined;
 }
 
+/** Whether this node has missed entries that no comparison has begun to cover. */
+export function hasNewMisses(reader: KeyValueReader): boolean {
+  return reader.get('meta', missedKey) !== undefined;
+}
+
 /** Forgets the missed entries if all of them were written after `sinceMs`. Returns whether it did. */
 export function forgetMissedSince(batch: Batch, sinceMs: number): boolean {
   if (hasMissed(batch, sinceMs)) return false;

@@ -7,6 +7,7 @@
  * "pruning kept since"                                  see kept-since.ts
  * "pruning member …"                                    see members/roster.ts
  * "pruning holes …"                                     see unchecked-holes.ts
+ * "pruning requested …"                                 see erased-on-request.ts
  * "pruning dead"                                        see dead-records.ts
  * ```
  */

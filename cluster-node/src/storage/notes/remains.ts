@@ -6,16 +6,18 @@ import type { Batch } from '../store/batch.ts';
 import type { KeyValueReader, Place } from '../store/key-value.ts';
 import { afterPrefix, metaKey, seqKey } from '../store/keys.ts';
 import { noteUrgent } from './archived-remains.ts';
+import { markRequested } from './erased-on-request.ts';
 
 const prefix = metaKey('remains ');
 
 /** Notes an erasure on request, whose text has to leave the node's files and the archive within seconds. */
 export function noteRemains(batch: Batch, origin: string, seq: number): void {
+  markRequested(batch, origin, seq);
   noteUrgent(batch, { origin, seq });
   noteOwnRemains(batch, origin, seq);
 }
 
-/** Like `noteRemains`, but without a say over the archive, which other members may need. */
+/** Notes only that a text has to leave this node's files. Other members may still need it in the archive. */
 export function noteOwnRemains(batch: Batch, origin: string, seq: number): void {
   batch.put('meta', Buffer.concat([prefix, seqKey(origin, seq)]), new Uint8Array(0));
 }

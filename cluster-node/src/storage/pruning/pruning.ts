@@ -8,6 +8,7 @@ import type { RollCall } from '../members/roll-call.ts';
 import { isPruning, setPruning } from '../notes/erased-blocks.ts';
 import { advanceKeptSince } from '../notes/kept-since.ts';
 import type { CommonHistory } from '../retention/common-history.ts';
+import { contains } from '../store/quarantine.ts';
 import type { Views } from '../views/views.ts';
 import { Pruner, type PrunerParts } from './pruner.ts';
 
@@ -60,7 +61,7 @@ export class Pruning implements CommonHistory {
     if (members.clock.wallMs() - this.#afterMs > this.#keptSinceMs) return false;
     if (this.#common?.every((vector) => seq < (vector.get(origin) ?? 0)) !== true) return false;
     const unchecked = comparison.uncheckedIn(origin);
-    return unchecked === undefined || seq < unchecked.firstSeq || seq >= unchecked.endSeq || members.isAlone;
+    return unchecked === undefined || !contains(unchecked, seq) || members.isAlone;
   }
 
   /** Returns the state of pruning for operators; undefined if this node does not prune. */

@@ -22,6 +22,10 @@ export interface Stretch {
   readonly endSeq: number;
 }
 
+export function contains({ firstSeq, endSeq }: Omit<Stretch, 'origin'>, seq: number): boolean {
+  return seq >= firstSeq && seq < endSeq;
+}
+
 export interface Quarantined extends Stretch {
   /** Wall clock in milliseconds. */
   readonly foundMs: number;

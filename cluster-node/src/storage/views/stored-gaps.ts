@@ -4,6 +4,7 @@ import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { gapOf } from '../../replication/wire/gap.ts';
 import { type Gap, isGap, type Segment } from '../../replication/wire/segment.ts';
 import { countDeadRecords } from '../notes/dead-records.ts';
+import { forgetRequested } from '../notes/erased-on-request.ts';
 import { forgetBlocksIn } from '../notes/loose-blocks.ts';
 import type { Batch } from '../store/batch.ts';
 import { damaged } from '../store/damage.ts';
@@ -31,6 +32,7 @@ export function storeGap(batch: Batch, gap: Gap): void {
   batch.put('segments', seqKey(origin, firstSeq), bytes);
   pruneTiles(batch, gap);
   forgetBlocksIn(batch, gap);
+  forgetRequested(batch, { origin, firstSeq, endSeq: head.size });
   if (!mayHaveGaps(batch)) batch.add(gapsMark);
 }
 

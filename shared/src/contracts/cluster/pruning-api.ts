@@ -6,6 +6,8 @@ const seq = z
   .min(0)
   .max(2 ** 48 - 1);
 
+const stretch = z.object({ firstSeq: seq, endSeq: seq });
+
 export const pruningStateSchema = z.object({
   /** A consistency token for everything that the node has. */
   token: z.string(),
@@ -13,6 +15,8 @@ export const pruningStateSchema = z.object({
   rules: z.string(),
   /** False while it may have messages whose erasure it has missed. */
   isReconciled: z.boolean(),
+  /** Whether it has compared all its messages, and waits only for votes on some. Release 0.4.0 does not say that. */
+  hasCompared: z.boolean().default(false),
   /** The node still has every erasure and every end of a key that was written after this time. */
   keptSinceMs: z.int().min(0),
   /** The other members that it has not forgotten. Release 0.4.0 does not name them. */
@@ -36,6 +40,8 @@ export const holdingsSchema = z.object({
   endSeq: seq,
   held: z.array(seq),
   /** Entries that the node may lack by mistake, if it lacks them. Release 0.4.0 does not check that. */
-  unchecked: z.object({ firstSeq: seq, endSeq: seq }).optional(),
+  unchecked: stretch.optional(),
+  /** Entries that it has pruned, or erased on request. Release 0.4.0 does not tell them from others that it lacks. */
+  final: z.array(stretch).optional(),
 });
 export type Holdings = z.infer<typeof holdingsSchema>;
