@@ -151,3 +151,27 @@ test('a corrected node fetches nothing from a backup that has missed an erasure'
   await scenario.run();
   assert.equal(shows(a, id), false);
 });
+
+test('a node prunes no segment whose first entry it has yet to fetch', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const messages = [topics.kept, topics.expiring].map((topic) => ({
+    topic,
+    body: 'text',
+    contentType: 'text/plain',
+    headers: {},
+  }));
+  const written = c.process.publish('ada', { messages, acks: 1, timeoutMs: 0 });
+  await scenario.publishExpiring(a, 1);
+  const [{ id }] = (await written).results;
+  await scenario.run(500);
+  await setRules(scenario, c, { retention: mistyped });
+  await scenario.run(5_000);
+  for (const { disk } of [a, b]) disk.log.segmentsFrom = () => [];
+  await setRules(scenario, c, {});
+  await scenario.run();
+  assert.equal(shapeOf(c, c.signer.origin), 'erased');
+  for (const { disk } of [a, b]) delete disk.log.segmentsFrom;
+  await scenario.run(5_000);
+  assert.ok(shows(c, id));
+});

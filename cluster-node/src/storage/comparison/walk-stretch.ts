@@ -51,7 +51,11 @@ export async function walkStretch(
       const poll = await rollCall.poll(origin, firstSeq);
       endSeq = Math.min(endSeq, poll.endSeq);
       const undecided = await decide({ origin, firstSeq, endSeq, segments, poll });
-      for (const seq of undecided) rest = spanning({ origin, firstSeq: seq, endSeq: seq + 1 }, rest);
+      for (const seq of undecided) {
+        // The rest reaches to the end of the segment, because pruning asks only about a segment's last entry.
+        const end = segments.find(({ head }) => seq < head.size)?.head.size ?? endSeq;
+        rest = spanning({ origin, firstSeq: seq, endSeq: end }, rest);
+      }
     }
     firstSeq = endSeq;
   }
