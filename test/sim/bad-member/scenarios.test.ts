@@ -175,3 +175,17 @@ test('a node prunes no segment whose first entry it has yet to fetch', async () 
   await scenario.run(5_000);
   assert.ok(shows(c, id));
 });
+
+test('a node does not give up a message because a damaged copy looks expired', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const id = await eraseByMistake(scenario);
+  const damaged = Buffer.from(a.disk.segments(c.signer.origin)[0]);
+  damaged.write(topics.expiring, damaged.indexOf(topics.kept));
+  for (const { disk } of [a, b]) disk.log.segmentsFrom = () => [new Uint8Array(damaged)];
+  await setRules(scenario, c, {});
+  await scenario.run(5_000);
+  delete b.disk.log.segmentsFrom;
+  await scenario.run(5_000);
+  assert.ok(shows(c, id));
+});

@@ -58,13 +58,11 @@ export const badMemberMutants: readonly Mutant[] = [
     'false',
   ]),
   mutant('keeps the holes that it has copied', 'notes/missed-entries.ts', ['  noteHoles(batch, segment);', '']),
-  mutant('keeps the holes that its earlier rules have made', 'retention/progress.ts', ['uncheckAllHoles(batch);', '{}']),
-  mutant(
-    'prunes unchecked holes',
-    'pruning/pruning.ts',
-    ['unchecked === undefined || ', 'true || '],
-    scenarios,
-  ),
+  mutant('keeps the holes that its earlier rules have made', 'retention/progress.ts', [
+    'uncheckAllHoles(batch);',
+    '{}',
+  ]),
+  mutant('prunes unchecked holes', 'pruning/pruning.ts', ['unchecked === undefined || ', 'true || '], scenarios),
   mutant(
     'fetches from a member that has missed an erasure',
     'comparison/hole-search.ts',
@@ -74,7 +72,7 @@ export const badMemberMutants: readonly Mutant[] = [
   mutant(
     'fetches other bytes than its tree has',
     'comparison/fill-holes.ts',
-    [' && equalBytes(id, treeOf(batch, origin).node(0, entry.seq))', ''],
+    ['!equalBytes(id, treeOf(batch, origin).node(0, entry.seq))', 'false'],
     scenarios,
   ),
   mutant(

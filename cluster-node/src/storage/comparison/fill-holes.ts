@@ -54,9 +54,11 @@ export function fillHoles(
       const record = copy.records[i];
       // The archive has lost the body of any other record, and no hash covers its remaining fields.
       const id = record?.kind === 'entry' ? parts.checks.hash.leaf(record.bytes) : undefined;
+      // A damaged copy must not decide that the message is unwanted either.
+      if (id !== undefined && !isGap(own) && !equalBytes(id, treeOf(batch, origin).node(0, entry.seq))) continue;
       if (record === undefined || id === undefined || !isKept(parts, entry, id, copy)) outcome.unwanted.push(entry.seq);
       else if (isGap(own)) outcome.pruned.push(entry.seq);
-      else if (records[i]?.kind === 'erased' && equalBytes(id, treeOf(batch, origin).node(0, entry.seq))) {
+      else if (records[i]?.kind === 'erased') {
         records[i] = record;
         outcome.filled.push(entry.seq);
       }
