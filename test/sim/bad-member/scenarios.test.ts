@@ -1,6 +1,7 @@
 /** Mistakes of one member whose effects random plans seldom show, or repair too quickly to be seen. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { decodeSegment, encodeSegment } from '../../../cluster-node/src/replication/wire/segment.ts';
 import { actKindOf } from '../acts/all-acts.ts';
 import { Scenario, shapeOf, shows, topics } from '../pruning/scenario.ts';
@@ -188,4 +189,24 @@ test('a node does not give up a message because a damaged copy looks expired', a
   delete b.disk.log.segmentsFrom;
   await scenario.run(5_000);
   assert.ok(shows(c, id));
+});
+
+test('a node takes back a result that it has fetched long before the job', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const id = await eraseByMistake(scenario);
+  await scenario.publish(a, resultsTopic, 'result', id);
+  await scenario.run();
+  const results = () => [a, c].map((node) => shapeOf(node, a.signer.origin));
+  assert.deepEqual(results(), ['message', 'erased']);
+  for (const { disk } of [a, b]) {
+    const send = disk.log.segmentsFrom.bind(disk.log);
+    disk.log.segmentsFrom = (origin, ...rest) => (origin === c.signer.origin ? [] : send(origin, ...rest));
+  }
+  await setRules(scenario, c, {});
+  await scenario.run();
+  for (const { disk } of [a, b]) delete disk.log.segmentsFrom;
+  await scenario.run(5_000);
+  assert.ok(shows(c, id));
+  assert.deepEqual(results(), ['message', 'message']);
 });

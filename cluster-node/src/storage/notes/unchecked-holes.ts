@@ -20,7 +20,7 @@ const mark = noteKey('holes listed');
 const newPrefix = noteKey('holes new ');
 const takenPrefix = noteKey('holes taken ');
 
-/** Notes a segment with holes that this node has copied from another one. */
+/** Notes a segment whose holes may come from a mistake, for example of the node that it was copied from. */
 export function noteHoles(batch: Batch, { origin, firstSeq, head }: Segment): void {
   widen(batch, newPrefix, { origin, firstSeq, endSeq: head.size });
 }
@@ -35,6 +35,12 @@ export function uncheckedIn(reader: KeyValueReader, origin: string): Stretch | u
   if (!isListed(reader)) return { origin, firstSeq: 0, endSeq: sizeOf(reader, origin) };
   const [fresh, taken] = [read(reader, newPrefix, origin), read(reader, takenPrefix, origin)];
   return fresh === undefined ? taken : spanning(fresh, taken);
+}
+
+/** Whether a hole at entry `seq` would be unchecked. */
+export function isUnchecked(reader: KeyValueReader, origin: string, seq: number): boolean {
+  const stretch = uncheckedIn(reader, origin);
+  return stretch !== undefined && seq >= stretch.firstSeq && seq < stretch.endSeq;
 }
 
 /** Whether holes have become unchecked since the last `takeHoles`. */

@@ -1,4 +1,5 @@
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
+import { noteHoles } from '../notes/unchecked-holes.ts';
 import { entryIn } from '../store/stored-log.ts';
 import { type TopicPlace, walkForward } from '../views/postings.ts';
 import { DueEntries } from './due-entries.ts';
@@ -29,10 +30,12 @@ function eraseResults(
     slice.unlessDamaged(() => {
       const segment = due.segmentOf(result);
       const id = segment && entryIn(segment, result.seq)?.key;
-      if (id === undefined || !/^[0-9a-f]{64}$/.test(id)) return;
+      if (segment === undefined || id === undefined || !/^[0-9a-f]{64}$/.test(id)) return;
       const job = slice.stateOf(id);
       const isPruned = job === 'unknown' && !slice.hasQuarantine && missing?.isPruned(id, result, nowMs) === true;
-      if (job === 'erased' || isPruned) due.add(result);
+      // If the job comes back, its result has to be fetched too. Waiting for the check could fill the disk.
+      if (job === 'unchecked') noteHoles(slice.batch, segment);
+      if (job === 'erased' || job === 'unchecked' || isPruned) due.add(result);
     });
     if (!slice.isFull) continue;
     next = result;

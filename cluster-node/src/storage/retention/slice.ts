@@ -1,6 +1,7 @@
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
+import { isUnchecked } from '../notes/unchecked-holes.ts';
 import { Batch } from '../store/batch.ts';
 import { DataDamage } from '../store/damage.ts';
 import type { Indexes } from '../store/indexes.ts';
@@ -66,12 +67,16 @@ export class Slice {
     return this.#hasQuarantine;
   }
 
-  /** What this node has of the message `id`. One that is pruned or has not arrived is unknown. Throws `DataDamage`. */
-  stateOf(id: string): 'stored' | 'erased' | 'unknown' {
+  /**
+   * What this node has of the message `id`. One that is pruned or has not arrived is unknown. One that is erased, but
+   * perhaps by mistake, is unchecked. Throws `DataDamage`.
+   */
+  stateOf(id: string): 'stored' | 'erased' | 'unchecked' | 'unknown' {
     this.spend(minBytes);
     const place = locate(this.batch, this.#indexes, id);
     if (place === undefined) return 'unknown';
-    return this.entryAt(place) === undefined ? 'erased' : 'stored';
+    if (this.entryAt(place) !== undefined) return 'stored';
+    return isUnchecked(this.batch, place.origin, place.seq) ? 'unchecked' : 'erased';
   }
 
   /** Returns undefined if the entry is erased. Throws `DataDamage`. */
