@@ -1,6 +1,7 @@
 /** Mistakes of one member whose effects random plans seldom show, or repair too quickly to be seen. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { decodeSegment, encodeSegment } from '../../../cluster-node/src/replication/wire/segment.ts';
 import { actKindOf } from '../acts/all-acts.ts';
@@ -209,4 +210,23 @@ test('a node takes back a result that it has fetched long before the job', async
   await scenario.run(5_000);
   assert.ok(shows(c, id));
   assert.deepEqual(results(), ['message', 'message']);
+});
+
+/** Lets the requests of other nodes to this one fail, while gossip goes on. Returns the mock that counts them. */
+function failRequests(t, { process }) {
+  return t.mock.method(process.comparison, 'state', () => {
+    throw new GrapevineError('UNAVAILABLE', 'The request has timed out.');
+  }).mock;
+}
+
+test('a new node that cannot ask any member reports that it may lack messages', async (t) => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const id = await eraseByMistake(scenario);
+  b.crash(false);
+  failRequests(t, c);
+  await scenario.restart(a, () => a.loseData());
+  await scenario.run();
+  assert.equal(shows(a, id), false);
+  assert.ok(reportOf(a).holes?.waitsFor.includes(c.name));
 });

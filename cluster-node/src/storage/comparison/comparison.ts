@@ -162,7 +162,8 @@ export class Comparison {
   }
 
   #holesReport(): HolesReport | null {
-    if (takenHoles(this.#parts.store.flushed).length === 0) return null;
+    // The check of new holes does not begin while no member responds.
+    if (takenHoles(this.#parts.store.flushed).length === 0 && this.#holes.isEmpty) return null;
     const { messages, pruned, differing, awaited } = this.#holes;
     return { messages, pruned, keptAt: [...differing], waitsFor: [...awaited] };
   }
