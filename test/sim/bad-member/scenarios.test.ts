@@ -230,3 +230,17 @@ test('a new node that cannot ask any member reports that it may lack messages', 
   assert.equal(shows(a, id), false);
   assert.ok(reportOf(a).holes?.waitsFor.includes(c.name));
 });
+
+test('the archive does not wait again for a member that has failed the last roll call', async (t) => {
+  const scenario = await Scenario.start();
+  const [a, b] = scenario.nodes;
+  await scenario.publishExpiring(a, 1);
+  const requests = failRequests(t, b);
+  await scenario.run(12_000);
+  const ask = () => a.process.members.erasedEverywhere(a.signer.origin, [0]);
+  requests.resetCalls();
+  assert.deepEqual([await ask(), requests.callCount()], [new Set(), 0]);
+  requests.restore();
+  await scenario.run(12_000);
+  assert.deepEqual(await ask(), new Set([0]));
+});

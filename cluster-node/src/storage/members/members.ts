@@ -6,7 +6,7 @@ import { uncheckAllHoles } from '../notes/unchecked-holes.ts';
 import type { RetentionRules } from '../retention/rules.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { AgreedClock } from './agreed-clock.ts';
-import { RollCall, type RollCallParts } from './roll-call.ts';
+import { RollCall, type RollCallParts, type Standing } from './roll-call.ts';
 import { Roster } from './roster.ts';
 import { isErasedEverywhere } from './verdicts.ts';
 
@@ -44,7 +44,8 @@ export class Members {
   #nextRollCallMs = Number.NEGATIVE_INFINITY;
   /** The processes that were reachable at the last roll call. Rules change only with a restart. */
   #processes = '';
-  #withOtherRules: readonly string[] = [];
+  /** From the last roll call. */
+  #standings: readonly Standing[] = [];
   /** From then on, this node follows its own clock if no member has told its time. */
   readonly #stopWaitingMs: number;
   #hasStoppedWaiting = false;
@@ -77,8 +78,7 @@ export class Members {
     const { clock } = this;
     const processes = String(replica.membership.reachable().map(({ name, bootEpoch }) => `${name} ${bootEpoch}`));
     if (processes !== this.#processes || !clock.hasHeardOthers || clock.monotonicMs() >= this.#nextRollCallMs) {
-      const standings = await this.#rollCall.take();
-      this.#withOtherRules = standings.filter(({ response }) => response === 'other-rules').map(({ name }) => name);
+      this.#standings = await this.#rollCall.take();
       this.#processes = processes;
       this.#nextRollCallMs = clock.monotonicMs() + rollCallMs;
     }
@@ -94,14 +94,15 @@ export class Members {
 
   differences(): MemberDifferences {
     const wrongClocks = this.clock.wrongClocks(this.#parts.replica.membership.self.name);
-    return { wrongClocks, otherRules: [...this.#withOtherRules] };
+    const otherRules = this.#standings.filter(({ response }) => response === 'other-rules').map(({ name }) => name);
+    return { wrongClocks, otherRules };
   }
 
   /** Returns those of the entries `seqs`, in ascending order, that every other member has erased too. */
   async erasedEverywhere(origin: string, seqs: readonly number[]): Promise<Set<number>> {
     const erased = new Set<number>();
-    // While a member is down, the archive asks again and again for each object.
-    if (this.roster.names.some((name) => this.peerNamed(name) === undefined)) return erased;
+    // While a member is down or hangs, the archive asks again and again for each object, and requested erasures wait.
+    if (this.#standings.some(({ response }) => response === 'unreachable')) return erased;
     // A node that has just started may not know yet that it has peers.
     if (this.clock.wallMs() === 0) return erased;
     for (let rest = seqs; rest[0] !== undefined; ) {
