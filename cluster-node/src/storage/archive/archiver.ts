@@ -124,7 +124,6 @@ export class Archiver implements Stoppable {
     this.#updater = updater;
     const offsetMs = Number.parseInt(parts.ownOrigin.slice(0, 8), 16) % maxOffsetMs;
     this.#eraser = new ObjectEraser({ ...parts, updater, offsetMs });
-    const data = parts.store.flushed;
     this.#repairer = new ObjectRepairer({ ...parts, updater, inTurn: (work) => this.#inTurn(work) });
     this.#task = new BackgroundTask({
       name: this.name,
@@ -147,7 +146,7 @@ export class Archiver implements Stoppable {
       everyMs: orphansMs,
       retryMs: orphansRetryMs,
       run: async (stop) => {
-        await removeOrphans({ ...parts, data }, stop);
+        await removeOrphans(parts, stop);
         return undefined;
       },
       activity: 'removing orphans from the archive',

@@ -41,7 +41,7 @@ export async function nodeWithOneBlock({ relay, archive, contents }: Engine) {
         return true;
       }),
     erase: () => erase(erased),
-    removeOrphans: () => removeOrphans({ ...parts, data: log.flushed }, new AbortController().signal),
+    removeOrphans: () => removeOrphans(parts, new AbortController().signal),
     async read() {
       const { items } = log.views.page({ topic: 'news', limit: 1_000, direction: 'forward' });
       const reader = new ArchiveReader({ ...parts, data: log.flushed });

@@ -6,8 +6,10 @@
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { noteSpared } from '../notes/archived-remains.ts';
 import { type ArchivedObject, blockStart, objectsOf } from '../store/archive-blocks.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
+import type { LogStore } from '../store/log-store.ts';
 import type { Archive, Orphan } from './archive.ts';
 import { type ErasedEverywhere, erasableBodies } from './erasable-bodies.ts';
 import { decodeObject, type Segments, updateObject, withSpared } from './objects.ts';
@@ -19,7 +21,7 @@ const abandonedMs = 24 * 3_600_000;
 
 export interface OrphanParts {
   readonly archive: Archive;
-  readonly data: KeyValueReader;
+  readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly hash: TreeHash;
   readonly clock: Clock;
   readonly erasedEverywhere: ErasedEverywhere;
@@ -40,7 +42,8 @@ export async function removeOrphans(parts: OrphanParts, stop: AbortSignal): Prom
 }
 
 async function removeOrphan(parts: OrphanParts, orphan: Orphan): Promise<void> {
-  const { archive, data, hash, clock, erasedEverywhere } = parts;
+  const { archive, store, hash, clock, erasedEverywhere } = parts;
+  const data = store.flushed;
   const { segments: found, isDamaged } = decodeObject(orphan);
   if (isDamaged || found.size === 0) {
     if (clock.wallMs() - orphan.writtenMs > abandonedMs) await orphan.remove(undefined);
@@ -57,6 +60,8 @@ async function removeOrphan(parts: OrphanParts, orphan: Orphan): Promise<void> {
   const now = objectWith(data, found) ?? object;
   const erasable = await erasableBodies(data, erasedEverywhere, now);
   await updateObject(archive, now, { stores: false, erases: erasable.erases }, hash);
+  // The orphan may have brought back bodies that this node had already erased from the object.
+  if (erasable.spared.size > 0) await store.maintain((batch) => noteSpared(batch, now));
   if (!isBroken) await orphan.remove(object.name);
 }
 

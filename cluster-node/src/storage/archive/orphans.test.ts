@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { archivingNode } from './archiving-node.fixture.ts';
+import { MemoryArchive } from './memory-archive.fixture.ts';
+import { removeOrphans } from './orphans.ts';
+
+test('an erased body that an orphan brings back while a member is down leaves the archive again', async () => {
+  const archive = new MemoryArchive();
+  let isDown = false;
+  const node = await archivingNode({ archive, erasedEverywhere: async (_, seqs) => new Set(isDown ? [] : seqs) });
+  const notes = Array.from({ length: 256 }, (_, i) => ({ body: `note-${i}-end`.padEnd(100) }));
+  await node.log.commit([node.own.segment(notes)]);
+  await node.run(5 * 60_000);
+  const [{ bytes }] = archive.objects.values();
+  await node.erase(5);
+  for (let pass = 0; pass < 4; pass++) await node.run(20 * 60_000);
+  assert.equal(archive.has('note-5-end'), false);
+  isDown = true;
+  archive.orphans = async function* () {
+    yield { bytes, writtenMs: 0, async remove() {} };
+  };
+  await removeOrphans(node.parts, new AbortController().signal);
+  isDown = false;
+  for (let pass = 0; pass < 4; pass++) await node.run(20 * 60_000);
+  assert.deepEqual([archive.has('note-5-end'), archive.has('note-6-end')], [false, true]);
+});
