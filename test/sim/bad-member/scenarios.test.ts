@@ -1,6 +1,8 @@
 /** Mistakes of one member whose effects random plans seldom show, or repair too quickly to be seen. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { decodeSegment, encodeSegment } from '../../../cluster-node/src/replication/wire/segment.ts';
 import { actKindOf } from '../acts/all-acts.ts';
 import { Scenario, shapeOf, shows, topics } from '../pruning/scenario.ts';
@@ -166,4 +168,95 @@ test('a backup does not outvote an erasure although the other nodes have just ch
   await scenario.run();
   assert.deepEqual([shows(a, id), shows(b, id)], [false, false]);
   assert.ok(reportOf(c).leftovers.needsDecision);
+});
+
+test('a node prunes no segment whose first entry it has yet to fetch', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const messages = [topics.kept, topics.expiring].map((topic) => ({
+    topic,
+    body: 'text',
+    contentType: 'text/plain',
+    headers: {},
+  }));
+  const written = c.process.publish('ada', { messages, acks: 1, timeoutMs: 0 });
+  await scenario.publishExpiring(a, 1);
+  const [{ id }] = (await written).results;
+  await scenario.run(500);
+  await setRules(scenario, c, { retention: mistyped });
+  await scenario.run(5_000);
+  for (const { disk } of [a, b]) disk.log.segmentsFrom = () => [];
+  await setRules(scenario, c, {});
+  await scenario.run();
+  assert.equal(shapeOf(c, c.signer.origin), 'erased');
+  for (const { disk } of [a, b]) delete disk.log.segmentsFrom;
+  await scenario.run(5_000);
+  assert.ok(shows(c, id));
+});
+
+test('a node does not give up a message because a damaged copy looks expired', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const id = await eraseByMistake(scenario);
+  const damaged = Buffer.from(a.disk.segments(c.signer.origin)[0]);
+  damaged.write(topics.expiring, damaged.indexOf(topics.kept));
+  for (const { disk } of [a, b]) disk.log.segmentsFrom = () => [new Uint8Array(damaged)];
+  await setRules(scenario, c, {});
+  await scenario.run(5_000);
+  delete b.disk.log.segmentsFrom;
+  await scenario.run(5_000);
+  assert.ok(shows(c, id));
+});
+
+test('a node takes back a result that it has fetched long before the job', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const id = await eraseByMistake(scenario);
+  await scenario.publish(a, resultsTopic, 'result', id);
+  await scenario.run();
+  const results = () => [a, c].map((node) => shapeOf(node, a.signer.origin));
+  assert.deepEqual(results(), ['message', 'erased']);
+  for (const { disk } of [a, b]) {
+    const send = disk.log.segmentsFrom.bind(disk.log);
+    disk.log.segmentsFrom = (origin, ...rest) => (origin === c.signer.origin ? [] : send(origin, ...rest));
+  }
+  await setRules(scenario, c, {});
+  await scenario.run();
+  for (const { disk } of [a, b]) delete disk.log.segmentsFrom;
+  await scenario.run(5_000);
+  assert.ok(shows(c, id));
+  assert.deepEqual(results(), ['message', 'message']);
+});
+
+/** Lets the requests of other nodes to this one fail, while gossip goes on. Returns the mock that counts them. */
+function failRequests(t, { process }) {
+  return t.mock.method(process.comparison, 'state', () => {
+    throw new GrapevineError('UNAVAILABLE', 'The request has timed out.');
+  }).mock;
+}
+
+test('a new node that cannot ask any member reports that it may lack messages', async (t) => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const id = await eraseByMistake(scenario);
+  b.crash(false);
+  failRequests(t, c);
+  await scenario.restart(a, () => a.loseData());
+  await scenario.run();
+  assert.equal(shows(a, id), false);
+  assert.ok(reportOf(a).holes?.waitsFor.includes(c.name));
+});
+
+test('the archive does not wait again for a member that has failed the last roll call', async (t) => {
+  const scenario = await Scenario.start();
+  const [a, b] = scenario.nodes;
+  await scenario.publishExpiring(a, 1);
+  const requests = failRequests(t, b);
+  await scenario.run(12_000);
+  const ask = () => a.process.members.erasedEverywhere(a.signer.origin, [0]);
+  requests.resetCalls();
+  assert.deepEqual([await ask(), requests.callCount()], [new Set(), 0]);
+  requests.restore();
+  await scenario.run(12_000);
+  assert.deepEqual(await ask(), new Set([0]));
 });

@@ -72,7 +72,7 @@ export const badMemberMutants: readonly Mutant[] = [
   mutant(
     'fetches other bytes than its tree has',
     'comparison/fill-holes.ts',
-    [' && equalBytes(id, treeOf(batch, origin).node(0, entry.seq))', ''],
+    ['!equalBytes(id, treeOf(batch, origin).node(0, entry.seq))', 'false'],
     scenarios,
   ),
   mutant(

@@ -26,7 +26,7 @@ export interface FillParts {
 /** What became of the wanted entries. Those in no list are missing from the copies, or have other bytes there. */
 export interface FilledHoles {
   readonly filled: number[];
-  /** Entries that this node is right to lack. */
+  /** Entries that this node is right to lack, or has got meanwhile. */
   readonly unwanted: number[];
   /** Entries that lie in a gap of this node, which no longer has the hashes to take them back. */
   readonly pruned: number[];
@@ -49,23 +49,39 @@ export function fillHoles(
     const offered = checkSegmentContent(copy)?.flatMap((entry) => (entry && wanted.has(entry.seq) ? entry : [])) ?? [];
     const own = offered.length === 0 ? undefined : segmentAt(batch, origin, firstSeq);
     if (own === undefined || (!isGap(own) && own.firstSeq !== firstSeq)) continue;
-    const records = [...own.records];
+    const taken = new Set<number>();
     for (const entry of offered) {
-      const i = entry.seq - firstSeq;
-      const record = copy.records[i];
-      // The archive has lost the body of any other record, and no hash covers its remaining fields.
-      const id = record?.kind === 'entry' ? parts.checks.hash.leaf(record.bytes) : undefined;
-      const isWanted = id !== undefined && isKept(parts, entry, id, copy) && !wasRequested(batch, origin, entry.seq);
-      if (record === undefined || !isWanted) outcome.unwanted.push(entry.seq);
-      else if (isGap(own)) outcome.pruned.push(entry.seq);
-      else if (records[i]?.kind === 'erased' && equalBytes(id, treeOf(batch, origin).node(0, entry.seq))) {
-        records[i] = record;
-        outcome.filled.push(entry.seq);
-      }
+      const fate = fateOf(parts, batch, { entry, copy, own });
+      if (fate !== undefined) outcome[fate].push(entry.seq);
+      if (fate === 'filled') taken.add(entry.seq - firstSeq);
     }
-    if (records.some((record, i) => record !== own.records[i])) storeFilled(batch, indexes, { ...own, records });
+    if (taken.size === 0) continue;
+    const records = own.records.map((record, i) => (taken.has(i) ? (copy.records[i] ?? record) : record));
+    storeFilled(batch, indexes, { ...own, records });
+    // Retention may have passed this segment already.
+    if (parts.rules.all.length > 0) postpone(batch, { origin, firstSeq, untilMs: 0 });
   }
   return outcome;
+}
+
+/** An entry of a peer's segment `copy`, and what this node has in its place. */
+interface Offer {
+  readonly entry: LocalEntry;
+  readonly copy: Segment;
+  readonly own: Segment;
+}
+
+function fateOf(parts: FillParts, batch: Batch, { entry, copy, own }: Offer): keyof FilledHoles | undefined {
+  const { origin, seq } = entry;
+  const record = copy.records[seq - copy.firstSeq];
+  // The archive has lost the body of any other record, and no hash covers its remaining fields.
+  if (record?.kind !== 'entry') return 'unwanted';
+  const id = parts.checks.hash.leaf(record.bytes);
+  // This comes first, because a damaged copy can look expired.
+  if (!isGap(own) && !equalBytes(id, treeOf(batch, origin).node(0, seq))) return undefined;
+  if (wasRequested(batch, origin, seq) || !isKept(parts, entry, id, copy)) return 'unwanted';
+  if (isGap(own)) return 'pruned';
+  return entryIn(own, seq) === undefined ? 'filled' : 'unwanted';
 }
 
 /** The rules by size and by key are not asked: retention applies them again in its next pass. */
@@ -82,6 +98,4 @@ function storeFilled(batch: Batch, indexes: Indexes, filled: Omit<Segment, 'byte
   batch.put('segments', seqKey(origin, firstSeq), segment.bytes);
   const entries = records.map((_, i) => entryIn(segment, firstSeq + i));
   projectReturned(batch, indexes, { segment, entries }, readHead(batch, origin)?.ordinal ?? 0);
-  // Retention may have passed this segment already.
-  postpone(batch, { origin, firstSeq, untilMs: 0 });
 }

@@ -77,10 +77,9 @@ export class HoleSearch {
 
   /** Returns those of the entries `seqs`, in ascending order, that need no further attempt. */
   async #fetch(name: string, origin: string, seqs: readonly number[], tally: Tally): Promise<number[]> {
-    const { store, requireRoom, onFetched } = this.#parts;
+    const { store, onFetched } = this.#parts;
     const done: number[] = [];
     for (let rest = seqs; rest[0] !== undefined; ) {
-      requireRoom();
       const copies = await this.#copiesFrom(name, origin, rest[0]);
       const endSeq = copies.at(-1)?.head.size ?? 0;
       if (endSeq <= rest[0]) break;
@@ -96,9 +95,10 @@ export class HoleSearch {
     return done;
   }
 
-  /** Returns none if the member fails. */
+  /** Returns none if the member fails, or this node has no room for them. */
   async #copiesFrom(name: string, origin: string, from: number): Promise<Segment[]> {
     try {
+      this.#parts.requireRoom();
       const copies = (await this.#parts.members.peerNamed(name)?.segmentsFrom(origin, from)) ?? [];
       return copies.map(decodeReceived).filter((copy) => copy.origin === origin);
     } catch (error) {
