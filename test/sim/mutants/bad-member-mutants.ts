@@ -49,9 +49,9 @@ export const badMemberMutants: readonly Mutant[] = [
     ['hasSameRules && isReconciled && isCurrent', 'hasSameRules && isCurrent'],
     { test: 'test/sim/pruning/pruning.test.ts' },
   ),
-  mutant('empties the archive by itself', 'members/verdicts.ts', [
-    "votes.every(({ copy }) => copy === 'erased' || copy === 'hole')",
-    'true',
+  mutant('empties the archive by itself', 'archive/erasable-bodies.ts', [
+    'await erasedEverywhere(origin, erased)',
+    'new Set(erased)',
   ]),
   mutant('leaves expired bodies in the archive', 'members/verdicts.ts', [
     "votes.every(({ copy }) => copy === 'erased' || copy === 'hole')",
@@ -72,13 +72,13 @@ export const badMemberMutants: readonly Mutant[] = [
   mutant(
     'fetches other bytes than its tree has',
     'comparison/fill-holes.ts',
-    ['!equalBytes(id, treeOf(batch, origin).node(0, entry.seq))', 'false'],
+    ['!equalBytes(id, treeOf(batch, origin).node(0, seq))', 'false'],
     scenarios,
   ),
   mutant(
     'fetches what was erased on request',
     'comparison/fill-holes.ts',
-    ['erasures.isRequested(toHex(id))', 'false'],
+    ['wasRequested(batch, origin, seq) || !isKept(parts, entry, id, copy)', 'false'],
     scenarios,
   ),
   mutant(
