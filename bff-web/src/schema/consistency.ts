@@ -4,6 +4,7 @@ import type {
   PairReport,
 } from '@grapevine/shared/bff/cluster-client/operators/consistency-report.ts';
 import { type CatchUp, memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { AgreementType } from './agreement.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { PairStateType } from './comparison.ts';
 import { ForkType } from './fork.ts';
@@ -93,6 +94,11 @@ export const ClusterNodeType = builder.objectRef<NodeReport>('ClusterNode').impl
       type: PruningType,
       nullable: true,
       description: 'Null if the node does not respond or does not prune.',
+    }),
+    agreement: t.expose('agreement', {
+      type: AgreementType,
+      nullable: true,
+      description: 'Null if the node does not respond or does not report it.',
     }),
     mendedViews: t.exposeInt('mendedViews', {
       nullable: true,

@@ -116,6 +116,43 @@ test('works with a BFF that does not know broken objects yet', async () => {
   assert.match((await runCommand(['status', ...gateway.target])).stdout, /^equal/);
 });
 
+test('keeps the figures of disks with a BFF that does not know agreement yet', async () => {
+  const errors = [{ message: 'Cannot query field "agreement".', extensions: { code: 'INVALID_ARGUMENT' } }];
+  await using gateway = await fakeGateway(({ body }, response) => {
+    if (body?.query.includes('agreement')) return sendJson(response, 400, { errors });
+    const answer = report('equal', []);
+    if (body?.query.includes('pruning')) Object.assign(answer.data.cluster.nodes[0], sampleSpace);
+    return sendJson(response, 200, answer);
+  });
+  const { nodes } = JSON.parse((await runCommand(['status', '--json', ...gateway.target])).stdout);
+  assert.partialDeepStrictEqual(nodes[0], { ...sampleSpace, agreement: null });
+});
+
+const agreed = { wrongClocks: [], otherRules: [], leftovers: null, holes: null };
+
+test('other rules qualify the headline, and change neither verdict nor exit code', async () => {
+  const answer = report('equal', []);
+  const agreement = { ...agreed, otherRules: ['node-2'] };
+  Object.assign(answer.data.cluster.nodes[0], { agreement });
+  const { code, stdout } = await status(answer);
+  assert.equal(code, 0);
+  assert.match(stdout, /^equal: all 2 replicas have the same root, but the nodes differ in rules\n/);
+  assert.match(stdout, /\n\nnode-1 and node-2 do not have the same rules .*\n$/);
+  const { verdict, nodes } = JSON.parse((await status(answer, '--json')).stdout);
+  assert.deepEqual([verdict, nodes[0].agreement, nodes[1].agreement], ['equal', agreement, null]);
+});
+
+test('a wrong clock is named instead of the missing response of its node', async () => {
+  const answer = report('unreachable', []);
+  const [first, second] = answer.data.cluster.nodes;
+  Object.assign(first, { agreement: { ...agreed, wrongClocks: [{ node: 'node-2', aheadSeconds: -600 }] } });
+  Object.assign(second, { state: 'alive', trouble: 'refused' });
+  const { code, stdout } = await status(answer);
+  assert.equal(code, 2);
+  assert.match(stdout, /^unreachable: .*; the nodes differ in clocks\n/);
+  assert.match(stdout, /\n\nnode-2 has a clock that is 10 minutes behind the other nodes.*\n$/);
+});
+
 test('a node that accepts no messages is reported with the reason', async () => {
   const answer = report('behind', [{ a: 'node-1', b: 'node-2', state: 'behind', by: 3 }]);
   Object.assign(answer.data.cluster.nodes[0] ?? {}, { trouble: 'its disk is full' });

@@ -1,3 +1,9 @@
+import { agreementFields } from '@grapevine/shared/contracts/cluster/agreement.ts';
+import {
+  agreementWarnings,
+  knownDifferences,
+  refusesByClock,
+} from '@grapevine/shared/contracts/cluster/agreement-words.ts';
 import { nodeSpaceFields, nodeSpaceSchema } from '@grapevine/shared/contracts/cluster/node-space.ts';
 import { spaceWarnings } from '@grapevine/shared/contracts/cluster/space-words.ts';
 import type { CellList } from '@grapevine/shared/contracts/edge/cells.ts';
@@ -47,6 +53,7 @@ const statusSchema = z.object({
       commit: z.string().nullable().default(null),
       disk: nodeSpaceSchema.shape.disk,
       pruning: nodeSpaceSchema.shape.pruning,
+      agreement: nodeSpaceSchema.shape.agreement,
     }),
   ),
   services: z
@@ -69,6 +76,12 @@ const statusSchema = z.object({
 });
 type Status = z.infer<typeof statusSchema> & Partial<CellList>;
 type Verdict = Status['consistency']['verdict'];
+
+/** The fields of a node that releases 0.4.0 and 0.5.0 have added, each with the name of the first. */
+const addedFields = [
+  { first: 'brokenObjects', fields: `brokenObjects ${nodeSpaceFields}` },
+  { first: 'agreement', fields: agreementFields },
+];
 
 const queryWith = (newerFields: string): string => `{
   cluster {
@@ -123,14 +136,19 @@ Examples:
 }
 
 async function fetchStatus(client: GatewayClient): Promise<Status> {
-  const fetchWith = (newerFields: string) =>
-    client.graphql(z.object({ cluster: statusSchema }), queryWith(newerFields));
-  const { cluster } = await fetchWith(`brokenObjects ${nodeSpaceFields}`).catch((error: unknown) => {
-    // A BFF of release 0.3.0 names the first field that it does not know.
-    if (error instanceof Error && error.message.includes('brokenObjects')) return fetchWith('');
-    throw error;
-  });
-  return { ...cluster, ...(await client.cells()) };
+  return { ...(await fetchCluster(client, addedFields)), ...(await client.cells()) };
+}
+
+async function fetchCluster(client: GatewayClient, added: typeof addedFields): Promise<Status> {
+  try {
+    const query = queryWith(added.map(({ fields }) => fields).join(' '));
+    return (await client.graphql(z.object({ cluster: statusSchema }), query)).cluster;
+  } catch (error) {
+    // A BFF of an earlier release names the first field that it does not know.
+    const unknown = added.findIndex(({ first }) => error instanceof Error && error.message.includes(`"${first}"`));
+    if (unknown < 0) throw error;
+    return fetchCluster(client, added.slice(0, unknown));
+  }
 }
 
 function snapshotOf(status: Status, paint: Painter, width: number | undefined, { disk }: StatusOptions): Snapshot {
@@ -160,7 +178,10 @@ function describe(status: Status, paint: Painter, width: number | undefined): st
     root?.slice(0, shownRootDigits) ?? '-',
   ]);
   const catchUps = nodes.flatMap(({ name, catchUp }) => (catchUp === null ? [] : describeCatchUp(name, catchUp)));
-  const troubles = [...nodes.flatMap(describeTrouble), ...spaceWarnings(nodes).map(printableLine)];
+  const troubles = [
+    ...nodes.filter((node) => !refusesByClock(nodes, node)).flatMap(describeTrouble),
+    ...[...agreementWarnings(nodes), ...spaceWarnings(nodes)].map(printableLine),
+  ];
   const damaged = [...nodes.flatMap(describeDamage), ...describeBrokenObjects(nodes)];
   const services = status.services.flatMap(describeService);
   const versions = describeVersions(status);
@@ -194,17 +215,21 @@ function headline(status: Status, paint: Painter): string {
 function verdictLine({ nodes, consistency }: Status, { green, yellow, red }: Painter): string {
   const count = nodes.length;
   const blocked = nodes.filter(({ reachable, trouble }) => reachable && trouble !== null).map(({ name }) => name);
+  const differences = knownDifferences(nodes);
+  const besides = differences === undefined ? '' : `; ${differences}`;
   switch (consistency.verdict) {
     case 'equal':
+      if (differences !== undefined)
+        return yellow(`equal: all ${count} replicas have the same root, but ${differences}`);
       return green(count === 1 ? 'equal: there is one replica' : `equal: all ${count} replicas agree`);
     case 'behind':
       return yellow(
-        `behind: some replicas lack messages that others have; ${blocked.length === 0 ? 'gossip will deliver them' : `${blocked.join(', ')} cannot store messages now`}`,
+        `behind: some replicas lack messages that others have; ${blocked.length === 0 ? 'gossip will deliver them' : `${blocked.join(', ')} cannot store messages now`}${besides}`,
       );
     case 'forked':
       return red('forked: replicas have different histories of a log; `grapevine compare A B` shows which');
     case 'unreachable':
-      return red('unreachable: some replicas did not respond');
+      return red(`unreachable: some replicas did not respond${besides}`);
   }
 }
 

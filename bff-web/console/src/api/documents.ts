@@ -1,4 +1,5 @@
 import { documents as library, placedDocuments } from '@grapevine/client/documents.ts';
+import { agreementFields } from '@grapevine/shared/contracts/cluster/agreement.ts';
 import { nodeSpaceFields } from '@grapevine/shared/contracts/cluster/node-space.ts';
 
 const headFields = 'origin size root hlc publicKey signature';
@@ -12,7 +13,7 @@ export const documents = {
     consistency { verdict pairs { a b state by } }
     nodes {
       name origin state reachable root messages startedAt protocol version commit trouble http udp forks quarantined mendedViews
-      catchUp { from entries of bytesPerSecond }
+      catchUp { from entries of bytesPerSecond } pruning { heldUpBy { node reason } } ${agreementFields}
     }
   } }`,
   scopes: 'query Scopes { cluster { callerScopes } }',
@@ -24,7 +25,7 @@ export const documents = {
       connections limitedPerSecond shedPerSecond cacheHitShare
     }
   } services { kind name url version commit available connections subscribers certificates { option expiresAt } } } }`,
-  space: `query Space { cluster { nodes { name ${nodeSpaceFields} } } }`,
+  space: `query Space { cluster { nodes { name ${nodeSpaceFields} ${agreementFields} } } }`,
   heads: `query Heads { cluster { nodes { name heads { ${headFields} } } } }`,
   comparison: `query Compare($a: ID!, $b: ID!) { cluster {
     compare(a: $a, b: $b) { verdict behindBy aheadBy origins { origin state sizeA sizeB by fork { seq a b } } }

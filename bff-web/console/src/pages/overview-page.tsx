@@ -1,3 +1,4 @@
+import { refusesByClock } from '@grapevine/shared/contracts/cluster/agreement-words.ts';
 import type { Cluster, Verdict } from '../api/cluster.ts';
 import type { Figures, Service } from '../api/figures.ts';
 import { useMay } from '../api/permissions.ts';
@@ -8,6 +9,7 @@ import { ClusterCharts } from '../parts/charts/cluster-charts.tsx';
 import { GatewayCharts } from '../parts/charts/gateway-charts.tsx';
 import { TrafficCharts } from '../parts/charts/traffic-charts.tsx';
 import { Breakers } from '../parts/cluster/breakers.tsx';
+import { Differences } from '../parts/cluster/differences.tsx';
 import { DiskSpace } from '../parts/cluster/disk-space.tsx';
 import { Matrix } from '../parts/cluster/matrix.tsx';
 import { NodeTable } from '../parts/cluster/node-table.tsx';
@@ -32,6 +34,7 @@ export function OverviewPage({ news, figures, services }: OverviewPageProps) {
   return (
     <>
       <VerdictBanner cluster={cluster} since={start.since} exact={start.exact} stale={connection === 'lost'} />
+      <Differences cluster={cluster} />
       <div class="columns">
         <section class="card" aria-labelledby="nodes-title">
           <h2 id="nodes-title">Nodes</h2>
@@ -82,9 +85,10 @@ export function OverviewPage({ news, figures, services }: OverviewPageProps) {
 
 /** Lists why nodes accept no messages or cannot be reached. */
 function Troubles({ cluster }: { readonly cluster: Cluster }) {
+  const nodes = cluster.nodes.filter((node) => !refusesByClock(cluster.nodes, node));
   return (
     <>
-      {cluster.nodes.map(({ name, reachable, trouble }) =>
+      {nodes.map(({ name, reachable, trouble }) =>
         trouble === null ? null : (
           <p key={name} class="trouble">
             <b>{name}</b> {reachable ? 'accepts no messages' : 'did not respond'}: {printable(trouble)}

@@ -1,12 +1,12 @@
 /** What a node reports about differences between members that equal roots do not show. */
 import { z } from 'zod';
 
-const namesSchema = z.array(z.string());
+const namesSchema = z.array(z.string()).readonly();
 const countSchema = z.int().min(0);
 
 const memberDifferencesSchema = z.object({
   /** The members, perhaps this node too, whose clocks are more than 30 s from those of most. Negative: behind. */
-  wrongClocks: z.array(z.object({ node: z.string(), aheadSeconds: z.number() })),
+  wrongClocks: z.array(z.object({ node: z.string(), aheadSeconds: z.number() })).readonly(),
   /** The members whose `retention` or `pruneAfterSeconds` differs from this node's. */
   otherRules: namesSchema,
 });
@@ -43,3 +43,9 @@ export const agreementSchema = memberDifferencesSchema.extend({
   holes: holesSchema.nullable(),
 });
 export type Agreement = z.infer<typeof agreementSchema>;
+
+/** The field of GraphQL's `ClusterNode` that `agreementSchema` decodes. */
+export const agreementFields = `agreement {
+  wrongClocks { node aheadSeconds } otherRules
+  leftovers { messages erasedAt waitsFor needsDecision } holes { messages pruned keptAt waitsFor }
+}`;

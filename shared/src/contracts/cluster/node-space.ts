@@ -1,5 +1,6 @@
 /** What a node reports about its disk, and about the pruning that frees it. */
 import { z } from 'zod';
+import { agreementSchema } from './agreement.ts';
 
 /** Not limited to safe integers: some network file systems report exabytes. */
 const bytesSchema = z.number().min(0);
@@ -40,7 +41,7 @@ export const pruningSchema = z.object({
 });
 export type PruningReport = z.infer<typeof pruningSchema>;
 
-/** The fields of GraphQL's `ClusterNode` that `nodeSpaceSchema` decodes. */
+/** The fields of GraphQL's `ClusterNode` that `nodeSpaceSchema` decodes, apart from `agreementFields`. */
 export const nodeSpaceFields = `disk { ${Object.keys(diskUsageSchema.shape).join(' ')} }
   pruning { afterSeconds prunedEntries heldUpBy { node reason } }`;
 
@@ -48,5 +49,7 @@ export const nodeSpaceSchema = z.object({
   name: z.string(),
   disk: diskUsageSchema.nullable().default(null),
   pruning: pruningSchema.nullable().default(null),
+  /** Can have the cause of what holds up pruning. */
+  agreement: agreementSchema.nullable().default(null),
 });
 export type NodeSpace = z.infer<typeof nodeSpaceSchema>;

@@ -1,4 +1,5 @@
 /** The words in which the command line and the console describe a node's space. */
+import { explainedHoldUps } from './agreement-words.ts';
 import type { DiskUsage, NodeSpace } from './node-space.ts';
 
 /** Two weeks leave time to get larger disks. */
@@ -17,10 +18,15 @@ export function whenFull({ daysUntilFull: days, growthBytesPerDay, roomBytes }: 
   return hours >= 2 ? `in ${hours} hours` : 'within 2 hours';
 }
 
-/** Returns what needs an operator, one sentence for each problem. The sentences contain names of nodes unescaped. */
+/**
+ * Returns what needs an operator, one sentence for each problem that `agreementWarnings` does not name. The sentences
+ * contain names of nodes unescaped.
+ */
 export function spaceWarnings(nodes: readonly NodeSpace[]): string[] {
   const waits = nodes.flatMap(({ name, pruning }) => (pruning?.heldUpBy ?? []).map((one) => ({ name, ...one })));
-  const byCause = Map.groupBy(waits, ({ node, reason }) => `${node} ${reasons[reason]}`);
+  const isExplained = explainedHoldUps(nodes);
+  const unexplained = waits.filter((wait) => !isExplained(wait, wait.name));
+  const byCause = Map.groupBy(unexplained, ({ node, reason }) => `${node} ${reasons[reason]}`);
   return [
     ...nodes.flatMap(diskWarning),
     ...Array.from(

@@ -104,6 +104,23 @@ export type ClusterChangedOperation = {
         readonly of: number;
         readonly bytesPerSecond: number;
       } | null;
+      readonly pruning: { readonly heldUpBy: ReadonlyArray<{ readonly node: string; readonly reason: string }> } | null;
+      readonly agreement: {
+        readonly otherRules: ReadonlyArray<string>;
+        readonly wrongClocks: ReadonlyArray<{ readonly node: string; readonly aheadSeconds: number }>;
+        readonly leftovers: {
+          readonly messages: number;
+          readonly erasedAt: ReadonlyArray<string>;
+          readonly waitsFor: ReadonlyArray<string>;
+          readonly needsDecision: boolean;
+        } | null;
+        readonly holes: {
+          readonly messages: number;
+          readonly pruned: number;
+          readonly keptAt: ReadonlyArray<string>;
+          readonly waitsFor: ReadonlyArray<string>;
+        } | null;
+      } | null;
     }>;
   };
 };
@@ -191,6 +208,22 @@ export type SpaceOperation = {
         readonly afterSeconds: number;
         readonly prunedEntries: number;
         readonly heldUpBy: ReadonlyArray<{ readonly node: string; readonly reason: string }>;
+      } | null;
+      readonly agreement: {
+        readonly otherRules: ReadonlyArray<string>;
+        readonly wrongClocks: ReadonlyArray<{ readonly node: string; readonly aheadSeconds: number }>;
+        readonly leftovers: {
+          readonly messages: number;
+          readonly erasedAt: ReadonlyArray<string>;
+          readonly waitsFor: ReadonlyArray<string>;
+          readonly needsDecision: boolean;
+        } | null;
+        readonly holes: {
+          readonly messages: number;
+          readonly pruned: number;
+          readonly keptAt: ReadonlyArray<string>;
+          readonly waitsFor: ReadonlyArray<string>;
+        } | null;
       } | null;
     }>;
   };

@@ -1,3 +1,4 @@
+import { knownDifferences } from '@grapevine/shared/contracts/cluster/agreement-words.ts';
 import { useEffect, useState } from 'preact/hooks';
 import { type Cluster, lagOf } from '../../api/cluster.ts';
 import { count, counted, duration, printable, time } from '../../format.ts';
@@ -91,12 +92,17 @@ function textForEqual({ nodes }: Cluster, agreement: Agreement | undefined): Tex
     const detail = `The only node has ${messages}. There is no second copy to compare with, or to repair from.`;
     return { tone: 'waiting', headline: 'One node, no replicas', detail };
   }
+  if (agreement?.kind === 'invalid') {
+    return { tone: 'damaged', headline: 'A statement does not verify', detail: printable(agreement.reason) };
+  }
+  const differences = knownDifferences(nodes);
+  if (differences !== undefined) {
+    const detail = 'A node keeps the hash of each message that it erases, so roots do not show this.';
+    return { tone: 'differing', headline: `Roots are equal, but ${differences}`, detail };
+  }
   if (agreement?.kind === 'proven') {
     const detail = `Proven in this browser: ${count(nodes.length)} nodes have signed the same root. Reported by the server: that their keys are those of your nodes, and that they have ${messages}.`;
     return { headline: 'All replicas agree', detail, proof: agreement };
-  }
-  if (agreement?.kind === 'invalid') {
-    return { tone: 'damaged', headline: 'A statement does not verify', detail: printable(agreement.reason) };
   }
   const reason = printable(agreement?.reason ?? 'Checking the statements of the nodes…');
   return { tone: 'waiting', headline: 'Agreement is reported, not proven', detail: reason };
@@ -121,6 +127,7 @@ function Sign({ tone }: { readonly tone: string }) {
     unreachable: 'M8 8l16 16M24 8L8 24',
     waiting: 'M7 16h18',
     damaged: 'M16 6v13M16 25v.5',
+    differing: 'M6 12h20M6 20h20M21 5L11 27',
   };
   return (
     <svg class="sign" width="44" height="44" viewBox="0 0 32 32" aria-hidden="true">

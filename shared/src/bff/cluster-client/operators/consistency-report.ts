@@ -1,3 +1,4 @@
+import type { Agreement } from '../../../contracts/cluster/agreement.ts';
 import { compareHeads, type RootAt } from '../../../contracts/cluster/compare-heads.ts';
 import type { DiskUsage, PruningReport } from '../../../contracts/cluster/node-space.ts';
 import { limits } from '../../../contracts/limits.ts';
@@ -51,6 +52,8 @@ export interface NodeReport {
   readonly disk: DiskUsage | null;
   /** `null` if the node did not respond or does not prune. */
   readonly pruning: PruningReport | null;
+  /** `null` if the node did not respond or does not report it. */
+  readonly agreement: Agreement | null;
 }
 
 export interface PairReport {
@@ -185,6 +188,7 @@ function nodeReport(
     trouble: unreachable ?? own?.trouble ?? null,
     disk: own?.disk ?? null,
     pruning: own?.pruning ?? null,
+    agreement: own?.agreement ?? null,
   };
 }
 

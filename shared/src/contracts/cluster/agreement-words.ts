@@ -1,0 +1,206 @@
+/** The words in which the command line and the console say how members differ in clocks, rules and readable messages. */
+import type { Agreement, HolesReport, LeftoversReport } from './agreement.ts';
+
+interface HoldUp {
+  readonly node: string;
+  readonly reason: string;
+}
+
+/** What one node reports. Both parts are null if it does not respond. */
+export interface NodeFindings {
+  readonly name: string;
+  readonly agreement: Agreement | null;
+  readonly pruning: { readonly heldUpBy: readonly HoldUp[] } | null;
+}
+
+interface Problem {
+  readonly sentence: string;
+  /** In what the nodes are known to differ. Absent while that is only possible. */
+  readonly difference?: 'clocks' | 'rules' | 'readable messages' | undefined;
+  /** Whether this problem is the cause of what holds up pruning at the node `at`. */
+  readonly causes?: (holdUp: HoldUp, at: string) => boolean;
+}
+
+/**
+ * Returns one sentence for each problem, however many nodes report it. The sentences contain names of nodes unescaped.
+ */
+export function agreementWarnings(nodes: readonly NodeFindings[]): string[] {
+  return problemsOf(nodes).map(({ sentence, causes }) => {
+    const holdsUp = nodes.some(({ name, pruning }) => pruning?.heldUpBy.some((holdUp) => causes?.(holdUp, name)));
+    return holdsUp ? `${sentence} (this holds up pruning)` : sentence;
+  });
+}
+
+/** Returns a clause such as `the nodes differ in rules and readable messages`; undefined if no difference is known. */
+export function knownDifferences(nodes: readonly NodeFindings[]): string | undefined {
+  const differences = new Set(problemsOf(nodes).flatMap(({ difference }) => difference ?? []));
+  return differences.size === 0 ? undefined : `the nodes differ in ${listed(differences)}`;
+}
+
+/** Returns a test for whether `agreementWarnings` names the cause of what holds up pruning at the node `at`. */
+export function explainedHoldUps(nodes: readonly NodeFindings[]): (holdUp: HoldUp, at: string) => boolean {
+  const problems = problemsOf(nodes);
+  return (holdUp, at) => problems.some(({ causes }) => causes?.(holdUp, at));
+}
+
+/** Whether a node that has not responded is running, and refuses requests because of its clock. */
+export function refusesByClock(
+  nodes: readonly NodeFindings[],
+  { name, state, reachable }: { readonly name: string; readonly state: string; readonly reachable: boolean },
+): boolean {
+  return !reachable && state === 'alive' && wrongClocks(nodes).has(name);
+}
+
+function problemsOf(nodes: readonly NodeFindings[]): Problem[] {
+  return [
+    ...Array.from(wrongClocks(nodes), ([name, aheadSeconds]) => clockProblem(name, aheadSeconds)),
+    ...rulesProblem(nodes),
+    ...disputes(nodes),
+    ...nodes.flatMap(leftoversProblem),
+    ...nodes.flatMap((node) => holesProblem(node, nodes)),
+  ];
+}
+
+/** Returns the seconds by which each wrong clock is ahead, by the name of its node. */
+function wrongClocks(nodes: readonly NodeFindings[]): Map<string, number> {
+  const reports = nodes.flatMap(({ name, agreement }) =>
+    (agreement?.wrongClocks ?? []).map((clock) => ({ by: name, ...clock })),
+  );
+  // Without a majority, each side reports the other. That is one problem.
+  const once = reports.filter(
+    ({ by, node, aheadSeconds }) =>
+      !(aheadSeconds < 0 && reports.some((other) => other.by === node && other.node === by && other.aheadSeconds > 0)),
+  );
+  return new Map(once.map(({ node, aheadSeconds }) => [node, aheadSeconds]));
+}
+
+function clockProblem(name: string, aheadSeconds: number): Problem {
+  const difference = `${roughly(Math.abs(aheadSeconds))} ${aheadSeconds > 0 ? 'ahead of' : 'behind'}`;
+  return {
+    sentence: `${name} has a clock that is ${difference} the other nodes, so they refuse each other's requests`,
+    difference: 'clocks',
+    causes: ({ node, reason }, at) => reason === 'unreachable' && (node === name || at === name),
+  };
+}
+
+function rulesProblem(nodes: readonly NodeFindings[]): Problem[] {
+  const reports = nodes.map((node) => ({ name: node.name, others: otherRulesOf(node) }));
+  const differing = reports.filter(({ others }) => others.length > 0);
+  const [fewest] = differing.map(({ others }) => others).sort((a, b) => a.length - b.length);
+  if (fewest === undefined) return [];
+  const involved = new Set(differing.flatMap(({ name, others }) => [name, ...others]));
+  const rest = involved.difference(new Set(fewest));
+  const finding =
+    rest.size > fewest.length
+      ? `${subject(fewest, 'has', 'have')} other rules for retention or pruning than ${named(rest)}`
+      : `${named(involved)} do not have the same rules for retention or pruning`;
+  return [
+    {
+      sentence: `${finding}, so nodes may show different messages`,
+      difference: 'rules',
+      causes: ({ reason }) => reason === 'other-rules',
+    },
+  ];
+}
+
+/** Release 0.4.0 reports other rules only as something that holds up pruning. */
+function otherRulesOf({ agreement, pruning }: NodeFindings): readonly string[] {
+  const holdUps = (pruning?.heldUpBy ?? []).filter(({ reason }) => reason === 'other-rules');
+  return agreement?.otherRules ?? holdUps.map(({ node }) => node);
+}
+
+function disputes(nodes: readonly NodeFindings[]): Problem[] {
+  const reports = nodes.flatMap(({ name, agreement }) =>
+    agreement?.leftovers?.needsDecision ? { name, ...agreement.leftovers } : [],
+  );
+  return Array.from(Map.groupBy(reports, ({ erasedAt }) => named(erasedAt)).values(), dispute);
+}
+
+/** `reports` are those of the nodes that keep what the same other nodes have erased. */
+function dispute(reports: readonly (LeftoversReport & { readonly name: string })[]): Problem {
+  const keptAt = reports.map(({ name }) => name);
+  const erasedAt = [...new Set(reports.flatMap((report) => report.erasedAt))];
+  const counts = new Set(reports.map(({ messages }) => messages));
+  const messages = `${counts.size > 1 ? 'up to ' : ''}${counted(Math.max(...counts), 'message')}`;
+  const them = keptAt.length === 1 ? 'it' : 'them';
+  const folders = keptAt.length === 1 ? 'an empty folder' : 'empty folders';
+  const finding = `${subject(keptAt, 'keeps', 'keep')} ${messages} that ${subject(erasedAt, 'has', 'have')} erased`;
+  return {
+    sentence: [
+      `${finding}, and no majority can decide: if ${subject(keptAt, 'was', 'were')} restored or away for long, stop ${them}, then start ${them} with ${folders}`,
+      `if ${named(erasedAt)} had a wrong rule or clock, do that with ${named(erasedAt)} instead`,
+      'keep the old folders',
+    ].join('; '),
+    difference: 'readable messages',
+    causes: ({ node, reason }) => reason === 'behind' && keptAt.includes(node),
+  };
+}
+
+function leftoversProblem({ name, agreement }: NodeFindings): Problem[] {
+  if (!agreement?.leftovers || agreement.leftovers.needsDecision) return [];
+  const { messages, erasedAt, waitsFor } = agreement.leftovers;
+  const found = messages === 0 ? '' : `, such as ${messages} that ${subject(erasedAt, 'has', 'have')} erased`;
+  return [
+    {
+      sentence: `${name} may show erased messages${found}; ${outlook(waitsFor, agreement)}`,
+      difference: messages === 0 ? undefined : 'readable messages',
+      causes: ({ node, reason }) => reason === 'behind' && node === name,
+    },
+  ];
+}
+
+function holesProblem({ name, agreement }: NodeFindings, nodes: readonly NodeFindings[]): Problem[] {
+  if (!agreement?.holes) return [];
+  const { messages, pruned, keptAt, waitsFor } = agreement.holes;
+  const next = outlook(waitsFor, agreement);
+  if (messages === 0 && pruned === 0) return [{ sentence: `${name} may lack messages that other nodes keep; ${next}` }];
+  if (isDisputed(name, agreement.holes, nodes)) return [];
+  const kept = `that ${subject(keptAt, 'keeps', 'keep')}`;
+  const sentence =
+    pruned === 0
+      ? `${name} lacks ${counted(messages, 'message')} ${kept}; ${next}`
+      : `${name} has pruned ${counted(pruned, 'message')} ${kept}, and cannot fetch what it has pruned: stop it, then start it with an empty folder`;
+  return [{ sentence, difference: 'readable messages' }];
+}
+
+/** Whether the holes of a node are only the other side of a dispute. */
+function isDisputed(name: string, { keptAt }: HolesReport, nodes: readonly NodeFindings[]): boolean {
+  return keptAt.every((keeper) => {
+    const leftovers = nodes.find((node) => node.name === keeper)?.agreement?.leftovers;
+    return leftovers?.needsDecision === true && leftovers.erasedAt.includes(name);
+  });
+}
+
+/** The members with other rules are not named, because the waiting node may be the one whose rules are wrong. */
+function outlook(waitsFor: readonly string[], { otherRules }: Agreement): string {
+  if (waitsFor.length === 0) return 'it is comparing its messages with the other nodes';
+  const members = waitsFor.filter((name) => !otherRules.includes(name));
+  const causes = [
+    ...(members.length === 0 ? [] : [`for ${named(members)}`]),
+    ...(members.length === waitsFor.length ? [] : ['until all nodes have the same rules']),
+  ];
+  return `it waits ${causes.join(', and ')}`;
+}
+
+const secondsPerUnit = { day: 86_400, hour: 3_600, minute: 60 };
+
+function roughly(seconds: number): string {
+  const [unit, size] = Object.entries(secondsPerUnit).find(([, size]) => seconds >= 2 * size) ?? ['second', 1];
+  return counted(Math.round(seconds / size), unit);
+}
+
+function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+function subject(names: readonly string[], singular: string, plural: string): string {
+  return `${named(names)} ${names.length === 1 ? singular : plural}`;
+}
+
+function named(names: Iterable<string>): string {
+  return listed([...names].sort(new Intl.Collator('en', { numeric: true }).compare));
+}
+
+function listed(items: Iterable<string>): string {
+  return new Intl.ListFormat('en-GB').format(items);
+}
