@@ -110,6 +110,95 @@ tests:
               description: The clock of one node is ahead, and so are the times of its messages.
               runbook_url: docs/runbooks.md#grapevineclockwrong
 
+  - name: a wrong clock and other rules raise one alert each, however many nodes report them
+    interval: 1m
+    input_series:
+      - series: 'grapevine_members_with_wrong_clock{service="node-1",instance="node-1"}'
+        values: '1x40'
+      - series: 'grapevine_members_with_wrong_clock{service="node-2",instance="node-2"}'
+        values: '1x40'
+      - series: 'grapevine_members_with_other_rules{service="node-1",instance="node-1"}'
+        values: '1x40'
+      - series: 'grapevine_members_with_other_rules{service="node-2",instance="node-2"}'
+        values: '1x40'
+    alert_rule_test:
+      - alertname: GrapevineClocksDiffer
+        eval_time: 4m
+      - alertname: GrapevineClocksDiffer
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: The clock of a node is more than 30 s from those of the others
+              description: Servers refuse each other's requests, and nothing is pruned. grapevine status names the node.
+              runbook_url: docs/runbooks.md#grapevineclocksdiffer
+      - alertname: GrapevineRulesDiffer
+        eval_time: 25m
+      - alertname: GrapevineRulesDiffer
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: Nodes have different rules for retention or pruning
+              description: They may show different messages, and nothing is pruned. grapevine status names them.
+              runbook_url: docs/runbooks.md#grapevinerulesdiffer
+
+  - name: differing messages raise an alert, and so does a long comparison that has found none
+    interval: 1m
+    input_series:
+      - series: 'grapevine_comparing_messages{service="node-1",instance="node-1"}'
+        values: '1x70'
+      - series: 'grapevine_differing_messages{service="node-1",instance="node-1"}'
+        values: '50x70'
+      - series: 'grapevine_comparing_messages{service="node-2",instance="node-2"}'
+        values: '1x70'
+      - series: 'grapevine_differing_messages{service="node-2",instance="node-2"}'
+        values: '0x70'
+      - series: 'grapevine_comparing_messages{service="node-3",instance="node-3"}'
+        values: '1x10 0x59'
+      - series: 'grapevine_differing_messages{service="node-3",instance="node-3"}'
+        values: '3x10 0x59'
+    alert_rule_test:
+      - alertname: GrapevineMessagesDiffer
+        eval_time: 10m
+      - alertname: GrapevineMessagesDiffer
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, service: node-1, instance: node-1 }
+            exp_annotations:
+              summary: node-1 differs from other nodes in 50 readable messages
+              description: It lacks messages that others keep, or shows messages that others have erased.
+              runbook_url: docs/runbooks.md#grapevinemessagesdiffer
+      - alertname: GrapevineComparisonUnfinished
+        eval_time: 55m
+      - alertname: GrapevineComparisonUnfinished
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: { severity: warning, service: node-2, instance: node-2 }
+            exp_annotations:
+              summary: node-2 has not finished comparing its messages for an hour
+              description: It may lack messages that others keep, or show messages that others have erased.
+              runbook_url: docs/runbooks.md#grapevinecomparisonunfinished
+
+  - name: pruning that is held up for hours raises an alert, unless it goes on in between
+    interval: 1m
+    input_series:
+      - series: 'grapevine_pruning_held_up_by_members{service="node-1",instance="node-1"}'
+        values: '1x380'
+      - series: 'grapevine_pruning_held_up_by_members{service="node-2",instance="node-2"}'
+        values: '1x200 0 1x178'
+    alert_rule_test:
+      - alertname: GrapevinePruningHeldUp
+        eval_time: 5h
+      - alertname: GrapevinePruningHeldUp
+        eval_time: 370m
+        exp_alerts:
+          - exp_labels: { severity: warning, service: node-1, instance: node-1 }
+            exp_annotations:
+              summary: Pruning at node-1 has been held up for 6 hours
+              description: What remains of expired messages stays on its disk. grapevine status names the cause.
+              runbook_url: docs/runbooks.md#grapevinepruningheldup
+
   - name: a certificate raises an alert two weeks before it expires
     interval: 1m
     input_series:

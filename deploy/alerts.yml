@@ -43,6 +43,46 @@ groups:
           summary: "Clocks in the cluster differ by {{ $value | humanizeDuration }}"
           description: "The clock of one node is ahead, and so are the times of its messages."
           runbook_url: docs/runbooks.md#grapevineclockwrong
+      - alert: GrapevineClocksDiffer
+        expr: >-
+          max(grapevine_members_with_wrong_clock) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The clock of a node is more than 30 s from those of the others"
+          description: "Servers refuse each other's requests, and nothing is pruned. grapevine status names the node."
+          runbook_url: docs/runbooks.md#grapevineclocksdiffer
+      - alert: GrapevineRulesDiffer
+        expr: >-
+          max(grapevine_members_with_other_rules) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Nodes have different rules for retention or pruning"
+          description: "They may show different messages, and nothing is pruned. grapevine status names them."
+          runbook_url: docs/runbooks.md#grapevinerulesdiffer
+      - alert: GrapevineMessagesDiffer
+        expr: >-
+          grapevine_differing_messages > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} differs from other nodes in {{ $value }} readable messages"
+          description: "It lacks messages that others keep, or shows messages that others have erased."
+          runbook_url: docs/runbooks.md#grapevinemessagesdiffer
+      - alert: GrapevineComparisonUnfinished
+        expr: >-
+          grapevine_comparing_messages == 1 unless grapevine_differing_messages > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has not finished comparing its messages for an hour"
+          description: "It may lack messages that others keep, or show messages that others have erased."
+          runbook_url: docs/runbooks.md#grapevinecomparisonunfinished
       - alert: GrapevineCertificateExpires
         expr: >-
           min by (service, instance, option) (grapevine_certificate_seconds_left) < 14 * 86400
@@ -154,6 +194,16 @@ groups:
           summary: "{{ $labels.instance }} refuses new messages"
           description: "Only the reserve of its disk is left. Revocations, erasures, settlements and retention still work."
           runbook_url: docs/runbooks.md#grapevinediskfull
+      - alert: GrapevinePruningHeldUp
+        expr: >-
+          grapevine_pruning_held_up_by_members > 0
+        for: 6h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Pruning at {{ $labels.instance }} has been held up for 6 hours"
+          description: "What remains of expired messages stays on its disk. grapevine status names the cause."
+          runbook_url: docs/runbooks.md#grapevinepruningheldup
       - alert: GrapevineDiskSlow
         expr: >-
           histogram_quantile(0.99, sum by (instance, le) (rate(grapevine_store_write_seconds_bucket[10m]))) > 0.25
