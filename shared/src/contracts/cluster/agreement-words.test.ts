@@ -22,7 +22,7 @@ test('a wrong clock is named once, from the reports of the others, instead of a 
   const held = { c: 'unreachable', d: 'unreachable' };
   const nodes = [node('a', clock('c', 31_536_000), held), node('b', clock('c', 31_535_999), held), node('c', null)];
   assert.deepEqual(warnings(...nodes), [
-    "c has a clock that is 365 days ahead of the other nodes, so they refuse each other's requests (this holds up pruning)",
+    "c has a clock that is 365 days ahead of the other nodes, so they refuse each other's requests (meanwhile, pruning is held up)",
     'd does not respond, which holds up pruning at a, b',
   ]);
   const refuses = (name, state, reachable) => refusesByClock(nodes, { name, state, reachable });
@@ -39,7 +39,7 @@ test('a wrong clock is named once, from the reports of the others, instead of a 
 
 test('a node that reports its own clock does not blame the others, and two nodes have one problem', () => {
   assert.deepEqual(warnings(node('a', clock('a', -7_300), { b: 'unreachable', c: 'unreachable' })), [
-    "a has a clock that is 2 hours behind the other nodes, so they refuse each other's requests (this holds up pruning)",
+    "a has a clock that is 2 hours behind the other nodes, so they refuse each other's requests (meanwhile, pruning is held up)",
   ]);
   assert.deepEqual(warnings(node('a', clock('b', -45)), node('b', clock('a', 45))), [
     "a has a clock that is 45 seconds ahead of the other nodes, so they refuse each other's requests",
@@ -55,13 +55,13 @@ test('other rules name the minority if there is one, with and without pruning', 
   ]);
   assert.match(warnings(rules('a', 'b'), rules('b', 'a')).join('\n'), /^a and b do not have the same rules.*messages$/);
   const earlier = ['b', 'c'].map((name) => node(name, null, { a: 'other-rules' }));
-  assert.deepEqual(warnings(...earlier), [`${minority} (this holds up pruning)`]);
+  assert.deepEqual(warnings(...earlier), [`${minority} (meanwhile, pruning is held up)`]);
 });
 
 test('a node with leftovers may show erased messages, instead of lacking messages', () => {
   const held = { a: 'behind' };
   assert.deepEqual(warnings(node('a', leftovers(), held), node('b', {}, held)), [
-    'a may show erased messages; it is comparing its messages with the other nodes (this holds up pruning)',
+    'a may show erased messages; it is comparing its messages with the other nodes (meanwhile, pruning is held up)',
   ]);
   assert.deepEqual(warnings(node('a', leftovers({ messages: 3, erasedAt: ['b'], waitsFor: ['c'] }))), [
     'a may show erased messages, such as 3 that b has erased; it waits for c',

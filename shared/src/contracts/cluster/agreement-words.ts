@@ -1,4 +1,4 @@
-/** The words in which the command line and the console say how members differ in clocks, rules and readable messages. */
+/** The words in which the command line and the console say how members differ despite equal roots. */
 import type { Agreement, HolesReport, LeftoversReport } from './agreement.ts';
 
 interface HoldUp {
@@ -27,7 +27,7 @@ interface Problem {
 export function agreementWarnings(nodes: readonly NodeFindings[]): string[] {
   return problemsOf(nodes).map(({ sentence, causes }) => {
     const holdsUp = nodes.some(({ name, pruning }) => pruning?.heldUpBy.some((holdUp) => causes?.(holdUp, name)));
-    return holdsUp ? `${sentence} (this holds up pruning)` : sentence;
+    return holdsUp ? `${sentence} (meanwhile, pruning is held up)` : sentence;
   });
 }
 

@@ -97,7 +97,7 @@ function textForEqual({ nodes }: Cluster, agreement: Agreement | undefined): Tex
   }
   const differences = knownDifferences(nodes);
   if (differences !== undefined) {
-    const detail = 'A node keeps the hash of each message that it erases, so roots do not show this.';
+    const detail = 'Roots and the counts of messages include erased ones, so they do not show this.';
     return { tone: 'differing', headline: `Roots are equal, but ${differences}`, detail };
   }
   if (agreement?.kind === 'proven') {
