@@ -8,6 +8,7 @@ import { hlcHexMs, maxAheadMs, maxForwardMs } from '@grapevine/shared/log/hlc.ts
 import { type Clock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
 import { readIdentityKey } from '../../fixtures/key-files.ts';
+import { shiftedClock } from '../../fixtures/shifted-clock.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { WebClient } from '../clients.ts';
@@ -17,16 +18,7 @@ import { NodeFamily } from '../node-process.ts';
 
 const dayMs = 86_400_000;
 const aheadMs = 400 * dayMs;
-/** Loaded before a service: its wall clock is ahead, until the file that CLOCK_SET_BACK names is there. */
-const shiftClock = `
-import { existsSync } from 'node:fs';
-const trueNow = Date.now;
-let aheadMs = ${aheadMs};
-Date.now = () => trueNow() + aheadMs;
-const file = process.env.CLOCK_SET_BACK;
-if (file !== undefined) setInterval(() => { if (existsSync(file)) aheadMs = 0; }, 20).unref();
-`;
-const ahead = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(shiftClock)}` };
+const ahead = shiftedClock(aheadMs);
 const topic = 'dates';
 
 /** By how much a node dates its messages ahead of the test's clock, oldest first. */

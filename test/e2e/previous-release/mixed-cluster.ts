@@ -80,9 +80,16 @@ export class MixedCluster implements AsyncDisposable {
     assert.equal(ending, 0, withOutput(`${name} did not stop gracefully`, running.lastLines));
   }
 
+  /** Ends the process called `name` as a loss of its machine would. */
+  async kill(name: string): Promise<void> {
+    const running = this.#running.get(name);
+    running?.child.kill('SIGKILL');
+    await running?.ended;
+    this.#running.delete(name);
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const { child } of this.#running.values()) child.kill('SIGKILL');
-    await Promise.all([...this.#running.values()].map(({ ended }) => ended));
+    await Promise.all([...this.#running.keys()].map((name) => this.kill(name)));
   }
 }
 

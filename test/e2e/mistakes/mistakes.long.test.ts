@@ -1,0 +1,152 @@
+/** One node's mistake, as an operator sees it: it is named, and costs no message. */
+import assert from 'node:assert/strict';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { readIdentityKey } from '../../fixtures/key-files.ts';
+import { shiftedClock } from '../../fixtures/shifted-clock.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { until } from '../../fixtures/until.ts';
+import { root } from '../../runner/test-files.ts';
+import { grapevine } from '../command.ts';
+import { startBrowser } from '../console/browser.ts';
+import { ConsolePage } from '../console/console-page.ts';
+import { NodeApi } from '../node-api.ts';
+import { MixedCluster } from '../previous-release/mixed-cluster.ts';
+import { tokenOf } from '../revocation/credentials.ts';
+
+const deadlineMs = 60_000;
+const monthSeconds = 30 * 86_400;
+const yearMs = 365 * 86_400_000;
+const invoices = Array.from({ length: 50 }, (_, i) => ({ topic: 'invoices', body: `invoice ${i}` }));
+
+const rulesWith = (invoiceSeconds) => ({
+  GRAPEVINE_NODE__PRUNE_AFTER_SECONDS: '1',
+  GRAPEVINE_NODE__RETENTION: JSON.stringify([
+    { topics: 'metrics', maxAgeSeconds: 1 },
+    { topics: 'invoices', maxAgeSeconds: invoiceSeconds },
+  ]),
+});
+const rules = rulesWith(monthSeconds);
+
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+let dataDir: string;
+let cluster: MixedCluster;
+let token: string;
+
+before(async () => {
+  ({ path: dataDir } = resources.use(await temporaryFolder()));
+  cluster = resources.use(await MixedCluster.create(dataDir));
+  await Promise.all(cluster.nodes.map(({ name }) => cluster.run(name, root, rules)));
+  await Promise.all(['bff-web', 'bff-mobile', 'bff-service'].map((name) => cluster.run(name, root)));
+  await cluster.run('gateway', root);
+  token = await tokenOf(dataDir, 'operator', { scope: 'cluster:read cluster:admin messages:read' });
+  const { acknowledged } = await cluster.nodes[1].publish({ messages: invoices, acks: 3, timeoutMs: 20_000 });
+  assert.ok(acknowledged);
+});
+
+const run = (...args) => grapevine(...args, '--url', cluster.gateway, '--token', token);
+
+/** Returns the first result of `status` that matches. */
+const untilStatus = (pattern) =>
+  until(
+    'status matches',
+    async () => {
+      const result = await run('status');
+      assert.match(result.stdout + result.stderr, pattern);
+      return result;
+    },
+    deadlineMs,
+  );
+
+/** Waits until `status` prints nothing below its table. */
+const untilNoWarning = (count) =>
+  untilStatus(new RegExp(`^equal: all ${count} replicas agree\n\nnode .*\n(node-\\d  alive .*\n){${count}}$`));
+
+const untilInvoices = (node, count) =>
+  until(`${node.name} has ${count} invoices`, async () => (await node.topic('invoices')).length === count, deadlineMs);
+
+/** A message responds with 410 once it has expired, and with 404 once it is pruned. */
+const untilResponse = (node, id, status) =>
+  until(
+    `${node.name} responds with ${status}`,
+    async () => (await node.raw(`/v1/messages/${id}`)).status === status,
+    deadlineMs,
+  );
+
+async function publishMetric(node) {
+  return (await node.publish({ messages: [{ topic: 'metrics', body: 'cpu 3' }] })).results[0].id;
+}
+
+test('a mistyped rule is named, costs an emptied node nothing, and heals once it is corrected', async () => {
+  const [first, , third] = cluster.nodes;
+  await cluster.run('node-1', root, rulesWith(1));
+  await untilInvoices(first, 0);
+  const { ending, stdout } = await untilStatus(
+    /\nnode-1 has other rules for retention or pruning than node-2 and node-3, so/,
+  );
+  assert.equal(ending, 0);
+  assert.match(stdout, /^equal: all 3 replicas have the same root, but the nodes differ in rules\n/);
+  {
+    await using browser = await startBrowser();
+    const screen = await ConsolePage.open(browser, cluster, token);
+    await screen.untilVerdict('differing', 'Roots are equal, but the nodes differ in rules');
+    await screen.page.getByText('node-1 has other rules for retention or pruning than node-2 and node-3').waitFor();
+    await screen.pictures('differences');
+    assert.deepEqual(screen.complaints, []);
+  }
+
+  await cluster.stop('node-3');
+  await rm(join(dataDir, 'node-3'), { recursive: true });
+  await cluster.run('node-3', root, rules);
+  await untilInvoices(third, invoices.length);
+
+  await cluster.run('node-1', root, rules);
+  await untilNoWarning(3);
+  for (const node of cluster.nodes) {
+    assert.deepEqual(
+      (await node.topic('invoices')).map(({ body }) => body),
+      invoices.map(({ body }) => body),
+    );
+  }
+});
+
+test('a node whose clock is a year ahead keeps its messages, and its clock is named', async () => {
+  const [, second, { name, url }] = cluster.nodes;
+  await cluster.run(name, root, { ...rules, ...shiftedClock(yearMs) });
+  const key = readIdentityKey(join(dataDir, 'secrets/cluster.key'), 'node-identity');
+  const clock = { ...systemClock, wallMs: () => Date.now() + yearMs };
+  const ahead = new NodeApi(name, url, new IdentitySigner(key, 'node', clock));
+  // This shows that its retention runs.
+  await untilResponse(ahead, await publishMetric(second), 410);
+  assert.equal((await ahead.topic('invoices')).length, invoices.length);
+
+  const { ending, stdout } = await untilStatus(
+    /\nnode-3 has a clock that is 365 days ahead of the other nodes.*pruning/,
+  );
+  assert.equal(ending, 2);
+  assert.match(stdout, /^unreachable: .*; the nodes differ in clocks\n/);
+  assert.doesNotMatch(stdout, /node-3 (does|did) not respond/);
+
+  await cluster.run(name, root, rules);
+  await untilNoWarning(3);
+});
+
+test('a node that was lost before the others restarted can be forgotten, and pruning goes on', async () => {
+  const [first] = cluster.nodes;
+  await cluster.kill('node-3');
+  const others = ['node-1', 'node-2'];
+  await Promise.all(others.map((name) => cluster.stop(name)));
+  await Promise.all(others.map((name) => cluster.run(name, root, rules)));
+  const id = await publishMetric(first);
+  await untilResponse(first, id, 410);
+  await untilStatus(/\nnode-3 does not respond, which holds up pruning at node-1, node-2\n/);
+
+  const forgotten = await run('forget', 'node-3');
+  assert.equal(forgotten.ending, 0, forgotten.stderr);
+  await untilResponse(first, id, 404);
+  await untilNoWarning(2);
+});
