@@ -15,8 +15,8 @@ export interface ErasableBodies {
 }
 
 /**
- * All members share the archive. So a body leaves it only on request, or once every member has erased it. A request does
- * not wait for other members: an object with one gets no other change.
+ * All members share the archive. So a body leaves it only on request, or once every member has erased it. A request
+ * does not wait for other members: an object with one gets no other change.
  */
 export async function erasableBodies(
   data: KeyValueReader,

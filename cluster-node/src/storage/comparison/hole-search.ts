@@ -109,8 +109,8 @@ export class HoleSearch {
 }
 
 /**
- * The holes of a part, ascending. A gap can have billions, so only those count that a member keeps, and its two ends for
- * all others.
+ * The holes of a part, ascending. A gap can have billions, so only those count that a member keeps, and its two ends
+ * for all others.
  */
 function holesIn(part: PolledPart): number[] {
   const kept = part.poll.keptAnywhere();

@@ -72,7 +72,7 @@ export class LeftoverSearch {
     this.#hasEndedRound = rest.length > 0;
   }
 
-  /** False if no member responds, or if the missed entries are so new that no member has dropped an erasure among them. */
+  /** False if no member responds, or if the missed entries are too new to include a dropped erasure. */
   async #isWorthwhile(tally: Tally): Promise<boolean> {
     const { store } = this.#parts;
     const standings = await this.#rollCall.take();

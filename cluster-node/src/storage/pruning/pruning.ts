@@ -29,8 +29,8 @@ const rollCallMs = { min: 500, max: 60_000 };
 
 /**
  * Decides when a node may prune, which cannot be undone. Every member must respond, and have the same rules and the
- * entries. This node must be sure that it has not erased them by mistake. It has no timers: its user calls `prune` again
- * and again.
+ * entries. This node must be sure that it has not erased them by mistake. It has no timers: its user calls `prune`
+ * again and again.
  */
 export class Pruning implements CommonHistory {
   /** Time between two calls of `prune` that find nothing to do, in milliseconds. */
