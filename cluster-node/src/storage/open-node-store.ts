@@ -13,6 +13,7 @@ import { type DatabaseSizes, LmdbKeyValue } from './store/lmdb-key-value.ts';
 import type { LogStore } from './store/log-store.ts';
 import { checkSchema } from './store/schema.ts';
 import { type StoreObserver, silentObserver } from './store/store-observer.ts';
+import type { WrittenSpace } from './store/unapplied-writes.ts';
 import type { ErasedVersions } from './views/erased-versions.ts';
 import { IndexedLogStore } from './views/indexed-log-store.ts';
 import type { LoggedRevocations } from './views/logged-revocations.ts';
@@ -35,6 +36,7 @@ export interface NodeStore {
   readonly usedBytes: () => number;
   /** See `LmdbKeyValue.reusableBytes`. */
   readonly reusableBytes: () => number;
+  readonly space: WrittenSpace;
   /** See `LmdbKeyValue.sizes`. */
   readonly sizes: () => DatabaseSizes;
   /** See `JournaledKeyValue.wipe`. */
@@ -77,6 +79,7 @@ export async function openNodeStore(dataDir: string, observer: StoreObserver = s
       erasedVersions: store.erasedVersions,
       usedBytes: () => database.usedBytes,
       reusableBytes: () => database.reusableBytes,
+      space: data.space,
       sizes: () => database.sizes(),
       // A crash of release 0.2.0 may have left a copy of a text there.
       wipe: (places, stop) => data.wipe([...places, unsignedPlace], stop),

@@ -15,8 +15,12 @@ const deletedFlag = 128;
 /** The number of bytes that `encodeChanges` writes. */
 export function changesLength(changes: readonly Change[]): number {
   let length = 0;
-  for (const { key, value } of changes) length += 3 + key.length + (value === undefined ? 0 : 4 + value.length);
+  for (const change of changes) length += changeLength(change);
   return length;
+}
+
+export function changeLength({ key, value }: Change): number {
+  return 3 + key.length + (value === undefined ? 0 : 4 + value.length);
 }
 
 /** Encodes changes into `target`, which must have the length that `changesLength` returns. */

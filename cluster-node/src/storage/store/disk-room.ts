@@ -1,11 +1,14 @@
+/** How much space writes need on a disk, and whether it has that. The store and the reserve both count this way. */
 import { statfs } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { changeLength } from './changes.ts';
+import type { Change } from './key-value.ts';
 
 /** Bytes that a transaction writes in addition to its data: the pages from the root to each changed leaf. */
-const overheadBytes = 1024 * 1024;
-/** Allows for leaves that are partly empty, and for split ones, which are written twice. */
-const growth = 2;
+export const overheadBytes = 1024 * 1024;
+/** A page of the database on most systems. */
+const pageBytes = 4096;
 
 /** Determined once, because it reads the system's list of users. */
 const isRoot = userInfo().uid === 0;
@@ -26,20 +29,35 @@ export async function diskSpace(folder: string): Promise<DiskSpace | undefined> 
   return { freeBytes: freeBlocks * found.bsize, totalBytes: found.blocks * found.bsize };
 }
 
+/** The space for a value of `length` bytes. Short ones share pages that may be half empty; long ones have their own. */
+export function spaceFor(length: number): number {
+  return length + Math.min(length, pageBytes);
+}
+
+/** The space that changes usually take. */
+export function usualSpace(changes: readonly Change[]): number {
+  return changes.reduce((sum, change) => sum + spaceFor(changeLength(change)), 0);
+}
+
+/** The space that changes take if each of them is in another page, which the database has to copy. */
+export function mostSpace(changes: readonly Change[]): number {
+  return changes.reduce((sum, change) => sum + changeLength(change) + pageBytes, 0);
+}
+
 /**
- * Throws `DISK_FULL` unless the file system of `folder` has space for a transaction with `bytes` of changes, or its
- * space is unknown.
+ * Throws `DISK_FULL` unless there is room for a transaction whose changes take `bytes`: in the file system of `folder`,
+ * and in the free pages of the database, which `reusableBytes` returns. Resolves with the free space that is left for
+ * the changes of the next transaction if this one reuses no page; infinite if the space is unknown.
  */
-export async function requireRoom(folder: string, bytes: number): Promise<void> {
+export async function requireRoom(folder: string, bytes: number, reusableBytes = (): number => 0): Promise<number> {
   const free = (await diskSpace(folder))?.freeBytes ?? Number.POSITIVE_INFINITY;
-  const needed = overheadBytes + growth * bytes;
-  if (free >= needed) return;
-  const [has, needs] = [free, needed].map((size) => `${(size / 1024 ** 2).toFixed(1)} MiB`);
+  const needed = overheadBytes + bytes;
+  const usable = free >= needed ? free : free + reusableBytes();
+  if (usable >= needed) return free - needed;
+  const [has, needs] = [usable, needed].map((size) => `${(size / 1024 ** 2).toFixed(1)} MiB`);
   throw new GrapevineError(
     'DISK_FULL',
     `The store accepts no writes until there is free space: its disk has ${has}, needs ${needs}.`,
-    {
-      retryAfterSeconds: 1,
-    },
+    { retryAfterSeconds: 1 },
   );
 }

@@ -4,6 +4,10 @@ import { test } from 'node:test';
 import { requireRoom } from './disk-room.ts';
 import { diskTrouble } from './disk-trouble.ts';
 
+test('free pages of the database count as room for a transaction', async () => {
+  assert.ok((await requireRoom(import.meta.dirname, 2 ** 60, () => 2 ** 61)) < 0);
+});
+
 test('errors of the disk show clients no path', async () => {
   const folder = import.meta.dirname;
   const full = await requireRoom(folder, 2 ** 60).catch(diskTrouble);

@@ -1,16 +1,25 @@
 import { readFileSync } from 'node:fs';
-import { type FileHandle, open, rename } from 'node:fs/promises';
+import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { unusable } from './disk-trouble.ts';
 
 /** Replaces the file at `path` and flushes it. After a crash, either the old or the new file is there. */
 export async function replaceDurably(path: string, content: Uint8Array): Promise<void> {
-  const unfinished = `${path}.new`;
+  const unfinished = unfinishedFile(path);
   await withFile(unfinished, 'w', async (file) => {
     await file.writeFile(content);
     await file.sync();
   });
   await renameDurably(unfinished, path);
+}
+
+/** Removes what an interrupted `replaceDurably` has left. On a full disk, that may be all the space there was. */
+export function removeUnfinished(path: string): Promise<void> {
+  return rm(unfinishedFile(path), { force: true });
+}
+
+function unfinishedFile(path: string): string {
+  return `${path}.new`;
 }
 
 /** Renames a flushed file to `path` and flushes the change. After a crash, either the old or the new file is there. */

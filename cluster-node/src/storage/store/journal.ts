@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DataDamage, damaged } from './damage.ts';
-import { replaceDurably } from './durable-file.ts';
+import { removeUnfinished, replaceDurably } from './durable-file.ts';
 import { blockBytes, emptyFile, type JournalRecord, journalNames, mismatchOf, recordsIn } from './journal-format.ts';
 import type { JournalPosition } from './journal-position.ts';
 
@@ -44,6 +44,11 @@ export async function createJournal(folder: string, id: Uint8Array): Promise<voi
   // file's block map.
   const empty = emptyFile(id);
   for (const name of journalNames) await replaceDurably(join(folder, name), empty);
+}
+
+/** Frees the space of the files that a failed `createJournal` has left. */
+export async function removeUnfinishedJournal(folder: string): Promise<void> {
+  for (const name of journalNames) await removeUnfinished(join(folder, name));
 }
 
 /** Whether both files exist and belong to the database with this id. */

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
@@ -187,6 +187,43 @@ describe('a database behind a journal', () => {
       assert.deepEqual(contentOf(store), ['01=01', '03=03']);
     });
   }
+
+  test('acknowledges nothing that the database may have no space for, so smaller writes can follow', async () => {
+    const folder = newFolder();
+    const database = new MemoryKeyValue();
+    const { observer, recovered } = watch();
+    const store = await open(database, folder, observer);
+    const journalFiles = () => journalNames.map((name) => statSync(join(folder, name)).ino);
+    const before = journalFiles();
+    database.spareBytes = 10_000;
+    database.hold();
+    await store.write([put(1, 1)]);
+    const large = store.write([put(2, ...new Uint8Array(8_000))]);
+    await assertPending(large);
+    database.release();
+    await large;
+    assert.equal(contentOf(database).length, 2);
+
+    database.hold();
+    const refused = assert.rejects(store.write([put(3, ...new Uint8Array(8_000))]), { code: 'DISK_FULL' });
+    await until('the database has the write', () => database.waiting);
+    database.fail(new Error('no space left on device'));
+    database.release();
+    await refused;
+    await recovered;
+    await store.write([{ table: 'topics', key: Uint8Array.of(2), value: undefined }]);
+    assert.deepEqual(contentOf(await open(database.crash(), folder)), ['01=01']);
+    assert.deepEqual(journalFiles(), before, 'recovering has needed no space for new files');
+  });
+
+  test('frees the space of a journal file that was not completed', async () => {
+    const folder = newFolder();
+    const database = new MemoryKeyValue();
+    await (await open(database, folder)).close();
+    writeFileSync(join(folder, `${journalNames[0]}.new`), 'a part');
+    await open(database, folder);
+    assert.deepEqual(readdirSync(folder), journalNames);
+  });
 
   test('rejects writes after the database fails, and recovers once it works again', async () => {
     const folder = newFolder();

@@ -3,8 +3,9 @@ import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts
 import { Batch } from './batch.ts';
 import { changesLength, decodeChanges, encodeChanges } from './changes.ts';
 import { damaged, readStored } from './damage.ts';
+import { mostSpace } from './disk-room.ts';
 import { diskTrouble } from './disk-trouble.ts';
-import { createJournal, hasJournal, readJournal, usedJournal } from './journal.ts';
+import { createJournal, hasJournal, readJournal, removeUnfinishedJournal, usedJournal } from './journal.ts';
 import { fileBytes, journalNames, maxPayloadBytes } from './journal-format.ts';
 import {
   isWrittenByOldRelease,
@@ -18,6 +19,7 @@ import { JournalWriter } from './journal-writer.ts';
 import type { Change, Database, KeyRange, KeyValue, KeyValueReader, KeyValueStore, Place, Table } from './key-value.ts';
 import { outdatedViews } from './schema.ts';
 import { type StoreObserver, silentObserver } from './store-observer.ts';
+import { UnappliedWrites, type WrittenSpace } from './unapplied-writes.ts';
 
 /**
  * How long the newest record of the journal waits for the database, in milliseconds. No later record names it, so
@@ -42,6 +44,9 @@ const retryMs = 1_000;
  * receives it a little later, with many writes in one transaction. After a crash, the database has the state after some
  * earlier transaction, and the journal contains all writes since then.
  *
+ * The journal takes only what the database is sure to have space for, because a record that the database cannot take
+ * would block all later writes, including those that free space. Other writes go directly to the database.
+ *
  * If a write or a sync fails, it is unknown what reached the disk, and a later successful sync proves nothing (Rebello
  * et al., "Can applications recover from fsync failures?", 2020). So the store then rejects all writes, while reads
  * continue from the acknowledged state. Every second it tries to recover without relying on the old files: it reopens
@@ -59,6 +64,7 @@ export class JournaledKeyValue implements KeyValueStore {
   /** Changes that are only in the journal so far. */
   #waiting: Batch;
   #waitingBytes = 0;
+  readonly #unapplied = new UnappliedWrites();
   /** The newest record that reads include. */
   #visible: number;
   /** Settles once the newest write has its position in the journal. Positions follow the order of the calls. */
@@ -100,6 +106,7 @@ export class JournaledKeyValue implements KeyValueStore {
     const outdated = isWrittenByOldRelease(database) ? [outdatedViews] : [];
     const batch = new Batch(database);
     for (const { payload } of records) for (const change of decodeRecord(payload)) batch.add(change);
+    await removeUnfinishedJournal(folder);
     if (before.salt === undefined && !hasJournal(folder, before.id)) await createJournal(folder, before.id);
     const position = withNewSalt({ ...before, applied: before.applied + records.length });
     try {
@@ -119,6 +126,10 @@ export class JournaledKeyValue implements KeyValueStore {
   /** The reason why writes are rejected at the moment, if any. */
   get trouble(): GrapevineError | undefined {
     return this.#trouble;
+  }
+
+  get space(): WrittenSpace {
+    return this.#unapplied;
   }
 
   get(table: Table, key: Uint8Array): Uint8Array | undefined {
@@ -195,7 +206,7 @@ export class JournaledKeyValue implements KeyValueStore {
   /** Assigns a write its position in the journal. `visible` settles once it is on disk and readable. */
   async #place(changes: readonly Change[], length: number): Promise<{ readonly visible: Promise<void> }> {
     if (this.#trouble !== undefined) throw this.#trouble;
-    if (length > maxPayloadBytes) {
+    if (length > maxPayloadBytes || this.#unapplied.mostBytes + mostSpace(changes) > this.#database.spareBytes) {
       await this.#writeThrough(changes);
       return { visible: Promise.resolve() };
     }
@@ -203,6 +214,7 @@ export class JournaledKeyValue implements KeyValueStore {
     while (this.#journal.blockedBy(length) > this.#position.applied) await this.#apply();
     const durable = this.#journal.append(length, (payload) => encodeChanges(changes, payload));
     const sequence = this.#journal.newest;
+    this.#unapplied.add(sequence, changes);
     return {
       visible: durable.then(() => {
         // If another write failed meanwhile, this one is not part of the state to recover.
@@ -242,12 +254,16 @@ export class JournaledKeyValue implements KeyValueStore {
     await this.#applying;
   }
 
-  /** Writes changes that are larger than the journal directly to the database, once it has all earlier ones. */
+  /** Writes changes directly to the database, once it has all earlier ones. */
   async #writeThrough(changes: readonly Change[]): Promise<void> {
     await this.#journal.settled();
     await this.#applyAll();
+    const started = performance.now();
     // Packing writes values back that it has read, so nothing may change them in between.
     await this.#betweenTransfers(() => this.#database.write(changes));
+    this.#unapplied.add(this.#visible, changes);
+    this.#unapplied.applied(this.#visible);
+    this.#observer.transferred(performance.now() - started);
   }
 
   #applySoon(): void {
@@ -301,6 +317,7 @@ export class JournaledKeyValue implements KeyValueStore {
     this.#waiting.rebase(this.#database);
     this.#transferred = undefined;
     this.#position = position;
+    this.#unapplied.applied(position.applied);
     this.#observer.transferred(performance.now() - started);
     if (this.#waitingBytes > 0) this.#applySoon();
   }
@@ -341,12 +358,15 @@ export class JournaledKeyValue implements KeyValueStore {
     await this.#placed;
     await this.#journal.settled();
     await this.#applying?.catch(ignore);
+    await removeUnfinishedJournal(this.#folder);
     await this.#database.reopen();
     this.#requireSameDatabase();
     const acknowledged = [...(this.#transferred?.changes() ?? []), ...this.#waiting.changes()];
     const withoutJournal = { ...this.#position, applied: this.#visible, salt: undefined };
     await this.#database.write([...acknowledged, ...positionChanges(withoutJournal)]);
-    await createJournal(this.#folder, withoutJournal.id);
+    // A full disk has no space for new files, and has not harmed the old ones. The new salt voids their records.
+    const keepsFiles = this.#trouble?.code === 'DISK_FULL' && hasJournal(this.#folder, withoutJournal.id);
+    if (!keepsFiles) await createJournal(this.#folder, withoutJournal.id);
     const position = withNewSalt({ ...withoutJournal, applied: this.#journal.newest });
     await this.#database.write(positionChanges(position));
     const journal = new JournalWriter(this.#folder, position.applied, position.salt);
@@ -357,6 +377,7 @@ export class JournaledKeyValue implements KeyValueStore {
     this.#transferred = undefined;
     this.#waiting = new Batch(this.#database);
     this.#waitingBytes = 0;
+    this.#unapplied.applied(position.applied);
     this.#trouble = undefined;
   }
 

@@ -60,6 +60,8 @@ export type Place = Pick<Change, 'table' | 'key'>;
 
 /** A store with a file of its own. */
 export interface Database extends KeyValueStore {
+  /** Space that later writes can take even if they reuse no page, as far as it was known at the last write. */
+  readonly spareBytes: number;
   /**
    * Closes the files and opens them again. Use it after a failed write, because its outcome is unknown. No write may be
    * under way. Throws if the files were replaced meanwhile.

@@ -3,8 +3,7 @@ import { join } from 'node:path';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Database as LmdbDatabase, open, type RangeOptions, type RootDatabase } from 'lmdb';
 import { z } from 'zod';
-import { changesLength } from './changes.ts';
-import { requireRoom } from './disk-room.ts';
+import { requireRoom, usualSpace } from './disk-room.ts';
 import { diskTrouble } from './disk-trouble.ts';
 import {
   type Change,
@@ -35,6 +34,7 @@ const binary = { encoding: 'binary', keyEncoding: 'binary' } as const;
 
 /** One LMDB environment (`data.mdb` and `lock.mdb`) in an existing folder, with one database per table. */
 export class LmdbKeyValue implements Database {
+  spareBytes = Number.POSITIVE_INFINITY;
   readonly #folder: string;
   readonly #options: OpenOptions;
   #env: RootDatabase<Uint8Array, Uint8Array> | undefined;
@@ -120,6 +120,7 @@ export class LmdbKeyValue implements Database {
     const file = {
       pages: () => countPages(this.#databases.values(), statSync(dataFile(this.#folder)).size),
       keys: this.#keys.bind(this),
+      // Wiping occupies all free pages, so they do not count.
       requireRoom: (bytes: number) => requireRoom(this.#folder, bytes),
       write: (changes: readonly Change[]) => this.#enqueue(() => changes),
     };
@@ -132,7 +133,7 @@ export class LmdbKeyValue implements Database {
       let changes: Change[];
       try {
         changes = packingChanges(this.#packedFile(), table, range);
-        await requireRoom(this.#folder, changesLength(changes));
+        await this.#requireRoom(changes);
       } catch (error) {
         // An error in a turn counts as a failed write, after which the store refuses publishes for a while.
         refusal = error;
@@ -167,7 +168,7 @@ export class LmdbKeyValue implements Database {
     this.#requireFile();
     if (this.#env === undefined) throw closed();
     // LMDB prints to standard error when a page does not fit, calls it an I/O error, and sometimes ends the process.
-    await requireRoom(this.#folder, changesLength(changes));
+    this.spareBytes = await this.#requireRoom(changes);
     try {
       await this.#env.batch(() => {
         for (const { table, key, value } of changes) {
@@ -178,6 +179,10 @@ export class LmdbKeyValue implements Database {
     } catch (error) {
       throw diskTrouble(await commitErrorOf(error));
     }
+  }
+
+  #requireRoom(changes: readonly Change[]): Promise<number> {
+    return requireRoom(this.#folder, usualSpace(changes), () => this.reusableBytes);
   }
 
   /** Calls `changes` after all earlier writes, and applies exactly these. */

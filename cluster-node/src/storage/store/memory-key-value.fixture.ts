@@ -12,6 +12,7 @@ interface Pending {
  * unflushed and invisible, and a crash loses them.
  */
 export class MemoryKeyValue implements Database {
+  spareBytes = Number.POSITIVE_INFINITY;
   readonly #tables = new Map<Table, KeyValue[]>();
   #pending: Pending[] = [];
   #held = false;

@@ -31,7 +31,7 @@ export interface PagedFile {
   /** The first `limit` keys of a range. */
   keys(table: Table, range: KeyRange, limit: number): Iterable<Uint8Array>;
   /** Throws `DISK_FULL` if there is no space for a transaction of this size. */
-  requireRoom(bytes: number): Promise<void>;
+  requireRoom(bytes: number): Promise<unknown>;
   write(changes: readonly Change[]): Promise<void>;
 }
 
