@@ -65,10 +65,10 @@ function eraseInLog(slice: Slice, expiry: Expiry, origin: string, maxAgeSeconds:
   let next = start;
   for (const [key, bytes] of slice.batch.range('segments', seqsFrom(origin, start))) {
     if (slice.isFull) break;
-    slice.spend(bytes.length);
     const place = { origin, firstSeq: seqOfKey(key) };
     try {
       const segment = decodeStoredSegment(origin, place.firstSeq, bytes);
+      // This one does not count for the slice, or a large one would keep every slice from the logs after it.
       if (!isOlder(segment, maxAgeSeconds, expiry)) break;
       if (eraseExpired(slice, expiry, segment).length > 0) postpone(slice.batch, { ...place, untilMs: 0 });
       next = segment.head.size;
@@ -76,6 +76,7 @@ function eraseInLog(slice: Slice, expiry: Expiry, origin: string, maxAgeSeconds:
       skipDamaged(slice, expiry, place, error);
       next = place.firstSeq + 1;
     }
+    slice.spend(bytes.length);
   }
   if (next !== start) writeAgeCursor(slice.batch, maxAgeSeconds, origin, next);
 }

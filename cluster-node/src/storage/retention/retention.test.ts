@@ -233,3 +233,31 @@ describe('retention and work queues', () => {
     });
   }
 });
+
+test('a large segment that has not expired holds up no other log', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const [young, old] = [new OriginLog('a'), new OriginLog('b')].sort((a, b) => (a.id < b.id ? -1 : 1));
+  const nowMs = 1_800_000_000_000;
+  await log.commit([old.segment([{ topic: 'old' }])]);
+  await log.commit([young.segment([{ topic: 'young', body: 'x'.repeat(200_000) }], BigInt(nowMs) << 16n)]);
+  const { retention } = retentionOf(log, [{ topics: '*', maxAgeSeconds: 60 }], new ManualClock(nowMs));
+  assert.equal(await retention.slice(), false);
+  assert.deepEqual([log.views.topic('old')?.count, log.views.topic('young')?.count], [undefined, 1]);
+});
+
+test('a job is erased before the next ones are copied to the dead letters', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const origin = new OriginLog('a');
+  for (let i = 0; i < 4; i++) await log.commit([origin.segment([{ topic: 'jobs', body: 'x'.repeat(200_000) }])]);
+  const [moved, stored] = [new Set(), []];
+  const work = { isKnown: true, isNeeded: (_topic, { seq }) => !moved.has(seq), expire: async () => false };
+  const { run } = retentionOf(log, [{ topics: '*', maxAgeSeconds: 1 }], new ManualClock(1_800_000_000_000), work);
+  await run();
+  work.expire = async ([{ seq }]) => {
+    stored.push(log.views.topic('jobs').count);
+    moved.add(seq);
+    return true;
+  };
+  for (let pass = 0; pass < 3; pass++) await run();
+  assert.deepEqual(stored, [4, 3, 2, 1]);
+});

@@ -29,6 +29,11 @@ const passEveryMs = 1_000;
  * that are not old enough yet. With frequent changes, there can be very many.
  */
 const searchPause = 9;
+/**
+ * A slice that finds only messages that work queues need is followed by a pause of this many times its duration. They
+ * can stay for hours, but a full disk needs their space soon after they have become dead letters.
+ */
+const waitingPause = 20;
 
 export interface RetentionParts {
   readonly rules: RetentionRules;
@@ -88,7 +93,9 @@ export class Retention implements Stoppable {
       everyMs: passEveryMs,
       run: async () => {
         const startedMs = clock.monotonicMs();
-        return (await this.slice()) ? Math.min(passEveryMs, clock.monotonicMs() - startedMs) : undefined;
+        const hasMore = await this.slice();
+        if (!hasMore && this.#lastPostponed === undefined) return undefined;
+        return Math.min(passEveryMs, (hasMore ? 1 : waitingPause) * (clock.monotonicMs() - startedMs));
       },
       activity: 'retention',
       logger,
@@ -111,7 +118,6 @@ export class Retention implements Stoppable {
     const { slices, more, lastPostponed, nextTopic, nextReplaced } = await this.#parts.store.maintain(
       (batch, indexes) => this.#eraseIn(batch, indexes, nowMs),
     );
-    this.#lastPostponed = lastPostponed;
     this.#nextTopic = nextTopic;
     this.#continueSearch(nextReplaced);
     for (const damage of slices.flatMap((slice) => slice.damage)) {
@@ -122,8 +128,9 @@ export class Retention implements Stoppable {
     for (const entry of erased) this.#count(entry);
     const unfinished = slices.flatMap((slice) => slice.unfinished);
     const isExpired = unfinished.length > 0 && (await this.#parts.work?.expire(unfinished)) === true;
+    // The next slice erases the messages that have just been copied, so that a backlog does not need its space twice.
+    if (!isExpired) this.#lastPostponed = lastPostponed;
     if ((await this.#parts.work?.catchUp?.()) === true) return true;
-    // Messages that work queues need are checked at the pace of passes, because they can stay for hours.
     const isWaiting = unfinished.length > 0 && erased.length === 0;
     const isUnderWay = [lastPostponed, nextTopic, nextReplaced].some((next) => next !== undefined);
     return more || isExpired || (isUnderWay && !isWaiting);
