@@ -7,6 +7,11 @@ import type { Change } from './key-value.ts';
 
 /** Bytes that a transaction writes in addition to its data: the pages from the root to each changed leaf. */
 export const overheadBytes = 1024 * 1024;
+/**
+ * Space beyond the overhead that wiping and the journal leave alone, in bytes. Each makes the file grow a little after
+ * it has asked for room, and the other must still be able to finish.
+ */
+export const marginBytes = overheadBytes / 2;
 /** A page of the database on most systems. */
 const pageBytes = 4096;
 
@@ -32,6 +37,15 @@ export async function diskSpace(folder: string): Promise<DiskSpace | undefined> 
 /** The space for a value of `length` bytes. Short ones share pages that may be half empty; long ones have their own. */
 export function spaceFor(length: number): number {
   return length + Math.min(length, pageBytes);
+}
+
+/**
+ * The space that a transaction needs beyond `overheadBytes`. It is negative for one that only deletes the fillers of a
+ * wipe or notes the journal's position. These change few pages, and have to pass where the last other one has stopped.
+ */
+export function transactionSpace(changes: readonly Change[]): number {
+  const isBookkeeping = changes.every(({ table, value }) => table === 'meta' && (value?.length ?? 0) < pageBytes / 2);
+  return usualSpace(changes) - (isBookkeeping ? marginBytes : 0);
 }
 
 /** The space that changes usually take. */

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Database as LmdbDatabase, open, type RangeOptions, type RootDatabase } from 'lmdb';
 import { z } from 'zod';
-import { requireRoom, usualSpace } from './disk-room.ts';
+import { marginBytes, requireRoom, transactionSpace, usualSpace } from './disk-room.ts';
 import { diskTrouble } from './disk-trouble.ts';
 import {
   type Change,
@@ -14,6 +14,7 @@ import {
   type Table,
   tables,
 } from './key-value.ts';
+import { metaKey } from './keys.ts';
 import { carefulDeletion, type PackedFile, packingChanges } from './pack-pages.ts';
 import { type InTurn, type PageCounts, wipePages } from './wipe-pages.ts';
 
@@ -31,6 +32,15 @@ export interface DatabaseSizes {
 }
 
 const binary = { encoding: 'binary', keyEncoding: 'binary' } as const;
+
+/** With less free space, in bytes, the file must not grow without need. It is as much as four full journals. */
+const tightBytes = 32 * 1024 * 1024;
+/** Smaller transactions make the file grow too little to be worth two more. */
+const largeBytes = 64 * 1024;
+const withoutEffect: readonly Change[] = [
+  { table: 'meta', key: metaKey('unused'), value: new Uint8Array(0) },
+  { table: 'meta', key: metaKey('unused'), value: undefined },
+];
 
 /** One LMDB environment (`data.mdb` and `lock.mdb`) in an existing folder, with one database per table. */
 export class LmdbKeyValue implements Database {
@@ -121,7 +131,7 @@ export class LmdbKeyValue implements Database {
       pages: () => countPages(this.#databases.values(), statSync(dataFile(this.#folder)).size),
       keys: this.#keys.bind(this),
       // Wiping occupies all free pages, so they do not count.
-      requireRoom: (bytes: number) => requireRoom(this.#folder, bytes),
+      spareBytes: () => requireRoom(this.#folder, marginBytes),
       write: (changes: readonly Change[]) => this.#enqueue(() => changes),
     };
     return wipePages(file, places, inTurn, stop);
@@ -166,9 +176,21 @@ export class LmdbKeyValue implements Database {
     // If the file was removed, LMDB would continue in a file without a name, and the next start would not find the
     // data.
     this.#requireFile();
-    if (this.#env === undefined) throw closed();
     // LMDB prints to standard error when a page does not fit, calls it an I/O error, and sometimes ends the process.
-    this.spareBytes = await this.#requireRoom(changes);
+    const freeBytes = await this.#requireRoom(changes);
+    // Twice, because `transactionSpace` may have counted one margin as free.
+    this.spareBytes = freeBytes - 2 * marginBytes;
+    if (freeBytes < tightBytes && usualSpace(changes) > largeBytes) {
+      // LMDB uses a free page only after two more transactions. Without them, the file would grow in spite of the pages
+      // that retention has just freed, and it never shrinks.
+      await this.#transact(withoutEffect);
+      await this.#transact(withoutEffect);
+    }
+    await this.#transact(changes);
+  }
+
+  async #transact(changes: readonly Change[]): Promise<void> {
+    if (this.#env === undefined) throw closed();
     try {
       await this.#env.batch(() => {
         for (const { table, key, value } of changes) {
@@ -182,7 +204,7 @@ export class LmdbKeyValue implements Database {
   }
 
   #requireRoom(changes: readonly Change[]): Promise<number> {
-    return requireRoom(this.#folder, usualSpace(changes), () => this.reusableBytes);
+    return requireRoom(this.#folder, transactionSpace(changes), () => this.reusableBytes);
   }
 
   /** Calls `changes` after all earlier writes, and applies exactly these. */

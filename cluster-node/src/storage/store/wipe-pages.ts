@@ -30,8 +30,8 @@ export interface PagedFile {
   pages(): PageCounts;
   /** The first `limit` keys of a range. */
   keys(table: Table, range: KeyRange, limit: number): Iterable<Uint8Array>;
-  /** Throws `DISK_FULL` if there is no space for a transaction of this size. */
-  requireRoom(bytes: number): Promise<unknown>;
+  /** Bytes by which a transaction can make the file grow. Throws `DISK_FULL` if there is no space for any. */
+  spareBytes(): Promise<number>;
   write(changes: readonly Change[]): Promise<void>;
 }
 
@@ -77,8 +77,12 @@ export async function wipePages(
   for (let i = 0; i < places.length; i += placesPerStep) {
     await step(() => changesAround(file, places.slice(i, i + placesPerStep)));
   }
-  await fillFreePages(file, inTurn, stop);
-  await deleteFillers(file, step);
+  try {
+    await fillFreePages(file, inTurn, stop);
+  } finally {
+    // Also if the disk had no room to go on: the fillers would keep all free pages from other writes.
+    await deleteFillers(file, step);
+  }
 }
 
 /** Adds and removes a value after each neighbouring key, which changes its page and nothing else. */
@@ -101,11 +105,11 @@ async function fillFreePages(file: PagedFile, inTurn: InTurn, stop: AbortSignal)
   let added = 0;
   for (let steps = 0, hasGrown = false; steps < firstSteps || !hasGrown || file.pages().all < onDisk; steps++) {
     stop.throwIfAborted();
-    await file.requireRoom(fillersPerStep * bytes);
+    const sparePages = Math.floor((await file.spareBytes()) / bytes);
     await inTurn(async () => {
       const { all, free } = file.pages();
       const left = steps < firstSteps ? 0 : Math.max(free - reserve, onDisk - all);
-      const count = Math.max(1, Math.min(left, fillersPerStep));
+      const count = Math.max(1, Math.min(left, fillersPerStep, sparePages));
       await file.write(Array.from({ length: count }, () => ({ table: 'meta', key: fillerKey(added++), value })));
       // The file only grows when no free page is left.
       hasGrown = file.pages().all > all;
