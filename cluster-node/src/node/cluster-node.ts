@@ -16,6 +16,7 @@ import { encodeToken, type Vector } from '@grapevine/shared/contracts/positions/
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Head, SignedHead } from '@grapevine/shared/log/head.ts';
+import { closedLogsTopic, revocationsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import { release } from '@grapevine/shared/process/release.ts';
 import { signCheckpoint } from '../integrity/checkpoint.ts';
@@ -33,12 +34,13 @@ import type { EntryDraft } from '../replication/wire/entry-draft.ts';
 import type { CopySource } from '../replication/wire/segment-copies.ts';
 import { Revocations } from '../revocations/revocations.ts';
 import type { Bodies } from '../storage/archive/bodies.ts';
-import type { DiskReserve } from '../storage/disk-reserve.ts';
 import type { Pruning } from '../storage/pruning/pruning.ts';
 import type { DataDamage } from '../storage/store/damage.ts';
 import type { LogStore } from '../storage/store/log-store.ts';
+import type { WriteKind } from '../storage/store/reserve-shares.ts';
 import { endRecord } from '../storage/views/ended-repetitions.ts';
 import { type Versions, versionsRecord } from '../storage/views/erased-versions.ts';
+import { erasureKind } from '../storage/views/erasure-kind.ts';
 import type { LoggedRevocations } from '../storage/views/logged-revocations.ts';
 import { erasureRecord, withCopies } from '../storage/views/requested-erasures.ts';
 import type { TopicSchemas } from '../storage/views/topic-schemas.ts';
@@ -62,11 +64,13 @@ export interface ClusterNodeParts extends ReplicaDriverParts {
   readonly revocations: LoggedRevocations;
   /** Called once, before the node's first step. */
   readonly integrity: (node: ClusterNode) => Integrity;
-  /** Absent if the store has no disk. */
-  readonly reserve?: DiskReserve;
   /** Largest message body in bytes. */
   readonly maxBodyBytes: number;
 }
+
+/** A node that has had no room for copies for longer is not ready, in milliseconds. Shorter pauses come from bursts. */
+const reportedStallMs = 2_000;
+const stallReason = 'It copies no messages of other nodes until there is free space.';
 
 /** A running node, as the HTTP layer, the work queues and the background tasks use it. */
 export class ClusterNode implements NodeFacade, Stoppable {
@@ -104,7 +108,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
     this.revocations = new Revocations(parts.revocations, {
       write: (record, concern) => this.#writeRecord(record, concern),
       members: () => this.members(),
-      isFarBehind: () => this.catchUp() !== null || (!this.replica.hasJoined && views.count() === 0),
+      isFarBehind: () => this.#isStalled || this.catchUp() !== null || (!this.replica.hasJoined && views.count() === 0),
       clock: parts.clock,
     });
     const publishing = { origin: this.origin, views, maxBodyBytes: parts.maxBodyBytes, schemas: this.schemas };
@@ -117,7 +121,6 @@ export class ClusterNode implements NodeFacade, Stoppable {
 
   async publish(author: string, request: PublishRequest): Promise<PublishOutcome> {
     this.#requireWritable();
-    this.#parts.reserve?.requireRoom();
     if (this.schemas.loading !== undefined) await this.schemas.loading;
     const { admission } = this;
     const preparing = admission?.prepare(request.messages);
@@ -136,17 +139,18 @@ export class ClusterNode implements NodeFacade, Stoppable {
     const messages = withCopies(this.views, ids);
     const ends = messages.flatMap(({ id }) => endRecord(this.views, requester, id) ?? []);
     const records = [...ends, ...versions.map(versionsRecord)];
+    const kind = erasureKind(this.views, messages);
     // The erasure follows them in the same log, so every node that has it has them too.
-    await Promise.all(records.map((record) => this.#writeRecord(record, { acks: 1, timeoutMs: 0 })));
-    return this.#writeRecord(erasureRecord(requester, messages), concern);
+    await Promise.all(records.map((record) => this.#writeRecord(record, { acks: 1, timeoutMs: 0 }, kind)));
+    return this.#writeRecord(erasureRecord(requester, messages), concern, kind);
   }
 
   /**
    * Appends records of the nodes to this node's own log, all or none, in the order of the calls. Resolves with the size
-   * of the log that includes them.
+   * of the log that includes them. Rejects with `DISK_FULL` if there is no room for their `kind`.
    */
-  append(records: readonly EntryDraft[]): Promise<number> {
-    return this.#publisher.append(records);
+  append(records: readonly EntryDraft[], kind = kindByTopic(records)): Promise<number> {
+    return this.#publisher.append(records, kind);
   }
 
   waitFor(required: Vector, timeoutMs: number): Promise<boolean> {
@@ -241,13 +245,18 @@ export class ClusterNode implements NodeFacade, Stoppable {
     return this.driver.stop();
   }
 
-  async #writeRecord(record: EntryDraft, concern: WriteConcern): Promise<PublishOutcome> {
+  async #writeRecord(record: EntryDraft, concern: WriteConcern, kind = kindByTopic([record])): Promise<PublishOutcome> {
     this.#requireWritable();
-    return this.#publisher.writeRecord(record, concern);
+    return this.#publisher.writeRecord(record, concern, kind);
+  }
+
+  get #isStalled(): boolean {
+    return (this.driver.stalledMs ?? 0) > reportedStallMs;
   }
 
   #diskTrouble(): string | undefined {
-    return this.#parts.disk?.refusal?.message ?? this.replica.trouble;
+    const stall = this.#isStalled ? stallReason : undefined;
+    return this.#parts.disk?.refusal?.message ?? this.replica.trouble ?? stall;
   }
 
   #requireWritable(): void {
@@ -280,4 +289,10 @@ export class ClusterNode implements NodeFacade, Stoppable {
       pruning: this.pruning?.report(),
     };
   }
+}
+
+/** How records count for the disk's reserve if their writer does not say. */
+function kindByTopic(records: readonly EntryDraft[]): WriteKind {
+  if (records.every(({ topic }) => topic === revocationsTopic)) return 'revocation';
+  return records.every(({ topic }) => topic === closedLogsTopic) ? 'upkeep' : 'new';
 }

@@ -11,6 +11,7 @@ import { clockSetBack } from '../replication/own-origin.ts';
 import { type CatchUpEffect, CatchUpStream, type SegmentSource } from '../replication/peers/catch-up-stream.ts';
 import type { SealedTransport } from '../replication/transport/sealed-transport.ts';
 import type { Address } from '../replication/wire/messages.ts';
+import type { DiskReserve } from '../storage/disk-reserve.ts';
 import type { CheckedSegment, LogStore } from '../storage/store/log-store.ts';
 import type { StoreHealth } from '../storage/store-health.ts';
 import { CommitWaiters } from './commit-waiters.ts';
@@ -35,6 +36,8 @@ export interface ReplicaDriverParts {
   readonly store: LogStore;
   /** The health of the store's disk. Absent if the store has none. */
   readonly disk?: StoreHealth;
+  /** Absent if the store has no disk. */
+  readonly reserve?: DiskReserve;
   readonly transport: SealedTransport;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -55,11 +58,14 @@ export class ReplicaDriver {
   #catchUp: CatchUpStream | undefined;
   #stopping = false;
   #retired: string | undefined;
+  #hasRoom = true;
+  /** Monotonic time since which this node has been behind without room for copies. */
+  #stalledSinceMs: number | undefined;
 
   /** `suspectFork` is called for a peer whose logs seem to contradict those of this node. */
   constructor(
     parts: ReplicaDriverParts,
-    publishing: Omit<PublisherParts, 'step' | 'after'>,
+    publishing: Omit<PublisherParts, 'reserve' | 'step' | 'after'>,
     suspectFork: (peer: string) => void,
   ) {
     const { options, ports, verifier, store } = parts;
@@ -69,6 +75,7 @@ export class ReplicaDriver {
     this.waiters = new CommitWaiters((required) => store.closedLogs.covers(this.replica.flushed.vector, required));
     this.publisher = new Publisher({
       ...publishing,
+      reserve: parts.reserve,
       step: (event) => this.#step(event),
       after: (delayMs, run) => {
         // Node keeps its list of such timers when the last one is cleared, and need not build another for the next
@@ -120,6 +127,11 @@ export class ReplicaDriver {
     this.events.emit('retired', reason);
   }
 
+  /** For how long this node has been behind its peers without room to copy their logs; undefined if it is not. */
+  get stalledMs(): number | undefined {
+    return this.#stalledSinceMs === undefined ? undefined : this.#parts.clock.monotonicMs() - this.#stalledSinceMs;
+  }
+
   /** Returns why publishes are rejected, apart from problems with the disk. */
   rejectionReason(): string | undefined {
     if (this.#stopping) return 'This node is stopping.';
@@ -142,9 +154,16 @@ export class ReplicaDriver {
   }
 
   #step(event: ReplicaEvent): void {
-    const { clock } = this.#parts;
+    const { clock, reserve } = this.#parts;
     const now = { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() };
+    const hasRoom = reserve?.stopsCopies !== true;
+    if (hasRoom !== this.#hasRoom) {
+      this.#hasRoom = hasRoom;
+      for (const effect of this.replica.step({ type: 'room', hasRoom }, now)) this.#apply(effect);
+    }
     for (const effect of this.replica.step(event, now)) this.#apply(effect);
+    if (hasRoom) this.#stalledSinceMs = undefined;
+    else if (this.replica.isBehind) this.#stalledSinceMs ??= now.monotonicMs;
     this.#scheduleWake(this.replica.wakeAtMs, now.monotonicMs);
     this.events.emit('stepped');
   }

@@ -2,10 +2,11 @@ import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
 import type { PublishRequest, PublishResult } from '@grapevine/shared/contracts/messages/publish.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { requirePublishable } from '@grapevine/shared/log/entry.ts';
+import { estimatedBytes, requirePublishable } from '@grapevine/shared/log/entry.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import type { PublishOrder, ReplicaEffect, ReplicaEvent } from '../replication/core/events.ts';
 import type { EntryDraft } from '../replication/wire/entry-draft.ts';
+import type { WriteKind } from '../storage/store/reserve-shares.ts';
 import type { Views } from '../storage/views/views.ts';
 import type { Admission } from './admission.ts';
 
@@ -60,6 +61,8 @@ export interface PublisherParts {
     /** Returns the message with the content type under which it is stored. */
     withStoredType(message: Draft): Draft;
   };
+  /** Every entry of this node's log passes it. Absent if the store has no disk; see `DiskReserve`. */
+  readonly reserve?: { admit(kind: WriteKind, lengths: readonly number[]): () => void } | undefined;
   /** Passes an event to the replica. */
   readonly step: (event: ReplicaEvent) => void;
   /** Calls `run` after `delayMs`, unless the returned function is called before. */
@@ -98,22 +101,22 @@ export class Publisher {
   publish(author: string, request: PublishRequest, admission?: Admission): Promise<PublishOutcome> {
     const draftOf = (message: Draft, index: number): EntryDraft => this.#draftOf(author, message, index);
     const messages = request.messages.map((message) => this.#parts.schemas?.withStoredType(message) ?? message);
-    const written = this.#write(author, messages, request, draftOf, admission);
+    const written = this.#write(author, messages, request, 'new', draftOf, admission);
     const isUnchanged = messages.every((message, i) => message === request.messages[i]);
     return isUnchanged ? written : written.then((outcome) => withContentTypes(outcome, messages));
   }
 
   /** Writes a record of the nodes, which is not a message, and waits for other nodes like `publish`. */
-  writeRecord(record: EntryDraft, concern: WriteConcern): Promise<PublishOutcome> {
-    return this.#write(record.author, [record], concern, () => record);
+  writeRecord(record: EntryDraft, concern: WriteConcern, kind: WriteKind = 'new'): Promise<PublishOutcome> {
+    return this.#write(record.author, [record], concern, kind, () => record);
   }
 
   /**
    * Appends entries to this node's own log, all or none, in the order of the calls. Resolves with the size that
    * includes them.
    */
-  async append(drafts: readonly EntryDraft[]): Promise<number> {
-    const { placements } = await this.#submit(drafts, { acks: 1, timeoutMs: 0, isRecord: true });
+  async append(drafts: readonly EntryDraft[], kind: WriteKind = 'new'): Promise<number> {
+    const { placements } = await this.#submit(drafts, kind, { acks: 1, timeoutMs: 0, isRecord: true });
     return (placements.at(-1)?.seq ?? -1) + 1;
   }
 
@@ -138,6 +141,7 @@ export class Publisher {
     author: string,
     messages: readonly Message[],
     concern: WriteConcern,
+    kind: WriteKind,
     draftOf: (message: Message, index: number) => EntryDraft,
     admission?: Admission,
   ): Promise<PublishOutcome> {
@@ -145,7 +149,7 @@ export class Publisher {
     const admitted = admission?.admit(drafts);
     if (admitted !== undefined && 'refused' in admitted)
       throw namingMessages(admitted.error, admitted.refused, sources);
-    const written = this.#submit(drafts, concern);
+    const written = this.#submit(drafts, kind, concern);
     if (admitted !== undefined) written.then(admitted.end, admitted.end);
     this.#claim(claims, written);
     const both = Promise.all([written, this.#awaitEarlier(earlier, concern)]);
@@ -213,15 +217,24 @@ export class Publisher {
     }
   }
 
+  /** Rejects with `DISK_FULL` if there is no room for this kind of write. */
   #submit(
     drafts: readonly EntryDraft[],
+    kind: WriteKind,
     { acks, timeoutMs, isRecord = false }: WriteConcern & Pick<PublishOrder, 'isRecord'>,
   ): Promise<SettledOutcome> {
     // The replica would report an empty publish only with its next commit.
     if (drafts.length === 0) return Promise.resolve(nothingNew);
+    let endWrite: (() => void) | undefined;
+    try {
+      endWrite = this.#parts.reserve?.admit(kind, drafts.map(estimatedBytes));
+    } catch (error) {
+      return Promise.reject(error);
+    }
     const ticket = this.#nextTicket++;
     const settled = this.#settled(ticket);
     this.#enqueue({ ticket, drafts, acks, timeoutMs, isRecord });
+    if (endWrite !== undefined) settled.then(endWrite, endWrite);
     return settled;
   }
 

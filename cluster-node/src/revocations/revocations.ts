@@ -29,7 +29,7 @@ interface RevocationPorts {
   /** Appends a record to the node's log. */
   write(record: EntryDraft, concern: WriteConcern): Promise<PublishOutcome>;
   members(): readonly Member[];
-  /** Whether the node may lack old revocations, as it does with a new disk. */
+  /** Whether the node may lack revocations, as it does with a new disk, or with one that has no room for copies. */
   isFarBehind(): boolean;
   readonly clock: Clock;
 }

@@ -14,19 +14,19 @@ export async function watchReserve(
   store: NodeStore,
   disk: StoreHealth,
 ): Promise<DiskReserve> {
-  const reusableBytes = (): number => {
+  const pages = (): Pick<MeasuredSpace, 'reusableBytes' | 'usedBytes'> => {
     try {
-      return store.reusableBytes();
+      return { reusableBytes: store.reusableBytes(), usedBytes: store.usedBytes() };
     } catch {
       // A database that cannot be read fails its next write, which reports the cause.
-      return 0;
+      return { reusableBytes: 0, usedBytes: 0 };
     }
   };
   const measure = async (): Promise<MeasuredSpace | undefined> => {
     const space = await diskSpace(config.node.dataDir);
-    return space && { ...space, reusableBytes: reusableBytes() };
+    return space && { ...space, ...pages() };
   };
-  const reserve = new DiskReserve({ measure, logger }, config.node.reserveBytes);
+  const reserve = new DiskReserve({ measure, written: store.space, logger }, config.node.reserveBytes);
   await reserve.measure();
   disk.onTransferred(() => void reserve.measure());
   disk.onRecovered(() => void reserve.measure());

@@ -7,9 +7,11 @@ const mebibyte = 1024 * 1024;
 
 async function reserveWith(total, free, reusable, configured = undefined) {
   const space = { totalBytes: total * mebibyte, freeBytes: free * mebibyte, reusableBytes: reusable * mebibyte };
-  const reserve = new DiskReserve({ measure: async () => space, logger: pino({ enabled: false }) }, configured);
+  const written = { writtenBytes: 0, appliedBytes: 0 };
+  const measure = async () => ({ ...space, usedBytes: space.totalBytes - space.freeBytes - space.reusableBytes });
+  const reserve = new DiskReserve({ measure, written, logger: pino({ enabled: false }) }, configured);
   await reserve.measure();
-  return { reserve, space };
+  return { reserve, space, written };
 }
 
 test('refuses messages when only the reserve is left, and accepts them when pages have become free', async () => {
@@ -21,14 +23,53 @@ test('refuses messages when only the reserve is left, and accepts them when page
   assert.equal(reserve.roomBytes, mebibyte);
 });
 
-test('the reserve follows the size of the disk within bounds, and a quarter of it is outside the database', async () => {
+test('the reserve follows the size of the disk within bounds, and free pages count unless the file must grow', async () => {
   for (const [disk, room] of [
     [[100, 20, 0], 4],
     [[24, 12, 0], 4],
     [[1_000_000, 1_028, 0], 4],
-    [[1_000, 12, 900], 0],
+    [[1_000, 12, 900], 862],
+    [[1_000, 12, 200], 0],
+    [[1_000, 13, 200], 163],
     [[1_000, 5, 0, mebibyte], 4],
   ]) {
     assert.equal((await reserveWith(...disk)).reserve.roomBytes, room * mebibyte, String(disk));
   }
+});
+
+test('each kind of write stops at its share of the reserve, and upkeep never does', async () => {
+  const kinds = ['new', 'work', 'freeing', 'revocation', 'upkeep'];
+  for (const [free, refused, stopsCopies] of [
+    [17, 0, false],
+    [16, 1, false],
+    [8, 2, false],
+    [6, 3, false],
+    [4, 3, true],
+    [2, 4, true],
+  ]) {
+    const { reserve } = await reserveWith(100, free, 0);
+    for (const kind of kinds.slice(0, refused)) assert.throws(() => reserve.admit(kind, [1]), { code: 'DISK_FULL' });
+    for (const kind of kinds.slice(refused)) reserve.admit(kind, [1])();
+    assert.equal(reserve.stopsCopies, stopsCopies, `${free} MiB`);
+  }
+});
+
+test('writes count from their admission until a measurement includes them', async () => {
+  const { reserve, written } = await reserveWith(100, 20, 0);
+  assert.throws(() => reserve.admit('new', [7 * mebibyte]), { code: 'DISK_FULL' });
+  const end = reserve.admit('new', [5 * mebibyte]);
+  assert.throws(() => reserve.admit('new', [1]), { code: 'DISK_FULL' });
+  written.writtenBytes = 5 * mebibyte;
+  end();
+  await reserve.measure();
+  assert.throws(() => reserve.admit('new', [1]), { code: 'DISK_FULL' });
+  written.appliedBytes = written.writtenBytes;
+  await reserve.measure();
+  reserve.admit('new', [1]);
+});
+
+test('a file needs room outside the database', async () => {
+  const { reserve } = await reserveWith(100, 10, 60);
+  reserve.requireRoom(5 * mebibyte);
+  assert.throws(() => reserve.requireRoom(7 * mebibyte), { code: 'DISK_FULL' });
 });

@@ -1,33 +1,52 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Logger } from 'pino';
-import type { DiskSpace } from './store/disk-room.ts';
+import { type DiskSpace, overheadBytes, spaceFor } from './store/disk-room.ts';
+import { reserveShares, type WriteKind } from './store/reserve-shares.ts';
+import type { WrittenSpace } from './store/unapplied-writes.ts';
 
 const mebibyte = 1024 * 1024;
-/** The journal holds 8 MiB that have not reached the database yet, and a transaction needs space for its pages too. */
+/** The last eighth, which only upkeep may use, has to hold a transaction of retention with its `overheadBytes`. */
 const leastReserveBytes = 16 * mebibyte;
 /** Enough for millions of records, and little of a large disk. */
 const mostReserveBytes = 1024 * mebibyte;
+/**
+ * The share of the reserve into which the last new write may reach. Otherwise a node that refuses messages would still
+ * report room, and no alert would fire.
+ */
+const lastWriteShare = 1 / 8;
 
 export interface MeasuredSpace extends DiskSpace {
   /** Free pages inside the database's file, which never shrinks. */
   readonly reusableBytes: number;
+  /** The other pages of that file. */
+  readonly usedBytes: number;
 }
 
 export interface ReservePorts {
   /** Resolves with undefined if the space is unknown. Never rejects. */
   readonly measure: () => Promise<MeasuredSpace | undefined>;
+  readonly written: WrittenSpace;
   readonly logger: Logger;
 }
 
+interface Measurement extends MeasuredSpace {
+  readonly reserveBytes: number;
+  /** The writes that it includes; see `WrittenSpace`. */
+  readonly appliedBytes: number;
+}
+
 /**
- * Keeps the end of a disk from new messages, so that revocations, erasures, settlements and retention can still be
- * written.
+ * Keeps the end of a disk for the writes that a node needs to stay safe and to free space; see `reserveShares`. Writes
+ * count from their admission on, so a burst cannot outrun the measurements.
  */
 export class DiskReserve {
   /** Bytes that new messages may still take, at the last measurement; undefined if that is unknown. */
   roomBytes: number | undefined;
   readonly #ports: ReservePorts;
   readonly #configuredBytes: number | undefined;
+  #measured: Measurement | undefined;
+  /** The space for writes that were admitted and have not ended. */
+  #admittedBytes = 0;
   #isMeasuring = false;
 
   constructor(ports: ReservePorts, configuredBytes: number | undefined) {
@@ -39,21 +58,60 @@ export class DiskReserve {
   async measure(): Promise<void> {
     if (this.#isMeasuring) return;
     this.#isMeasuring = true;
+    const { appliedBytes } = this.#ports.written;
     const space = await this.#ports.measure();
     this.#isMeasuring = false;
     const wasFull = this.roomBytes === 0;
-    this.roomBytes = space && roomIn(space, this.#configuredBytes ?? reserveOf(space.totalBytes));
+    const measured = space && {
+      ...space,
+      appliedBytes,
+      reserveBytes: this.#configuredBytes ?? reserveOf(space.totalBytes),
+    };
+    this.#measured = measured;
+    this.roomBytes = measured && (roomIn(measured, 'new') > 0 ? Math.floor(roomAbove(measured, 0)) : 0);
     if (wasFull === (this.roomBytes === 0)) return;
     if (wasFull) this.#ports.logger.info('the disk has room for new messages again');
     else this.#ports.logger.error(space, 'the disk is full up to its reserve: new messages are refused');
   }
 
-  /** Throws `DISK_FULL` if only the reserve is left. */
-  requireRoom(): void {
-    if (this.roomBytes !== 0) return;
-    const message =
-      'The disk of this node is full up to its reserve (node.reserveBytes). It accepts no new messages until some expire or there is more space.';
-    throw new GrapevineError('DISK_FULL', message, { retryAfterSeconds: 1 });
+  /** Throws `DISK_FULL` if a file of `bytes` beside the database would reach into the reserve. */
+  requireRoom(bytes = 0): void {
+    const measured = this.#measured;
+    if (measured === undefined) return;
+    // Files cannot use the free pages of the database, and the database needs some space outside them.
+    const outsideBytes = measured.freeBytes - measured.reserveBytes * (1 - reserveShares.copy);
+    if (this.#roomFor('new') <= bytes || outsideBytes <= bytes) throw diskFull('new');
+  }
+
+  /**
+   * Takes room for entries with these lengths in bytes, or throws `DISK_FULL`. Call the result when the write has
+   * ended.
+   */
+  admit(kind: WriteKind, lengths: readonly number[]): () => void {
+    const bytes = lengths.reduce((sum, length) => sum + spaceFor(length), 0);
+    const lastBytes = kind === 'new' ? lastWriteShare * (this.#measured?.reserveBytes ?? 0) : 0;
+    const room = this.#roomFor(kind);
+    if (room <= 0 || room + lastBytes < bytes) throw diskFull(kind);
+    this.#admittedBytes += bytes;
+    return () => {
+      this.#admittedBytes -= bytes;
+    };
+  }
+
+  /**
+   * Whether the node has to stop copying the segments of others. A disk without room for any transaction does not
+   * count: there the store refuses all writes, and reports that as its failure.
+   */
+  get stopsCopies(): boolean {
+    const measured = this.#measured;
+    return this.#roomFor('copy') <= 0 && measured !== undefined && roomAbove(measured, 1) >= overheadBytes;
+  }
+
+  #roomFor(kind: WriteKind): number {
+    const measured = this.#measured;
+    if (measured === undefined || kind === 'upkeep') return Number.POSITIVE_INFINITY;
+    const pendingBytes = this.#ports.written.writtenBytes - measured.appliedBytes + this.#admittedBytes;
+    return roomIn(measured, kind) - pendingBytes;
   }
 }
 
@@ -61,9 +119,25 @@ function reserveOf(totalBytes: number): number {
   return Math.min(Math.max(totalBytes / 20, leastReserveBytes), mostReserveBytes, totalBytes / 3);
 }
 
-function roomIn({ freeBytes, reusableBytes }: MeasuredSpace, reserveBytes: number): number {
-  // Free pages may be too scattered for large values, and then the file grows. So a part of the reserve has to be
-  // outside it.
-  if (freeBytes < reserveBytes / 4) return 0;
-  return Math.max(0, Math.floor(freeBytes + reusableBytes - reserveBytes));
+/** The space for writes that may use this share of the reserve. */
+function roomAbove({ freeBytes, reusableBytes, reserveBytes }: Measurement, share: number): number {
+  return freeBytes + reusableBytes - reserveBytes * (1 - share);
+}
+
+function roomIn(space: Measurement, kind: WriteKind): number {
+  const room = roomAbove(space, reserveShares[kind]);
+  // Large values need free pages in a row. Unless a quarter of the file is free, there may be none, and the file grows.
+  // So a part of the reserve has to be outside it.
+  const mayGrowFile = (kind === 'new' || kind === 'copy') && 3 * space.reusableBytes < space.usedBytes;
+  const outsideBytes = space.freeBytes - space.reserveBytes / (kind === 'new' ? 4 : 8);
+  return mayGrowFile ? Math.min(room, outsideBytes) : room;
+}
+
+function diskFull(kind: WriteKind): GrapevineError {
+  const found =
+    kind === 'new'
+      ? 'is full up to its reserve (node.reserveBytes). It stores no new messages, results or other data'
+      : 'is full, including the part of its reserve (node.reserveBytes) for such requests. It refuses them';
+  const message = `The disk of this node ${found} until messages expire or there is more space.`;
+  return new GrapevineError('DISK_FULL', message, { retryAfterSeconds: 1 });
 }

@@ -200,7 +200,7 @@ export const node = z
       .min(0)
       .optional()
       .describe(
-        'Disk space that new messages may not take, kept for revocations, erasures, settlements and retention. Default: 5 % of the disk, between 16 MiB and 1 GiB.',
+        'Disk space that new messages, results and other data may not take, kept for revocations, erasures, settlements and retention. Default: 5 % of the disk, between 16 MiB and 1 GiB.',
       ),
     maxStreams: z
       .int()

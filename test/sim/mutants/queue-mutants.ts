@@ -150,8 +150,8 @@ export const queueMutants: readonly Mutant[] = [
   mutant(
     'retries a message before the failure is recorded',
     'delivery/in-flight.ts',
-    '    this.#ports.write(records, deadLetters, (confirmation, then) => {\n',
-    '    for (const { message, failure } of retried.splice(0)) this.#retry(message, failure, now);\n    this.#ports.write(records, deadLetters, (confirmation, then) => {\n',
+    '    const written: Confirmed = (confirmation, then) => {\n',
+    '    for (const { message, failure } of retried.splice(0)) this.#retry(message, failure, now);\n    const written: Confirmed = (confirmation, then) => {\n',
   ),
   mutant('settles a job without its result', 'jobs/new-results.ts', 'position.keepsResult === true || ', ''),
   mutant(

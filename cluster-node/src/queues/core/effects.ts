@@ -1,3 +1,4 @@
+import type { WriteKind } from '../../storage/store/reserve-shares.ts';
 import type { DeadLetter, QueueEffect, Refusal } from './events.ts';
 import type { JobResult } from './jobs/job-result.ts';
 import type { QueueRecord } from './records/records.ts';
@@ -15,10 +16,14 @@ export class Effects {
     this.emit({ type: 'refused', ticket, why, owner });
   }
 
-  /** Returns the id by which later events refer to the write. */
-  write(records: readonly (QueueRecord | JobResult)[], deadLetters: readonly DeadLetter[] = []): number {
+  /** Returns the id by which later events refer to the write. Writes that a request causes have to name their `kind`. */
+  write(
+    records: readonly (QueueRecord | JobResult)[],
+    deadLetters: readonly DeadLetter[] = [],
+    kind: WriteKind = 'upkeep',
+  ): number {
     const writeId = ++this.#writeId;
-    this.emit({ type: 'write', writeId, records, deadLetters });
+    this.emit({ type: 'write', writeId, records, deadLetters, kind });
     return writeId;
   }
 

@@ -1,3 +1,4 @@
+import type { WriteKind } from '../../storage/store/reserve-shares.ts';
 import type { JobResult } from './jobs/job-result.ts';
 import type { JobQuery, JobState } from './jobs/job-states.ts';
 import type { VoteRequest, VoteResponse } from './ownership/voter.ts';
@@ -192,6 +193,8 @@ export type QueueEffect =
       readonly writeId: number;
       readonly records: readonly (QueueRecord | JobResult)[];
       readonly deadLetters: readonly DeadLetter[];
+      /** How the write counts for the disk's reserve. */
+      readonly kind: WriteKind;
     }
   | { readonly type: 'ask'; readonly voters: readonly string[]; readonly request: VoteRequest }
   | { readonly type: 'respond'; readonly to: string; readonly response: VoteResponse }

@@ -1,4 +1,5 @@
 import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { WriteKind } from '../../storage/store/reserve-shares.ts';
 import type { PlaceMap } from './collections/place-map.ts';
 import type { DeliveryRates } from './delivery/delivery-rates.ts';
 import type { Effects } from './effects.ts';
@@ -34,9 +35,11 @@ export interface GroupPorts extends ResultPorts {
   readonly isGone: (place: Place, runMs: number) => boolean;
   /** Whether a replay of the group is being written. */
   readonly isReplaying: () => boolean;
+  /** Without `kind`, the records decide how the write counts for the disk's reserve. */
   readonly write: (
     records: readonly (GroupRecord | JobResult)[],
     deadLetters: readonly DeadLetter[],
     confirmed: Confirmed,
+    kind?: WriteKind,
   ) => void;
 }

@@ -75,6 +75,8 @@ export interface Lease {
   isRecorded?: boolean;
   /** Whether the job was cancelled, so that the lease only keeps its key until the worker has stopped. */
   isCancelled?: boolean;
+  /** Whether its time is up, and it lasts only because the disk has refused the record of the failed attempt. */
+  isOver?: boolean;
   /** What the worker has reported last, as JSON. */
   progress?: string;
   /** What the worker has returned, as JSON. */

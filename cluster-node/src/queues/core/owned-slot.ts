@@ -27,6 +27,7 @@ import { slotOf } from './ownership/slots.ts';
 import { Checkpoints } from './records/checkpoints.ts';
 import type { KnownRecords } from './records/known-records.ts';
 import type { Claim, GroupRecord, Place, QueueRecord, Token } from './records/records.ts';
+import { writeKindOf } from './records/write-kind.ts';
 
 /** What the slots of a node share. */
 export interface SlotPorts extends Pick<GroupPorts, 'options' | 'reader' | 'results' | 'random' | 'effects'> {
@@ -205,7 +206,8 @@ export class OwnedSlot {
     const ports: JobStatePorts = {
       ...queue.ports,
       explain: (job, then) => (exists ? queue.explain(job, then) : { kind: 'no-worker' }),
-      write: (records) => this.#write(state, records, [], () => {}),
+      // These results were accepted before, and are written once more for each owner.
+      write: (records) => this.#write(state, records, [], () => {}, 'work'),
     };
     this.#jobs.read(ports, jobs, now, (states) => {
       if (states === undefined) this.#ports.effects.refuse(ticket, 'not-confirmed');
@@ -226,8 +228,8 @@ export class OwnedSlot {
         nextToken: this.#nextToken,
         plan: (change, now) => planChange(change, portsOf(change.group), now),
         planRestatement: (group) => planRestatement(portsOf(group)),
-        writeMark: (mark, confirmed) => confirmations.add(effects.write([mark]), slot, confirmed),
-        write: (group, records, confirmed) => this.#write(known.groups.get(group), records, [], confirmed),
+        writeMark: (mark, kind, confirmed) => confirmations.add(effects.write([mark], [], kind), slot, confirmed),
+        write: (group, records, kind, confirmed) => this.#write(known.groups.get(group), records, [], confirmed, kind),
         ended: (...change) => this.#changed(...change),
       },
       known.marks.unfinished().filter((group) => slotOf(group) === slot),
@@ -270,11 +272,13 @@ export class OwnedSlot {
       nextToken: this.#nextToken,
       isGone: (place, runMs) => isGone(group, place, runMs),
       isReplaying: () => pending.isReplaying(group),
-      write: (records, deadLetters, confirmed) =>
-        this.#write(state, records, deadLetters, (confirmation, now) => {
+      write: (records, deadLetters, confirmed, kind) => {
+        const advance: Confirmed = (confirmation, now) => {
           confirmed(confirmation, now);
           if (this.#queues.get(group) === queue) agenda.touch(queue);
-        }),
+        };
+        this.#write(state, records, deadLetters, advance, kind);
+      },
     });
     this.#queues.set(group, queue);
     agenda.added();
@@ -314,12 +318,13 @@ export class OwnedSlot {
     records: readonly (GroupRecord | JobResult)[],
     deadLetters: readonly DeadLetter[],
     onConfirmed: Confirmed,
+    kind = writeKindOf(records, deadLetters),
   ): void {
     const { effects, confirmations } = this.#ports;
     const checkpoint = this.#checkpoints.next(state, records.length === 0);
     if (records.length === 0 && checkpoint === undefined) return;
     const confirmed = this.#jobs.writing(records, onConfirmed);
-    const writeId = effects.write([...records, ...(checkpoint?.summary ?? [])], deadLetters);
+    const writeId = effects.write([...records, ...(checkpoint?.summary ?? [])], deadLetters, kind);
     confirmations.add(writeId, this.claim.slot, (confirmation, now) => {
       if (confirmation === 'held' && checkpoint !== undefined) {
         effects.write([checkpoint.end]);

@@ -1,5 +1,6 @@
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import type { Now } from '../../replication/core/ports.ts';
+import type { WriteKind } from '../../storage/store/reserve-shares.ts';
 import type { DeadLetter, Delivery, DeliveryOutcome, QueueEffect, QueueEvent, SettlementResult } from './events.ts';
 import { entryOf, QueueDisk, type SimEntry, type SimMessage } from './queue-disk.fixture.ts';
 import { Queues } from './queues.ts';
@@ -14,6 +15,8 @@ export class SingleNode {
   readonly deadLetters: DeadLetter[] = [];
   /** How many of the next writes the disk refuses. */
   refusals = 0;
+  /** Kinds of writes for which the disk has no room. */
+  noRoomFor: readonly WriteKind[] = [];
   now: Now = { monotonicMs: 1_000, wallMs: 1_700_000_000_000 };
   #clock = 0n;
   #boot = 0;
@@ -124,8 +127,8 @@ export class SingleNode {
   carryOut(effects: readonly QueueEffect[]): void {
     for (const effect of effects) {
       if (effect.type === 'write') {
-        if (this.refusals > 0) {
-          this.refusals--;
+        if (this.refusals > 0 || this.noRoomFor.includes(effect.kind)) {
+          this.refusals = Math.max(0, this.refusals - 1);
           this.step({ type: 'write-failed', writeId: effect.writeId });
         } else {
           this.deadLetters.push(...effect.deadLetters);

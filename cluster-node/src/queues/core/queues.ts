@@ -147,6 +147,12 @@ export class Queues {
     return this.#queueOf(group)?.explain(place, now);
   }
 
+  /** Whether a worker has the message. Only the owner of the group knows. */
+  isWorkedOn(group: string, place: Place): boolean {
+    const lease = this.#queueOf(group)?.backlog.get(place)?.lease;
+    return lease !== undefined && lease.isOver !== true;
+  }
+
   /** Returns how many messages of a group workers have. Only the owner knows; others return undefined. */
   inFlight(group: string): number | undefined {
     const owned = this.#slotOf(group);

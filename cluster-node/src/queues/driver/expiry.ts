@@ -1,8 +1,13 @@
 import type { UnfinishedMessage, UnfinishedWork } from '../../storage/retention/unfinished-work.ts';
+import { unlessDamaged } from '../../storage/store/damage.ts';
+import type { Views } from '../../storage/views/views.ts';
+import type { Place } from '../core/records/records.ts';
 import type { QueueDriver } from './queue-driver.ts';
 
-/** Messages that move to the dead letters at once: with the longest bodies, their copies take 16 MB. */
+/** Messages that move to the dead letters at once. */
 const maxMessages = 64;
+/** No more of them move once their bodies have this many bytes. The copies have to fit into the smallest reserve. */
+const maxBytes = 512 * 1024;
 
 /** How long retention waits for the records about them. Without enough voters, it tries again later. */
 const waitMs = 2_000;
@@ -10,9 +15,11 @@ const waitMs = 2_000;
 /** Keeps retention from erasing messages that no worker has processed. */
 export class Expiry implements UnfinishedWork {
   readonly #driver: QueueDriver;
+  readonly #views: Pick<Views, 'entry'>;
 
-  constructor(driver: QueueDriver) {
+  constructor(driver: QueueDriver, views: Pick<Views, 'entry'>) {
     this.#driver = driver;
+    this.#views = views;
   }
 
   get isKnown(): boolean {
@@ -33,10 +40,26 @@ export class Expiry implements UnfinishedWork {
       ({ group }) => group,
     );
     const counts = Array.from(byGroup, async ([group, needed]) => {
-      const places = needed.slice(0, maxMessages).map(({ place }) => place);
+      const places = this.#firstOf(
+        group,
+        needed.map(({ place }) => place),
+      );
       const response = await this.#driver.request({ type: 'expire', group, places }, AbortSignal.timeout(waitMs));
       return response.type === 'expired' ? response.count : 0;
     });
     return (await Promise.all(counts)).some((count) => count > 0);
+  }
+
+  /** Returns the messages for one write. Those that workers have will stay, so their bytes do not count. */
+  #firstOf(group: string, places: readonly Place[]): Place[] {
+    const first = places.slice(0, maxMessages);
+    let bytes = 0;
+    const last = first.findIndex((place) => {
+      if (this.#driver.queues.isWorkedOn(group, place)) return false;
+      const entry = unlessDamaged(() => this.#views.entry(place.origin, place.seq))?.entry;
+      if (entry !== undefined) bytes += entry.body === undefined ? entry.bodyLength : entry.body.length;
+      return bytes >= maxBytes;
+    });
+    return last === -1 ? first : first.slice(0, last + 1);
   }
 }

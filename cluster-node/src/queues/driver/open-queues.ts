@@ -16,6 +16,7 @@ import { QueueDriver, type QueueNode } from './queue-driver.ts';
 import type { QueueService } from './queue-service.ts';
 import { RecentMessages } from './recent-messages.ts';
 import { replacedRecords } from './replaced-records.ts';
+import { unlessStalled } from './stalled-work.ts';
 import { StoredResults } from './stored-results.ts';
 import { suspensionClock } from './suspension-clock.ts';
 import { WorkerRequests } from './worker-requests.ts';
@@ -57,7 +58,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
     flushed: () => node.replica.flushed.vector,
     members: () => node.replica.members(),
     heldBy: (origin) => node.replica.heldBy(origin),
-    append: (drafts) => node.append(drafts),
+    append: (drafts, kind) => node.append(drafts, kind),
     suspect: (damage) => node.suspect(damage),
     bodies: node.bodies,
   };
@@ -95,7 +96,14 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
     random: systemRandom,
     logger: parts.logger,
   });
-  const work = new Expiry(driver);
+  const work = new Expiry(driver, views);
+  const checked = new CheckedWork({
+    work,
+    flushed: queueNode.flushed,
+    survey: () => driver.survey(),
+    isUsed: () => driver.queues.isUsed,
+    clock: suspensionClock,
+  });
   return {
     driver,
     records: replacedRecords((record) => driver.hasStarted && driver.queues.known.isObsolete(record)),
@@ -108,13 +116,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
       logger: parts.logger,
     }),
     work,
-    checkedWork: new CheckedWork({
-      work,
-      flushed: queueNode.flushed,
-      survey: () => driver.survey(),
-      isUsed: () => driver.queues.isUsed,
-      clock: suspensionClock,
-    }),
+    checkedWork: unlessStalled({ known: work, checked, stalledMs: () => node.driver.stalledMs }),
     service: new WorkerRequests({
       driver,
       node: queueNode,

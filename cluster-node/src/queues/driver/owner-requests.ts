@@ -69,7 +69,8 @@ export class OwnerRequests {
       this.#requireFirstOwner(group);
       const response = await this.#parts.driver.request(attempt, ...signals);
       if (response.type !== 'refused') return response;
-      const { why, owner } = response;
+      const { why, owner, diskFull } = response;
+      if (diskFull !== undefined) throw diskFull;
       if (why === 'abandoned') return response;
       const error = this.#errorOf(group, why, owner);
       const patienceMs = error.code === 'UNAVAILABLE' ? Math.max(waitMs, ownerWaitMs) : ownerWaitMs;

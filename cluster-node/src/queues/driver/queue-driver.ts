@@ -13,6 +13,7 @@ import type { Bodies } from '../../storage/archive/bodies.ts';
 import { DataDamage, unlessDamaged } from '../../storage/store/damage.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
+import type { WriteKind } from '../../storage/store/reserve-shares.ts';
 import { erasedBy } from '../../storage/views/requested-erasures.ts';
 import type { Views } from '../../storage/views/views.ts';
 import type { GroupRequest, QueueEffect, QueueEvent } from '../core/events.ts';
@@ -55,9 +56,9 @@ export interface QueueNode {
   heldBy(origin: string): number;
   /**
    * Appends entries to this node's log, all or none, in the order of the calls. Resolves with the size that includes
-   * them.
+   * them. Rejects with `DISK_FULL` if there is no room for their `kind`.
    */
-  append(drafts: readonly EntryDraft[]): Promise<number>;
+  append(drafts: readonly EntryDraft[], kind: WriteKind): Promise<number>;
   suspect(damage: DataDamage): void;
   readonly bodies: Bodies;
 }
@@ -110,7 +111,10 @@ const maxTimerMs = 2 ** 31 - 1;
 type WithoutTicket<Event> = Event extends GroupRequest ? Omit<Event, 'ticket'> : never;
 /** What a worker wants. */
 export type QueueRequest = WithoutTicket<GroupRequest>;
-export type QueueResponse = Extract<QueueEffect, { readonly ticket: number }>;
+export type QueueResponse = Extract<QueueEffect, { readonly ticket: number }> & {
+  /** Set if the request was refused because the disk had no room for its records. */
+  readonly diskFull?: GrapevineError;
+};
 
 /** Connects the core of the work queues to the node: its log, its peers and its clock. */
 export class QueueDriver implements Stoppable {
@@ -370,11 +374,12 @@ export class QueueDriver implements Stoppable {
     );
   }
 
-  #step(event: QueueEvent): void {
+  /** `diskFull`: the cause of a `write-failed` event, for the requests that waited for the write. */
+  #step(event: QueueEvent, diskFull?: GrapevineError): void {
     const queues = this.#queues;
     if (queues === undefined || this.#stop.signal.aborted) return;
     const wasRecovering = queues.isRecovering;
-    for (const effect of queues.step(event, this.now())) this.#carryOut(effect);
+    for (const effect of queues.step(event, this.now())) this.#carryOut(effect, diskFull);
     if (wasRecovering && !queues.isRecovering) this.#noteRecovery();
     this.#scheduleWake(queues.wakeAtMs);
   }
@@ -400,7 +405,7 @@ export class QueueDriver implements Stoppable {
     this.#timer = setTimeout(wake, Math.min(Math.max(1, delayMs), maxTimerMs));
   }
 
-  #carryOut(effect: QueueEffect): void {
+  #carryOut(effect: QueueEffect, diskFull: GrapevineError | undefined): void {
     this.counts.note(effect);
     if (effect.type === 'write') this.#write(effect);
     else if (effect.type === 'ask') this.#voters.ask(effect.voters, effect.request);
@@ -408,7 +413,7 @@ export class QueueDriver implements Stoppable {
     else {
       const respond = this.#open.get(effect.ticket);
       this.#open.delete(effect.ticket);
-      respond?.(effect);
+      respond?.(diskFull !== undefined && effect.type === 'refused' ? { ...effect, diskFull } : effect);
     }
   }
 
@@ -417,14 +422,17 @@ export class QueueDriver implements Stoppable {
     this.#append(effect).then(
       (size) => this.#step({ type: 'flushed', sizes: [], records: [], topics: [], written: [{ writeId, size }] }),
       (error: unknown) => {
-        this.#parts.logger.warn({ err: error }, 'records of the work queues were not written');
-        this.#step({ type: 'write-failed', writeId });
+        const diskFull = error instanceof GrapevineError && error.code === 'DISK_FULL' ? error : undefined;
+        // A full disk is logged once, by the reserve.
+        if (diskFull === undefined)
+          this.#parts.logger.warn({ err: error }, 'records of the work queues were not written');
+        this.#step({ type: 'write-failed', writeId }, diskFull);
       },
     );
   }
 
   /** Has to call `append` before it returns, because the records must be in the order of the effects. */
-  async #append({ records, deadLetters }: Extract<QueueEffect, { type: 'write' }>): Promise<number> {
+  async #append({ records, deadLetters, kind }: Extract<QueueEffect, { type: 'write' }>): Promise<number> {
     const { node, options, results } = this.#parts;
     const drafts = deadLetters.length === 0 ? [] : this.#deadLetters.draftsOf(deadLetters);
     const author = `node:${options.name}`;
@@ -437,7 +445,7 @@ export class QueueDriver implements Stoppable {
         drafts.push({ topic: queuesTopic, author, contentType: 'application/octet-stream', headers: {}, body });
       }
     }
-    return await node.append(drafts);
+    return await node.append(drafts, kind);
   }
 
   #noteErasures(segments: readonly CheckedSegment[]): void {

@@ -43,6 +43,8 @@ export type ReplicaEvent =
   | { readonly type: 'commit-failed'; readonly commitId: number; readonly reason: string }
   /** The store accepts writes again. */
   | { readonly type: 'store-recovered' }
+  /** Whether the disk has room for the segments of other nodes. Without room, none are requested. */
+  | { readonly type: 'room'; readonly hasRoom: boolean }
   /** The registry has new seeds. */
   | { readonly type: 'seeds'; readonly seeds: readonly Address[] }
   /** The requested chunk of a catch-up stream, in the order of the stream. Not verified yet. */

@@ -65,7 +65,7 @@ export interface GossipPorts extends MessageSenderPorts {
   readonly notify: (notice: MembershipNotice) => void;
   /** Whether segments from peers are being written to the disk. A request would ask for them again. */
   readonly writing: () => boolean;
-  /** Whether pulled segments could not be used, because they arrive in a stream or the disk fails. */
+  /** Whether pulled segments could not be used, because they arrive in a stream or the disk cannot take them. */
   readonly refusing: (nowMs: number) => boolean;
   /** Whether a stream is open. */
   readonly catchingUp: () => boolean;

@@ -87,7 +87,8 @@ export class Replica {
   readonly #catchUp: CatchUpCoordinator;
   readonly #incompatible = new IncompatiblePeers();
   #diskFailure: { readonly reason: string; readonly untilMs: number } | undefined;
-  /** Whether commits are paused because the disk failed recently. */
+  #hasRoom = true;
+  /** Whether copying is paused because the disk failed recently or has no room. */
   #isPaused = false;
   /** Whether the clock has observed the entries that were on disk at the start. */
   #hasSeenStoredHeads = false;
@@ -139,7 +140,7 @@ export class Replica {
     this.#hasSeenStoredHeads = true;
     this.#erasures.advance(now);
     this.#handle(event, now);
-    this.#isPaused = this.#diskFailure !== undefined && now.monotonicMs < this.#diskFailure.untilMs;
+    this.#isPaused = !this.#hasRoom || (this.#diskFailure !== undefined && now.monotonicMs < this.#diskFailure.untilMs);
     this.#gossip.advance(now.monotonicMs);
     this.#retireIfFarAhead(now);
     this.#commit(now);
@@ -166,6 +167,11 @@ export class Replica {
   /** How many entries of this node's own log the member with this origin has reported as flushed. */
   heldBy(origin: string): number {
     return this.#gossip.knowledge.heldBy(origin);
+  }
+
+  /** Whether a peer has reported entries that this node lacks. */
+  get isBehind(): boolean {
+    return this.#gossip.knowledge.aheadPeers().length > 0;
   }
 
   /** See `LogTips.overtaken`. */
@@ -249,6 +255,10 @@ export class Replica {
         break;
       case 'store-recovered':
         this.#diskFailure = undefined;
+        break;
+      case 'room':
+        this.#hasRoom = event.hasRoom;
+        if (!event.hasRoom) this.#catchUp.abandon(now.monotonicMs);
         break;
       case 'seeds':
         this.#gossip.applySeeds(event.seeds);

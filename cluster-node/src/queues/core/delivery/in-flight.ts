@@ -1,4 +1,5 @@
 import type { Now } from '../../../replication/core/ports.ts';
+import type { WriteKind } from '../../../storage/store/reserve-shares.ts';
 import type { GroupPorts } from '../group-ports.ts';
 import type { JobResult } from '../jobs/job-result.ts';
 import { newResults } from '../jobs/new-results.ts';
@@ -62,6 +63,12 @@ export class InFlight {
     this.#size++;
   }
 
+  /** Like `withhold`, for a message whose lease `isOver`. */
+  takeBack(message: Message): void {
+    this.leases.end(message);
+    message.lease = undefined;
+  }
+
   /** Gives a waiting message a new lease, which has not started yet. */
   reserve(message: Message, call: string | undefined, { monotonicMs: sinceMs }: Now): Message {
     const [token, attempt] = [this.#ports.nextToken(), message.failures + 1];
@@ -101,7 +108,10 @@ export class InFlight {
       else failed.push(this.failureOf(ended, leaseEndedReason));
       ended = this.leases.takeEnded(now.monotonicMs);
     }
-    this.decide({ failed }, now, () => {});
+    this.decide({ failed }, now, (confirmation) => {
+      if (confirmation !== 'failed') return;
+      for (const { message } of failed) if (message.lease !== undefined) message.lease.isOver = true;
+    });
   }
 
   /** Returns the failure of the current attempt, with the usual delay. */
@@ -112,7 +122,12 @@ export class InFlight {
   }
 
   /** Writes down what becomes of messages whose leases have ended or that are withheld, and then acts accordingly. */
-  decide({ gone = [], done = [], failed = [] }: Partial<Ended>, now: Now, confirmed: Confirmed): void {
+  decide(
+    { gone = [], done = [], failed = [] }: Partial<Ended>,
+    now: Now,
+    confirmed: Confirmed,
+    kind?: WriteKind,
+  ): void {
     if (gone.length + done.length + failed.length === 0) {
       confirmed('held', now);
       return;
@@ -125,7 +140,7 @@ export class InFlight {
       isPostponed === true ? this.#holdEnd(message, now) : [],
     );
     const records = [...newResults(this.#ports, done, decision), ...decision.records, ...holdEnds];
-    this.#ports.write(records, deadLetters, (confirmation, then) => {
+    const written: Confirmed = (confirmation, then) => {
       if (confirmation === 'held') {
         for (const message of settled) this.remove(message, then);
         for (const { message, failure } of retried) this.#retry(message, failure, then);
@@ -136,7 +151,8 @@ export class InFlight {
         for (const { message } of retried) this.#restore(message, then);
       }
       confirmed(confirmation, then);
-    });
+    };
+    this.#ports.write(records, deadLetters, written, kind);
   }
 
   /** Settles waiting messages that no worker will get. */

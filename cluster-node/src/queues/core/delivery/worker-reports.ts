@@ -72,6 +72,7 @@ export class WorkerReports {
       const endMs = Math.min(now.monotonicMs + options.leaseMs, lease.sinceMs + options.maxLeaseMs);
       this.#inFlight.leases.extend(message, lease, endMs);
       lease.isRecorded = true;
+      lease.isOver = false;
       holds.push(holdOf(message, lease, now));
       return lease.untilMs;
     });

@@ -1,4 +1,5 @@
 import type { Now } from '../../../replication/core/ports.ts';
+import type { WriteKind } from '../../../storage/store/reserve-shares.ts';
 import type { Effects } from '../effects.ts';
 import type { Refusal } from '../events.ts';
 import type { Confirmation, Confirmed } from '../ownership/confirmations.ts';
@@ -11,8 +12,8 @@ export interface ChangeWriterPorts {
   readonly plan: (change: Change, now: Now) => ChangePlan | Refusal;
   readonly planRestatement: (group: string) => ChangePlan;
   readonly nextToken: () => Token;
-  readonly writeMark: (mark: ChangeMark, confirmed: Confirmed) => void;
-  readonly write: (group: string, records: readonly GroupRecord[], confirmed: Confirmed) => void;
+  readonly writeMark: (mark: ChangeMark, kind: WriteKind, confirmed: Confirmed) => void;
+  readonly write: (group: string, records: readonly GroupRecord[], kind: WriteKind, confirmed: Confirmed) => void;
   /** Brings what the owner has in memory up to date. */
   readonly ended: (group: string, changes: ChangePlan['changes'], confirmation: Confirmation, now: Now) => void;
   readonly effects: Effects;
@@ -53,7 +54,7 @@ export class ChangeWriter {
     for (const group of this.#inDoubt) {
       if (this.#ports.pending.has(group)) continue;
       const plan = (): ChangePlan => this.#ports.planRestatement(group);
-      this.#announce(group, 'reading', plan, (result) => {
+      this.#announce(group, 'reading', 'upkeep', plan, (result) => {
         if (result === 'held') this.#inDoubt.delete(group);
       });
     }
@@ -77,10 +78,12 @@ export class ChangeWriter {
       return;
     }
     const first = this.#inDoubt.has(group) ? 'store-failed' : plan(change, now);
+    const kind = type === 'remove' ? 'freeing' : 'new';
     if (typeof first === 'string') respond(first);
     else if (first.records.length === 0) respond('held');
-    else if (first.changes === 'nothing') this.#write(group, first, respond);
-    else this.#announce(group, first.changes, (then) => plan(change, then), respond);
+    // Workers repeat the definition of their group when they start.
+    else if (first.changes === 'nothing') this.#write(group, first, 'work', respond);
+    else this.#announce(group, first.changes, kind, (then) => plan(change, then), respond);
   }
 
   /**
@@ -94,6 +97,7 @@ export class ChangeWriter {
   #announce(
     group: string,
     changes: ChangePlan['changes'],
+    kind: WriteKind,
     plan: (now: Now) => ChangePlan | Refusal,
     ended: Ended,
   ): void {
@@ -106,11 +110,11 @@ export class ChangeWriter {
       if (isCertain) effects.write([{ ...mark, hasEnded: true }]);
     };
     pending.begin(group, changes);
-    writeMark(mark, (confirmation, now) => {
+    writeMark(mark, kind, (confirmation, now) => {
       const planned = confirmation === 'held' ? plan(now) : refusalOf(confirmation);
       if (typeof planned !== 'string') {
         pending.begin(group, planned.changes);
-        this.#write(group, planned, end);
+        this.#write(group, planned, kind, end);
         return;
       }
       pending.end(group);
@@ -120,12 +124,12 @@ export class ChangeWriter {
     });
   }
 
-  #write(group: string, { records, changes }: ChangePlan, ended: Ended): void {
+  #write(group: string, { records, changes }: ChangePlan, kind: WriteKind, ended: Ended): void {
     if (records.length === 0) {
       ended('held');
       return;
     }
-    this.#ports.write(group, records, (confirmation, now) => {
+    this.#ports.write(group, records, kind, (confirmation, now) => {
       this.#ports.ended(group, changes, confirmation, now);
       ended(confirmation === 'held' ? confirmation : refusalOf(confirmation));
     });

@@ -3,6 +3,7 @@ import type { FailedMessage } from '../delivery/decision.ts';
 import { type InFlight, rewriteMs } from '../delivery/in-flight.ts';
 import type { GroupPorts } from '../group-ports.ts';
 import type { Message } from '../message.ts';
+import type { Confirmed } from '../ownership/confirmations.ts';
 import type { Place } from '../records/records.ts';
 import type { Backlog } from './backlog.ts';
 import { RepairWait, rereadMs } from './repair-wait.ts';
@@ -93,26 +94,37 @@ export class WaitingMessages {
     const gone: Message[] = [];
     for (const place of places) {
       const message = state.isSettled(place) ? undefined : this.#backlog.find(place);
-      if (message?.state !== 'waiting' || message.position.isDamaged === true) continue;
+      if (message === undefined || message.position.isDamaged === true || !this.#withhold(message)) continue;
       const attempts = state.failure(place)?.attempts ?? 0;
-      this.#backlog.adopt(message);
-      this.#backlog.schedule.occupy(message);
-      this.#inFlight.withhold(message);
       if (this.#isForeign(message) || isGone(place, message.runMs)) gone.push(message);
       else expired.push({ message, attempts, reason: 'expired', isFinal: true, endsRepetition: true, delayMs: 0 });
     }
-    this.#inFlight.decide({ gone, failed: expired }, now, (confirmation) => {
+    const confirmed: Confirmed = (confirmation) => {
       // The expired messages were loaded out of order, so earlier ones may be unread. The backlog is read from its
       // start.
       if (confirmation === 'failed') this.#backlog.restart();
       effects.emit({ type: 'expired', ticket, count: confirmation === 'held' ? expired.length + gone.length : 0 });
-    });
+    };
+    this.#inFlight.decide({ gone, failed: expired }, now, confirmed, 'freeing');
   }
 
   /** Settles an erased message at once. If it waited for its time first, it would keep others with its key waiting. */
   erased(place: Place, now: Now): void {
     const message = this.#backlog.get(place);
     if (message?.state === 'waiting') this.#drop([message], now);
+  }
+
+  /** Keeps a message from workers, unless one has it or a record about it is being written. Returns whether it did. */
+  #withhold(message: Message): boolean {
+    if (message.state === 'leased' && message.lease?.isOver === true) {
+      this.#inFlight.takeBack(message);
+      return true;
+    }
+    if (message.state !== 'waiting') return false;
+    this.#backlog.adopt(message);
+    this.#backlog.schedule.occupy(message);
+    this.#inFlight.withhold(message);
+    return true;
   }
 
   /**

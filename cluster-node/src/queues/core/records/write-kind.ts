@@ -1,0 +1,20 @@
+import type { WriteKind } from '../../../storage/store/reserve-shares.ts';
+import type { DeadLetter } from '../events.ts';
+import type { JobResult } from '../jobs/job-result.ts';
+import type { GroupRecord } from './records.ts';
+
+/** Returns how records about jobs count for the disk's reserve. Without any, only a checkpoint is written. */
+export function writeKindOf(
+  records: readonly (GroupRecord | JobResult)[],
+  deadLetters: readonly DeadLetter[],
+): WriteKind {
+  if (records.length === 0) return 'upkeep';
+  return deadLetters.length === 0 && records.every(isWork) ? 'work' : 'new';
+}
+
+function isWork(record: GroupRecord | JobResult): boolean {
+  if (record.kind === 'result') return record.value === undefined;
+  // A repeated job that is done gets its next run by a failure without attempts.
+  if (record.kind === 'retry') return record.failures.every(({ reason, attempts }) => reason === '' && attempts === 0);
+  return record.kind === 'settle' || record.kind === 'hold' || record.kind === 'call';
+}

@@ -1,0 +1,22 @@
+/**
+ * The kinds of writes, each with the share of the disk's reserve that it may use. No kind that a caller can repeat at
+ * will gets all of it, so a flood of one kind leaves room for those below it in this list.
+ */
+export const reserveShares = {
+  /** Everything that is not listed below: messages, results, dead letters, retries, schemas, changes of groups. */
+  new: 0,
+  /** What workers need to finish jobs: leases, settlements and cancellations without a value, unchanged definitions. */
+  work: 1 / 2,
+  /** What lets data go, but takes space first: dead letters of expired jobs, removals of groups, small erasures. */
+  freeing: 5 / 8,
+  /** Segments of other nodes. They can contain all kinds above, so nodes with equal disks keep copying each other. */
+  copy: 3 / 4,
+  revocation: 7 / 8,
+  /**
+   * Never refused: claims, checkpoints and closings, which callers cannot multiply, and erasures that free more than
+   * they take. Retention and pruning write no entries, and do not ask.
+   */
+  upkeep: Number.POSITIVE_INFINITY,
+} as const;
+
+export type WriteKind = keyof typeof reserveShares;
