@@ -42,7 +42,9 @@ export function startUpkeep(startup: Startup, data: NodeData, node: ClusterNode,
     ...common,
     rules,
     work: queues?.checkedWork,
-    mayHaveLeftovers: (reader) => node.pruning?.mayHaveLeftovers(reader) === true,
+    // A comparison needs the node to catch up first, for which only these rules may be able to make room.
+    mayHaveLeftovers: (reader) =>
+      node.driver.stalledMs === undefined && node.pruning?.mayHaveLeftovers(reader) === true,
   });
   runTask(startup, retention);
   observeRetention(metrics, retention);
