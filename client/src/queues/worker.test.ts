@@ -32,6 +32,8 @@ function workerWith(t, respond, handle, token = 'token', concurrency = 1) {
   const errors = [];
   const lost = [];
   const onLeaseLost = ({ message }) => lost.push(message);
+  const failures = [];
+  const onError = ({ code }, { id }) => failures.push([code, id]);
   const client = connect({
     url: 'http://gateway.invalid',
     token,
@@ -49,8 +51,9 @@ function workerWith(t, respond, handle, token = 'token', concurrency = 1) {
     calls,
     errors,
     pass,
-    working: client.queue('jobs').work(handle, { onLeaseLost, concurrency }),
+    working: client.queue('jobs').work(handle, { onLeaseLost, onError, concurrency }),
     lost,
+    failures,
   };
 }
 
@@ -244,4 +247,17 @@ test('settlements do not wait if the worker has no more jobs than its concurrenc
 
 test('settlements of jobs with keys do not wait, because the next jobs may wait for them', async (t) => {
   assert.deepEqual(await settlesAfter(t, { key: 'customer' }), [2, 2]);
+});
+
+test('a worker whose result finds no room reports that once, and settles the job when there is room', async (t) => {
+  const full = { status: 503, code: 'DISK_FULL', detail: 'Full.', retryable: true };
+  const respond = (method, call) => {
+    if (method === 'Lease') return call === 1 ? { jobs: [jobOf('1')] } : stalls;
+    if (method === 'Extend') return { leaseMs: [30_000] };
+    return call <= 3 ? full : { results: [] };
+  };
+  const { calls, failures, pass } = workerWith(t, respond, () => 'done');
+  await pass(20_000);
+  assert.deepEqual(failures, [['DISK_FULL', '1']]);
+  assert.equal(calls.Settle, 4);
 });
