@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { parseEventStream } from '@grapevine/shared/bff/cluster-client/streams/event-stream.ts';
+import { revocationsResponseSchema } from '@grapevine/shared/contracts/edge/revocation.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { type Message, messageSchema } from '@grapevine/shared/contracts/messages/message.ts';
@@ -84,6 +85,13 @@ export class NodeApi {
       headers: { [identityHeader]: identity },
     });
     assert.equal(response.status, 201, `${this.name}: ${JSON.stringify(response.body)}`);
+  }
+
+  /** The ids of what is revoked, as far as this node knows. */
+  async revocations(): Promise<string[]> {
+    const identity = this.#signer.sign({ subject: 'e2e', scopes: ['cluster:inspect'] });
+    const { body } = await request(`${this.url}/v1/revocations`, { headers: { [identityHeader]: identity } });
+    return revocationsResponseSchema.parse(body).items.map(({ id }) => id);
   }
 
   /** One position per id, in the requested order; null where this node does not have the message. */
