@@ -164,6 +164,7 @@ export class OwnedSlot {
     switch (request.type) {
       case 'lease': {
         const { count, timeoutMs, call } = request;
+        if (this.#checkpoints.isQuiet(queue.state, now.monotonicMs)) this.#write(queue.state, [], [], () => {});
         if (abandoned.has(call)) effects.refuse(ticket, 'abandoned');
         else queue.want({ ticket, count, deadlineMs: now.monotonicMs + timeoutMs, call });
         break;

@@ -105,6 +105,11 @@ export class GroupState {
     return this.#records - this.#summarized;
   }
 
+  /** The most failures and leases that `summary` repeats. */
+  get summarySize(): number {
+    return this.#failures.size + this.#holds.size;
+  }
+
   /** The last replay; `noReplay` if there was none. */
   get replay(): Token {
     return this.#replays.last;

@@ -50,3 +50,24 @@ describe('the records of a group become obsolete, although its workers never ret
     });
   }
 });
+
+it('a group whose workers wait in vain writes one checkpoint, unless that would be larger than what it replaces', () => {
+  for (const [failures, isWritten] of [
+    [0, true],
+    [200, false],
+  ]) {
+    const node = new SingleNode();
+    node.publish(...Array.from({ length: 20 + failures }, () => ({})));
+    const deliveries = node.leaseAll('jobs');
+    const outcome = { kind: 'retry', reason: 'later', delayMs: 3_600_000 };
+    const settlements = deliveries.slice(20).map((receipt) => ({ receipt, outcome }));
+    node.request({ type: 'settle', ticket: node.nextTicket(), group: 'jobs', settlements });
+    for (const delivery of deliveries.slice(0, 20)) node.settle(delivery);
+    for (let poll = 0; poll < 6; poll++) {
+      node.step({ type: 'lease', ticket: node.nextTicket(), group: 'jobs', count: 1, timeoutMs: 20_000 });
+      node.wait(20_000);
+    }
+    const checkpoints = node.disk.records(new Map()).filter(({ record }) => record.kind === 'checkpoint');
+    assert.equal(checkpoints.length, isWritten ? 1 : 0);
+  }
+});

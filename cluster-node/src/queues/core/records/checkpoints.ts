@@ -14,6 +14,10 @@ export interface NewCheckpoint {
 
 /** Below this number of records, a group without workers needs no checkpoint. */
 const minRecords = 16;
+/** A group with workers counts as idle once it has had no record for this long, in milliseconds. */
+const quietMs = 10_000;
+/** Failures and leases that take about as much space in a checkpoint as one record with its signature. */
+const itemsPerRecord = 4;
 
 /** Decides when the owner of groups summarizes their records, so that older ones can be erased. */
 export class Checkpoints {
@@ -21,6 +25,8 @@ export class Checkpoints {
   readonly #applied: Vector;
   /** For each group, the number of new records at which the next checkpoint is due. */
   readonly #dueAt = new Map<string, number>();
+  /** For each group with workers, since when it has had this number of new records. */
+  readonly #unchanged = new WeakMap<GroupState, { readonly records: number; readonly sinceMs: number }>();
 
   /**
    * `every`: records of a group between two checkpoints. `applied`: the entries that the state of the groups includes.
@@ -34,6 +40,19 @@ export class Checkpoints {
   isDue({ group, newRecords }: GroupState, isIdle: boolean): boolean {
     const dueAt = isIdle ? Math.min(minRecords, this.#every) : this.#every;
     return newRecords >= Math.max(dueAt, this.#dueAt.get(group) ?? 0);
+  }
+
+  /**
+   * Whether the workers of a group have had nothing to do for a while, and a checkpoint would take less space than it
+   * frees. Call it whenever one asks for jobs.
+   */
+  isQuiet(state: GroupState, nowMs: number): boolean {
+    const { newRecords: records, summarySize } = state;
+    const unchanged = this.#unchanged.get(state);
+    if (unchanged?.records === records)
+      return nowMs >= unchanged.sinceMs + quietMs && summarySize <= itemsPerRecord * records;
+    this.#unchanged.set(state, { records, sinceMs: nowMs });
+    return false;
   }
 
   /** Returns a checkpoint if one is due. */
