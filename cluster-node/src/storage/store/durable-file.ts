@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs';
-import { type FileHandle, open, rename, rm } from 'node:fs/promises';
+import { readFileSync, rmSync } from 'node:fs';
+import { type FileHandle, open, rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { unusable } from './disk-trouble.ts';
 
@@ -14,8 +14,8 @@ export async function replaceDurably(path: string, content: Uint8Array): Promise
 }
 
 /** Removes what an interrupted `replaceDurably` has left. On a full disk, that may be all the space there was. */
-export function removeUnfinished(path: string): Promise<void> {
-  return rm(unfinishedFile(path), { force: true });
+export function removeUnfinished(path: string): void {
+  rmSync(unfinishedFile(path), { force: true });
 }
 
 function unfinishedFile(path: string): string {

@@ -47,8 +47,8 @@ export async function createJournal(folder: string, id: Uint8Array): Promise<voi
 }
 
 /** Frees the space of the files that a failed `createJournal` has left. */
-export async function removeUnfinishedJournal(folder: string): Promise<void> {
-  for (const name of journalNames) await removeUnfinished(join(folder, name));
+export function removeUnfinishedJournal(folder: string): void {
+  for (const name of journalNames) removeUnfinished(join(folder, name));
 }
 
 /** Whether both files exist and belong to the database with this id. */

@@ -106,7 +106,7 @@ export class JournaledKeyValue implements KeyValueStore {
     const outdated = isWrittenByOldRelease(database) ? [outdatedViews] : [];
     const batch = new Batch(database);
     for (const { payload } of records) for (const change of decodeRecord(payload)) batch.add(change);
-    await removeUnfinishedJournal(folder);
+    removeUnfinishedJournal(folder);
     if (before.salt === undefined && !hasJournal(folder, before.id)) await createJournal(folder, before.id);
     const position = withNewSalt({ ...before, applied: before.applied + records.length });
     try {
@@ -358,7 +358,7 @@ export class JournaledKeyValue implements KeyValueStore {
     await this.#placed;
     await this.#journal.settled();
     await this.#applying?.catch(ignore);
-    await removeUnfinishedJournal(this.#folder);
+    removeUnfinishedJournal(this.#folder);
     await this.#database.reopen();
     this.#requireSameDatabase();
     const acknowledged = [...(this.#transferred?.changes() ?? []), ...this.#waiting.changes()];
