@@ -29,7 +29,7 @@ async function call(name, body) {
   const outcome = await until(
     `${name} is served or refused`,
     () =>
-      cluster.call(name, body).then(
+      cluster.client.call(cluster.caller, name, body).then(
         (response) => ({ response }),
         (error) => (error.code === 'DISK_FULL' ? { error } : Promise.reject(error)),
       ),

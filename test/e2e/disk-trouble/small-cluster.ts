@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import type { OperationName, RequestOf, ResponseOf } from '@grapevine/shared/contracts/operations.ts';
 import { scopes } from '@grapevine/shared/contracts/scopes.ts';
 import { names, startQueueNodes } from '../queues/queue-nodes.ts';
 import { endWithThisProcess } from '../started-processes.ts';
@@ -12,7 +11,7 @@ const diskBytes = 40 * 2 ** 20;
 
 export type SmallCluster = Awaited<ReturnType<typeof startSmallCluster>>;
 
-/** `call` acts like a BFF for an operator. */
+/** `client` is like that of a BFF, and `caller` an operator. */
 export async function startSmallCluster(resources: AsyncDisposableStack, settings: Readonly<Record<string, string>>) {
   const enter = await mountNamespace(resources);
   const wrapper = (folder: string): [string, ...string[]] => {
@@ -23,9 +22,7 @@ export async function startSmallCluster(resources: AsyncDisposableStack, setting
   const environment = { GRAPEVINE_NODE__QUEUES__VOTERS: JSON.stringify(names), ...settings };
   const { family, nodes, client } = await startQueueNodes(resources, { wrapper, environment });
   const caller = { identity: { subject: 'operator', scopes } };
-  const call = <Name extends OperationName>(name: Name, request: RequestOf<Name>): Promise<ResponseOf<Name>> =>
-    client.call(caller, name, request);
-  return { family, nodes, call };
+  return { family, nodes, client, caller };
 }
 
 /** Creates a mount namespace that lasts until `resources` are disposed. Returns the arguments of `nsenter` for it. */

@@ -16,7 +16,7 @@ export class Effects {
     this.emit({ type: 'refused', ticket, why, owner });
   }
 
-  /** Returns the id by which later events refer to the write. Writes that a request causes have to name their `kind`. */
+  /** Returns the id by which later events refer to the write. A write for a request has to name its `kind`. */
   write(
     records: readonly (QueueRecord | JobResult)[],
     deadLetters: readonly DeadLetter[] = [],
