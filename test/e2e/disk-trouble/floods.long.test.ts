@@ -44,6 +44,11 @@ async function publish(topic, body, count = 1, api = apis()[0]) {
   return results.map(({ id }) => id);
 }
 
+/** Waits for room: after an erasure, a node briefly occupies its free pages to overwrite them. */
+function store(topic, body, count = 1) {
+  return until(`${topic} takes messages`, () => publish(topic, body, count), deadlineMs);
+}
+
 /** Repeats `write` until it is refused while a node reports no room. A burst is refused earlier, for a moment. */
 async function flood(write, reporters = apis()) {
   const refusal = await until(
@@ -122,7 +127,7 @@ describe('nodes with small disks refuse, take a revocation and recover after a f
   test('results, and the refused one is stored then', async () => {
     const group = 'reports';
     await call('defineGroup', { group, keepResults: true });
-    const jobs = await publish(group, 'job', 200);
+    const jobs = await store(group, 'job', 200);
     const ballast = await leaveRoom(4 * 2 ** 20);
     const refused = await floodWithOutcomes(group, { outcome: 'done', result });
     await requireRevocation('reporter');
@@ -138,7 +143,7 @@ describe('nodes with small disks refuse, take a revocation and recover after a f
     const group = 'mails';
     await call('defineGroup', { group });
     const jobs = [];
-    for (let i = 0; i < 8; i++) jobs.push(...(await publish(group, large, 4)));
+    for (let i = 0; i < 8; i++) jobs.push(...(await store(group, large, 4)));
     const ballast = await leaveRoom(3 * 2 ** 20);
     await floodWithOutcomes(group, { outcome: 'reject', reason: 'no such address' });
     await requireRevocation('mailer');
@@ -166,9 +171,9 @@ describe('nodes with small disks refuse, take a revocation and recover after a f
   });
 
   test('erasures that erase nothing, while a real one passes', async () => {
-    const erased = await publish('t'.repeat(200), 'x', 100);
+    const erased = await store('t'.repeat(200), 'x', 100);
     await erase(erased);
-    const [secret] = await publish('secrets', 'password');
+    const [secret] = await store('secrets', 'password');
     const ballast = await leaveRoom(2 * 2 ** 20);
     await flood(() => erase(erased));
     await requireRevocation('eraser');
