@@ -69,18 +69,14 @@ async function flood(write, reporters = apis()) {
   assert.match(refusal.message, /full up to its reserve/);
 }
 
-/** Takes most of the room with messages that stay until they are erased. Returns their ids. */
-async function leaveRoom(bytes) {
+/**
+ * Fills empty disks with messages that stay until they are erased, except for about `mebibytes`. Returns their ids. It
+ * does not ask the nodes, which report less room while they overwrite their free pages.
+ */
+async function leaveRoom(mebibytes) {
   const ids = [];
-  const isFilled = async () => {
-    await untilRootsEqual(apis(), deadlineMs);
-    const excess = (await roomOf(apis()[0])) - bytes;
-    if (excess < 0) return true;
-    // The figure may not include the last batch yet.
-    ids.push(...(await publish('ballast', large, Math.min(10, Math.ceil(excess / large.length / 4)))));
-    return false;
-  };
-  await until('little room is left', isFilled, deadlineMs);
+  while (ids.length * large.length < (18 - mebibytes) * 2 ** 20) ids.push(...(await store('ballast', large, 4)));
+  await untilRootsEqual(apis(), deadlineMs);
   return ids;
 }
 
@@ -128,7 +124,7 @@ describe('nodes with small disks refuse, take a revocation and recover after a f
     const group = 'reports';
     await call('defineGroup', { group, keepResults: true });
     const jobs = await store(group, 'job', 200);
-    const ballast = await leaveRoom(4 * 2 ** 20);
+    const ballast = await leaveRoom(4);
     const refused = await floodWithOutcomes(group, { outcome: 'done', result });
     await requireRevocation('reporter');
     await erase(ballast);
@@ -144,7 +140,8 @@ describe('nodes with small disks refuse, take a revocation and recover after a f
     await call('defineGroup', { group });
     const jobs = [];
     for (let i = 0; i < 8; i++) jobs.push(...(await store(group, large, 4)));
-    const ballast = await leaveRoom(3 * 2 ** 20);
+    // The jobs take 6 MiB of that.
+    const ballast = await leaveRoom(9);
     await floodWithOutcomes(group, { outcome: 'reject', reason: 'no such address' });
     await requireRevocation('mailer');
     const letters = (await apis()[0].topic(`${group}.dead`)).map(({ id }) => id);
@@ -157,7 +154,7 @@ describe('nodes with small disks refuse, take a revocation and recover after a f
     const [group, topic] = ['unserved', 'expiring/jobs'];
     await call('defineGroup', { group, topics: [topic] });
     // More than the part of the reserve for the copies.
-    const ballast = await leaveRoom(10 * 2 ** 20);
+    const ballast = await leaveRoom(10);
     const jobs = [];
     await flood(async () => jobs.push(...(await publish(topic, large, 2))));
     await requireRevocation('producer');
@@ -174,7 +171,7 @@ describe('nodes with small disks refuse, take a revocation and recover after a f
     const erased = await store('t'.repeat(200), 'x', 100);
     await erase(erased);
     const [secret] = await store('secrets', 'password');
-    const ballast = await leaveRoom(2 * 2 ** 20);
+    const ballast = await leaveRoom(2);
     await flood(() => erase(erased));
     await requireRevocation('eraser');
     await erase([secret]);
