@@ -66,7 +66,8 @@ export function createIntegrity({ config, logger }: Startup, node: ClusterNode, 
     },
     folder: setAsideFolder(dataDir),
     ownOrigin: node.origin,
-    write: (record) => node.driver.publisher.writeRecord(record, { acks: 1, timeoutMs: 0 }),
+    // These records keep bans and erasures in force, so a full disk takes them like a revocation.
+    write: (record) => node.driver.publisher.writeRecord(record, { acks: 1, timeoutMs: 0 }, 'revocation'),
   };
   const repairs = new Repairs({
     ...common,

@@ -48,7 +48,9 @@ export function startUpkeep(
     ...common,
     rules,
     work: queues?.checkedWork,
-    mayHaveLeftovers: (reader) => node.comparison?.mayHaveLeftovers(reader) === true,
+    // A comparison needs the node to catch up first, for which only these rules may be able to make room.
+    mayHaveLeftovers: (reader) =>
+      node.driver.stalledMs === undefined && node.comparison?.mayHaveLeftovers(reader) === true,
   });
   runTask(startup, retention);
   observeRetention(metrics, retention);

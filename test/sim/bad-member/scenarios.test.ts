@@ -260,3 +260,33 @@ test('the archive does not wait again for a member that has failed the last roll
   await scenario.run(12_000);
   assert.deepEqual(await ask(), new Set([0]));
 });
+
+test('a node that was away fetches a message whose origin has sent only its hash', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  a.crash(false);
+  const id = await eraseByMistake(scenario);
+  b.alter = (message) => (message.type === 'pull-response' ? { ...message, pieces: [] } : message);
+  a.start();
+  await scenario.run();
+  assert.ok(scenario.world.situations.has('hole filled'));
+  assert.deepEqual([shows(a, id), shows(c, id)], [true, false]);
+});
+
+test('a member that still has to compare its own messages makes no majority', async (t) => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const id = await scenario.publish(a, topics.kept);
+  await scenario.publish(a, topics.kept);
+  await scenario.run(500);
+  const restore = c.copyFolder();
+  await scenario.erase(b, id);
+  await scenario.run();
+  const comparing = t.mock.getter(b.process.comparison, 'isReconciled', () => false).mock;
+  await scenario.restart(c, restore);
+  await scenario.run();
+  assert.deepEqual([shows(c, id), reportOf(c).leftovers.waitsFor], [true, [b.name]]);
+  comparing.restore();
+  await scenario.run(5_000);
+  assert.equal(shows(c, id), false);
+});

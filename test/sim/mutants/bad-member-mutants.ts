@@ -44,10 +44,16 @@ export const badMemberMutants: readonly Mutant[] = [
     scenarios,
   ),
   mutant(
-    'counts members that have to compare',
+    'takes a member that has missed erasures for a witness',
     'members/verdicts.ts',
     ['hasSameRules && isReconciled && isCurrent', 'hasSameRules && isCurrent'],
-    { test: 'test/sim/pruning/pruning.test.ts' },
+    scenarios,
+  ),
+  mutant(
+    'counts members that have to compare',
+    'members/verdicts.ts',
+    ['=> hasCompared && isCurrent', '=> isCurrent'],
+    scenarios,
   ),
   mutant('empties the archive by itself', 'archive/erasable-bodies.ts', [
     'await erasedEverywhere(origin, erased)',
@@ -57,7 +63,7 @@ export const badMemberMutants: readonly Mutant[] = [
     "votes.every(({ copy }) => copy === 'erased' || copy === 'hole')",
     'false',
   ]),
-  mutant('keeps the holes that it has copied', 'notes/missed-entries.ts', ['  noteHoles(batch, segment);', '']),
+  mutant('keeps the holes that it has copied', 'notes/missed-entries.ts', ['  noteHoles(batch, segment);', ''], scenarios),
   mutant('keeps the holes that its earlier rules have made', 'retention/progress.ts', [
     'uncheckAllHoles(batch);',
     '{}',
