@@ -63,7 +63,12 @@ export const badMemberMutants: readonly Mutant[] = [
     "votes.every(({ copy }) => copy === 'erased' || copy === 'hole')",
     'false',
   ]),
-  mutant('keeps the holes that it has copied', 'notes/missed-entries.ts', ['  noteHoles(batch, segment);', ''], scenarios),
+  mutant(
+    'keeps the holes that it has copied',
+    'notes/missed-entries.ts',
+    ['  noteHoles(batch, segment);', ''],
+    scenarios,
+  ),
   mutant('keeps the holes that its earlier rules have made', 'retention/progress.ts', [
     'uncheckAllHoles(batch);',
     '{}',
