@@ -60,3 +60,24 @@ describe('a group whose disk is full up to its reserve', () => {
     assert.equal(node.queues.inFlight('jobs'), 0);
   });
 });
+
+describe('an ordered group with a long backlog keeps its order after the disk has refused', () => {
+  for (const [type, about] of [
+    ['cancel-job', (place) => ({ place })],
+    ['expire', (place) => ({ places: [place] })],
+  ]) {
+    it(`the request ${type}`, () => {
+      const node = new SingleNode();
+      node.define({ isOrdered: true });
+      node.publish(...Array.from({ length: 3_000 }, (_, i) => ({ key: `key ${Math.floor(i / 3)}` })));
+      const [first] = node.lease();
+      for (let i = 0; i < 3; i++) node.lease(0);
+      node.settle(first);
+      const second = { origin: first.origin, seq: first.seq + 1 };
+      node.noRoomFor = ['new', 'work', 'freeing'];
+      node.request({ type, ticket: node.nextTicket(), group: 'jobs', ...about(second) });
+      node.noRoomFor = [];
+      assert.equal(node.lease()[0].seq, second.seq);
+    });
+  }
+});

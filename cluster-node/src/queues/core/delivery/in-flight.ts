@@ -178,7 +178,8 @@ export class InFlight {
     this.#ports.write(records, [], (confirmation, then) => {
       if (confirmation === 'held' && message.lease !== undefined) message.lease.isCancelled = true;
       if (confirmation !== 'lost') this.#restore(message, then);
-      if (confirmation === 'failed') this.#backlog.restart();
+      // A waiting message has left the memory, where later ones with its key must not stay without it.
+      if (confirmation === 'failed') this.#backlog.readAgain(then);
       confirmed(confirmation, then);
     });
   }

@@ -99,10 +99,9 @@ export class WaitingMessages {
       if (this.#isForeign(message) || isGone(place, message.runMs)) gone.push(message);
       else expired.push({ message, attempts, reason: 'expired', isFinal: true, endsRepetition: true, delayMs: 0 });
     }
-    const confirmed: Confirmed = (confirmation) => {
-      // The expired messages were loaded out of order, so earlier ones may be unread. The backlog is read from its
-      // start.
-      if (confirmation === 'failed') this.#backlog.restart();
+    const confirmed: Confirmed = (confirmation, then) => {
+      // The expired messages have left the memory, where later ones with their keys must not stay without them.
+      if (confirmation === 'failed') this.#backlog.readAgain(then);
       effects.emit({ type: 'expired', ticket, count: confirmation === 'held' ? expired.length + gone.length : 0 });
     };
     this.#inFlight.decide({ gone, failed: expired }, now, confirmed, 'freeing');
