@@ -73,3 +73,10 @@ test('a file needs room outside the database', async () => {
   reserve.requireRoom(5 * mebibyte);
   assert.throws(() => reserve.requireRoom(7 * mebibyte), { code: 'DISK_FULL' });
 });
+
+test('a node whose file fills the disk still copies when it has begun to refuse messages', async () => {
+  const { reserve } = await reserveWith(1_000, 1.5, 240);
+  assert.throws(() => reserve.admit('new', [1]), { code: 'DISK_FULL' });
+  assert.equal(reserve.stopsCopies, false, 'the erasures that make room arrive as copies');
+  assert.equal((await reserveWith(1_000, 1.5, 120)).reserve.stopsCopies, true);
+});

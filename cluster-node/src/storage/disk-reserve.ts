@@ -126,11 +126,12 @@ function roomAbove({ freeBytes, reusableBytes, reserveBytes }: Measurement, shar
 
 function roomIn(space: Measurement, kind: WriteKind): number {
   const room = roomAbove(space, reserveShares[kind]);
-  // Large values need free pages in a row. Unless a quarter of the file is free, there may be none, and the file grows.
-  // So a part of the reserve has to be outside it.
-  const mayGrowFile = (kind === 'new' || kind === 'copy') && 3 * space.reusableBytes < space.usedBytes;
-  const outsideBytes = space.freeBytes - space.reserveBytes / (kind === 'new' ? 4 : 8);
-  return mayGrowFile ? Math.min(room, outsideBytes) : room;
+  if (kind !== 'new' && kind !== 'copy') return room;
+  // Large values need free pages in a row. Unless a part of the file is free, there may be none, and the file grows. So
+  // the same part of the reserve has to be outside it. Copies stop later, because they bring the erasures.
+  const part = kind === 'new' ? 1 / 4 : 1 / 8;
+  const mayGrowFile = space.reusableBytes < part * (space.reusableBytes + space.usedBytes);
+  return mayGrowFile ? Math.min(room, space.freeBytes - part * space.reserveBytes) : room;
 }
 
 function diskFull(kind: WriteKind): GrapevineError {
