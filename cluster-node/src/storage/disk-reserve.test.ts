@@ -70,8 +70,7 @@ test('writes count from their admission until a measurement includes them', asyn
 
 test('a file needs room outside the database', async () => {
   const { reserve } = await reserveWith(100, 10, 60);
-  reserve.requireRoom(5 * mebibyte);
-  assert.throws(() => reserve.requireRoom(7 * mebibyte), { code: 'DISK_FULL' });
+  assert.equal(reserve.fileRoomBytes, 6 * mebibyte);
 });
 
 test('a node whose file fills the disk still copies when it has begun to refuse messages', async () => {
@@ -79,4 +78,8 @@ test('a node whose file fills the disk still copies when it has begun to refuse 
   assert.throws(() => reserve.admit('new', [1]), { code: 'DISK_FULL' });
   assert.equal(reserve.stopsCopies, false, 'the erasures that make room arrive as copies');
   assert.equal((await reserveWith(1_000, 1.5, 120)).reserve.stopsCopies, true);
+});
+
+test('missing messages may be fetched into the free pages of a file that fills the disk', async () => {
+  (await reserveWith(100, 2, 60)).reserve.requireRoom();
 });

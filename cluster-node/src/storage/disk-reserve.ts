@@ -74,13 +74,17 @@ export class DiskReserve {
     else this.#ports.logger.error(space, 'the disk is full up to its reserve: new messages are refused');
   }
 
-  /** Throws `DISK_FULL` if a file of `bytes` beside the database would reach into the reserve. */
-  requireRoom(bytes = 0): void {
+  /** Throws `DISK_FULL` if only the reserve is left. */
+  requireRoom(): void {
+    if (this.#roomFor('new') <= 0) throw diskFull('new');
+  }
+
+  /** Bytes that a file beside the database may take; infinite if that is unknown. */
+  get fileRoomBytes(): number {
     const measured = this.#measured;
-    if (measured === undefined) return;
+    if (measured === undefined) return Number.POSITIVE_INFINITY;
     // Files cannot use the free pages of the database, and the database needs some space outside them.
-    const outsideBytes = measured.freeBytes - measured.reserveBytes * (1 - reserveShares.copy);
-    if (this.#roomFor('new') <= bytes || outsideBytes <= bytes) throw diskFull('new');
+    return Math.min(this.#roomFor('new'), measured.freeBytes - measured.reserveBytes * (1 - reserveShares.copy));
   }
 
   /**

@@ -1,16 +1,17 @@
 import assert from 'node:assert/strict';
-import { mkdtempDisposableSync, readFileSync } from 'node:fs';
+import { mkdtempDisposableSync, readdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { DiskReserve } from '../disk-reserve.ts';
 import { LeftoverFile } from './leftover-file.ts';
 
 test('the file takes at most half of the room for new messages', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'grapevine-'));
   const path = join(folder.path, 'erased-elsewhere-1.jsonl');
-  const reserve = { roomBytes: 100_000 };
+  const reserve = { fileRoomBytes: 100_000 };
   const file = new LeftoverFile(
     { folder: folder.path, reserve, logger: createLogger({ name: 't', level: 'silent' }) },
     1,
@@ -18,7 +19,18 @@ test('the file takes at most half of the room for new messages', async () => {
   const [entry] = new OriginLog('a').segment([{ body: 'x'.repeat(9_000) }]).entries;
   for (let i = 0; i < 20; i++) {
     await file.append([{ id: '0'.repeat(64), entry }]);
-    reserve.roomBytes = 100_000 - readFileSync(path).length;
+    reserve.fileRoomBytes = 100_000 - readFileSync(path).length;
   }
   assert.equal(readFileSync(path, 'utf8').trim().split('\n').length, 5);
+});
+
+test('free pages of the database are no room for the file', async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'grapevine-'));
+  const logger = createLogger({ name: 't', level: 'silent' });
+  const measure = async () => ({ totalBytes: 1e9, freeBytes: 2e6, reusableBytes: 9e8, usedBytes: 9e7 });
+  const reserve = new DiskReserve({ measure, written: { writtenBytes: 0, appliedBytes: 0 }, logger }, undefined);
+  await reserve.measure();
+  const [entry] = new OriginLog('a').segment([{ body: 'x' }]).entries;
+  await new LeftoverFile({ folder: folder.path, reserve, logger }, 1).append([{ id: '0'.repeat(64), entry }]);
+  assert.deepEqual(readdirSync(folder.path), []);
 });

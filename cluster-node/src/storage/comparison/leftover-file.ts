@@ -1,11 +1,11 @@
 import type { Logger } from 'pino';
 import { appendLines, messageLine } from '../../integrity/forks/set-aside.ts';
+import type { DiskReserve } from '../disk-reserve.ts';
 import type { CompleteEntry } from '../views/stored-entry.ts';
 
 export interface LeftoverFileParts {
   readonly folder: string;
-  /** `roomBytes` is the space for new messages; undefined if it is unknown. */
-  readonly reserve: { readonly roomBytes: number | undefined };
+  readonly reserve: Pick<DiskReserve, 'fileRoomBytes'>;
   readonly logger: Logger;
 }
 
@@ -29,7 +29,7 @@ export class LeftoverFile {
     const { folder, reserve, logger } = this.#parts;
     const lines = messages.map(messageLine).join('');
     const bytes = Buffer.byteLength(lines);
-    if (this.#bytes + 2 * bytes > (reserve.roomBytes ?? Number.POSITIVE_INFINITY)) {
+    if (this.#bytes + 2 * bytes > reserve.fileRoomBytes) {
       logger.warn({ messages: messages.length }, 'no room to set messages aside that the other nodes have erased');
       return;
     }
