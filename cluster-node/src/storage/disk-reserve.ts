@@ -74,13 +74,17 @@ export class DiskReserve {
     else this.#ports.logger.error(space, 'the disk is full up to its reserve: new messages are refused');
   }
 
-  /** Throws `DISK_FULL` if a file of `bytes` beside the database would reach into the reserve. */
-  requireRoom(bytes = 0): void {
+  /** Throws `DISK_FULL` if only the reserve is left. */
+  requireRoom(): void {
+    if (this.#roomFor('new') <= 0) throw diskFull('new');
+  }
+
+  /** Bytes that a file beside the database may take; infinite if that is unknown. */
+  get fileRoomBytes(): number {
     const measured = this.#measured;
-    if (measured === undefined) return;
+    if (measured === undefined) return Number.POSITIVE_INFINITY;
     // Files cannot use the free pages of the database, and the database needs some space outside them.
-    const outsideBytes = measured.freeBytes - measured.reserveBytes * (1 - reserveShares.copy);
-    if (this.#roomFor('new') <= bytes || outsideBytes <= bytes) throw diskFull('new');
+    return Math.min(this.#roomFor('new'), measured.freeBytes - measured.reserveBytes * (1 - reserveShares.copy));
   }
 
   /**
@@ -126,11 +130,12 @@ function roomAbove({ freeBytes, reusableBytes, reserveBytes }: Measurement, shar
 
 function roomIn(space: Measurement, kind: WriteKind): number {
   const room = roomAbove(space, reserveShares[kind]);
-  // Large values need free pages in a row. Unless a quarter of the file is free, there may be none, and the file grows.
-  // So a part of the reserve has to be outside it.
-  const mayGrowFile = (kind === 'new' || kind === 'copy') && 3 * space.reusableBytes < space.usedBytes;
-  const outsideBytes = space.freeBytes - space.reserveBytes / (kind === 'new' ? 4 : 8);
-  return mayGrowFile ? Math.min(room, outsideBytes) : room;
+  if (kind !== 'new' && kind !== 'copy') return room;
+  // Large values need free pages in a row. Unless a part of the file is free, there may be none, and the file grows. So
+  // the same part of the reserve has to be outside it. Copies stop later, because they bring the erasures.
+  const part = kind === 'new' ? 1 / 4 : 1 / 8;
+  const mayGrowFile = space.reusableBytes < part * (space.reusableBytes + space.usedBytes);
+  return mayGrowFile ? Math.min(room, space.freeBytes - part * space.reserveBytes) : room;
 }
 
 function diskFull(kind: WriteKind): GrapevineError {
