@@ -70,8 +70,6 @@ export interface ClusterNodeParts extends ReplicaDriverParts {
   readonly maxBodyBytes: number;
 }
 
-/** A node that has had no room for copies for longer is not ready, in milliseconds. Shorter pauses come from bursts. */
-const reportedStallMs = 2_000;
 const stallReason = 'It copies no messages of other nodes until there is free space.';
 
 /** A running node, as the HTTP layer, the work queues and the background tasks use it. */
@@ -263,7 +261,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
   }
 
   get #isStalled(): boolean {
-    return (this.driver.stalledMs ?? 0) > reportedStallMs;
+    return this.driver.stalledMs !== undefined;
   }
 
   #diskTrouble(): string | undefined {

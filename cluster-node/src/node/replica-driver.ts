@@ -27,6 +27,9 @@ interface NodeEvents {
   retired: [reason: string];
 }
 
+/** Shorter times without room for copies come from bursts, and do not count as a stall, in milliseconds. */
+const shortestStallMs = 2_000;
+
 export interface ReplicaDriverParts {
   readonly options: ReplicaOptions;
   readonly ports: Omit<CorePorts, 'log' | 'verifier'>;
@@ -129,7 +132,8 @@ export class ReplicaDriver {
 
   /** For how long this node has been behind its peers without room to copy their logs; undefined if it is not. */
   get stalledMs(): number | undefined {
-    return this.#stalledSinceMs === undefined ? undefined : this.#parts.clock.monotonicMs() - this.#stalledSinceMs;
+    const ms = this.#stalledSinceMs === undefined ? 0 : this.#parts.clock.monotonicMs() - this.#stalledSinceMs;
+    return ms > shortestStallMs ? ms : undefined;
   }
 
   /** Returns why publishes are rejected, apart from problems with the disk. */

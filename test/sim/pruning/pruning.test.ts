@@ -294,6 +294,25 @@ test('a false gap over messages that a node has removes none of them', async () 
   scenario.requireSteady();
 });
 
+test('a node does not prune the expired end of a log that a member can continue', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const { origin } = a.signer;
+  await scenario.publishExpiring(a, 1);
+  await scenario.run(300);
+  c.crash(false);
+  const later = await scenario.publish(a, topics.kept);
+  await scenario.run(5_000);
+  for (const liar of [a, b]) sendFalseGaps(liar, origin);
+  a.process.comparison.holdings = () => ({ prunedFrom: 0, endSeq: 2, held: [] });
+  c.start();
+  await scenario.run();
+  assert.equal(shapeOf(c, origin), 'erased');
+  for (const liar of [a, b]) liar.alter = undefined;
+  await scenario.run();
+  assert.ok(shows(c, later));
+});
+
 test('a false gap over messages that are too new to be pruned is not accepted', async () => {
   const scenario = await Scenario.start({ pruneAfterSeconds: 60 });
   const [a, b, c] = scenario.nodes;

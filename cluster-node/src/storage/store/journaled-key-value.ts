@@ -74,6 +74,8 @@ export class JournaledKeyValue implements KeyValueStore {
   /** The time until which a write restarts `#timer`. */
   #putOffUntilMs = 0;
   #trouble: GrapevineError | undefined;
+  /** Whether all failures since the last recovery were for lack of space. */
+  #wasOnlyFull = true;
   #recovering: Promise<void> | undefined;
   #retry: NodeJS.Timeout | undefined;
   #isClosing = false;
@@ -331,6 +333,7 @@ export class JournaledKeyValue implements KeyValueStore {
   #setTrouble(error: unknown): GrapevineError {
     const before = this.#trouble;
     this.#trouble = diskTrouble(error);
+    this.#wasOnlyFull &&= this.#trouble.code === 'DISK_FULL';
     if (this.#trouble.code !== before?.code) this.#observer.failed(this.#trouble);
     return this.#trouble;
   }
@@ -365,7 +368,7 @@ export class JournaledKeyValue implements KeyValueStore {
     const withoutJournal = { ...this.#position, applied: this.#visible, salt: undefined };
     await this.#database.write([...acknowledged, ...positionChanges(withoutJournal)]);
     // A full disk has no space for new files, and has not harmed the old ones. The new salt voids their records.
-    const keepsFiles = this.#trouble?.code === 'DISK_FULL' && hasJournal(this.#folder, withoutJournal.id);
+    const keepsFiles = this.#wasOnlyFull && hasJournal(this.#folder, withoutJournal.id);
     if (!keepsFiles) await createJournal(this.#folder, withoutJournal.id);
     const position = withNewSalt({ ...withoutJournal, applied: this.#journal.newest });
     await this.#database.write(positionChanges(position));
@@ -379,6 +382,7 @@ export class JournaledKeyValue implements KeyValueStore {
     this.#waitingBytes = 0;
     this.#unapplied.applied(position.applied);
     this.#trouble = undefined;
+    this.#wasOnlyFull = true;
   }
 
   /** Rejects a database file that was replaced meanwhile, because continuing with it would mix two stores. */
