@@ -6,23 +6,29 @@ import { untilRootsEqual } from '../node-api.ts';
 import type { MixedCluster } from './mixed-cluster.ts';
 
 export interface Application {
-  /** Stops publishing. Asserts that the subscriber and every node have each acknowledged message once. */
+  /**
+   * Stops publishing. Asserts that every node has each acknowledged message once, and that the subscriber has received
+   * all of these and no id twice. A retry can reach a second node while the first one stops. The subscriber may then
+   * get both copies, and the id may change if the response has said so.
+   */
   assertComplete(cluster: MixedCluster): Promise<void>;
 }
 
 /** Publishes five messages a second until `library` is closed, and records which were acknowledged and received. */
 export function startApplication(library: Grapevine): Application {
-  const [acknowledged, received, errors] = [[], [], []] as [string[], string[], unknown[]];
+  const acknowledged: { readonly id: string; readonly idMayChange: boolean }[] = [];
+  const received: { readonly id: string; readonly body: unknown }[] = [];
+  const errors: unknown[] = [];
   const subscription = library.subscribe('steady');
   let isOver = false;
   const publish = async () => {
     for await (const _ of ticks(200)) {
       if (isOver) return;
-      acknowledged.push((await library.publish('steady', acknowledged.length, { key: 'counter' })).id);
+      acknowledged.push(await library.publish('steady', acknowledged.length, { key: 'counter' }));
     }
   };
   const receive = async () => {
-    for await (const { id } of subscription) received.push(id);
+    for await (const { id, body } of subscription) received.push({ id, body });
   };
   const [publishing] = [publish(), receive()].map((work) => work.catch((error) => errors.push(error)));
   return {
@@ -30,13 +36,22 @@ export function startApplication(library: Grapevine): Application {
       isOver = true;
       await publishing;
       assert.deepEqual(errors, []);
-      await until('the subscriber has all messages', () => received.length >= acknowledged.length);
-      assert.deepEqual(received.toSorted(), acknowledged.toSorted());
       await untilRootsEqual(nodes);
+      const numbers = [...acknowledged.keys()];
       for (const node of nodes) {
-        const stored = (await node.topic('steady')).map(({ id }) => id);
-        assert.deepEqual(stored.toSorted(), acknowledged.toSorted(), node.name);
+        const stored = (await node.topic('steady')).toSorted((a, b) => Number(a.body) - Number(b.body));
+        assert.deepEqual(
+          stored.map(({ body }) => Number(body)),
+          numbers,
+          node.name,
+        );
+        const changed = acknowledged.filter(({ id, idMayChange }, i) => !idMayChange && stored[i]?.id !== id);
+        assert.deepEqual(changed, [], node.name);
+        const ids = new Set(stored.map(({ id }) => id));
+        await until('the subscriber has all messages', () => ids.isSubsetOf(new Set(received.map(({ id }) => id))));
       }
+      assert.equal(new Set(received.map(({ id }) => id)).size, received.length);
+      assert.deepEqual(new Set(received.map(({ body }) => body)), new Set(numbers));
     },
   };
 }
