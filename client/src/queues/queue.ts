@@ -33,9 +33,8 @@ export interface WorkOptions {
    */
   readonly onLeaseLost?: (error: Error, job: Job) => void;
   /**
-   * Called with what a job has thrown, or `JobTimedOut`. Not for jobs that are postponed or cancelled. Also called
-   * with `DISK_FULL` if the cluster has no room for the job's outcome; the worker retries storing it for a minute.
-   * If it fails, `work` ends with its error.
+   * Called with what a job has thrown, or `JobTimedOut`. Not for jobs that are postponed or cancelled. If it fails,
+   * `work` ends with its error.
    */
   readonly onError?: (error: unknown, job: Job) => unknown;
   /**

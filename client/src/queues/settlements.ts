@@ -22,8 +22,6 @@ export interface Settler {
   readonly isAhead: () => boolean;
   /** A call has ended, in whatever way. */
   readonly onSent: (settlements: readonly Settlement[]) => void;
-  /** A call was refused because the disk is full. Called once for it, while it is being retried. */
-  readonly onDiskFull: (error: GrapevineError, settlements: readonly Settlement[]) => void;
   readonly onError: (error: unknown) => void;
 }
 
@@ -81,12 +79,8 @@ export class Settlements {
   }
 
   async #send(settlements: readonly Settlement[]): Promise<void> {
-    let isReported = false;
-    const onRetry = (error: GrapevineError): void => {
-      this.#isRateLimited = error.code === 'RATE_LIMITED';
-      if (error.code !== 'DISK_FULL' || isReported) return;
-      isReported = true;
-      this.#worker.onDiskFull(error, settlements);
+    const onRetry = ({ code }: GrapevineError): void => {
+      this.#isRateLimited = code === 'RATE_LIMITED';
     };
     try {
       await callQueues(this.#api, 'Settle', { group: this.#group, settlements }, { retryForMs: settleForMs, onRetry });

@@ -32,8 +32,6 @@ function workerWith(t, respond, handle, token = 'token', concurrency = 1) {
   const errors = [];
   const lost = [];
   const onLeaseLost = ({ message }) => lost.push(message);
-  const failures = [];
-  const onError = ({ code }, { id }) => failures.push([code, id]);
   const client = connect({
     url: 'http://gateway.invalid',
     token,
@@ -51,9 +49,8 @@ function workerWith(t, respond, handle, token = 'token', concurrency = 1) {
     calls,
     errors,
     pass,
-    working: client.queue('jobs').work(handle, { onLeaseLost, onError, concurrency }),
+    working: client.queue('jobs').work(handle, { onLeaseLost, concurrency }),
     lost,
-    failures,
   };
 }
 
@@ -256,8 +253,8 @@ test('a worker whose result finds no room reports that once, and settles the job
     if (method === 'Extend') return { leaseMs: [30_000] };
     return call <= 3 ? full : { results: [] };
   };
-  const { calls, failures, pass } = workerWith(t, respond, () => 'done');
+  const { calls, errors, pass } = workerWith(t, respond, () => 'done');
   await pass(20_000);
-  assert.deepEqual(failures, [['DISK_FULL', '1']]);
+  assert.deepEqual(errors, [full.detail, undefined]);
   assert.equal(calls.Settle, 4);
 });

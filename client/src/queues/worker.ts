@@ -38,8 +38,6 @@ export class Worker {
   readonly #cancellations: CancellationWatch;
   readonly #progress: ProgressReports;
   readonly #settlements: Settlements;
-  /** The jobs that have ended and whose settlements are on their way, by receipt. */
-  readonly #unsettled = new Map<string, Job>();
   /** Jobs whose function has not returned yet. The others only wait for their settlement. */
   #active = 0;
   /** Whether any job had a key. In an ordered group, the next job with that key waits for its settlement. */
@@ -60,13 +58,9 @@ export class Worker {
       others: () => this.#others(),
       isAhead: () => !this.#hasKeys && this.#leases.size > concurrency,
       onSent: (settlements) => {
-        for (const { receipt } of settlements) {
-          this.#leases.delete(receipt);
-          this.#unsettled.delete(receipt);
-        }
+        for (const { receipt } of settlements) this.#leases.delete(receipt);
         this.#changed();
       },
-      onDiskFull: (error, settlements) => this.#reportRefusal(error, settlements),
       onError: (error) => this.#fail(error),
     });
   }
@@ -137,7 +131,6 @@ export class Worker {
     if (job.signal.aborted && !isCancelled(job) && settlement.outcome === 'OUTCOME_DONE') {
       this.#lateSuccesses.add(job, settlement);
     }
-    this.#unsettled.set(receipt, job);
     this.#settlements.add(sealer ? await sealer.settlement(settlement) : settlement);
     this.#changed();
   }
@@ -150,15 +143,6 @@ export class Worker {
     );
     abort.abort(error);
     void this.#report(() => this.#handlers.onLeaseLost(error, job));
-  }
-
-  #reportRefusal(error: Error, settlements: readonly Settlement[]): void {
-    const { onError } = this.#handlers;
-    if (onError === undefined) console.warn(`Jobs of ${this.#group} cannot be settled yet. ${error.message}`);
-    for (const { receipt } of settlements) {
-      const job = this.#unsettled.get(receipt);
-      if (job !== undefined) void this.#report(() => onError?.(error, job));
-    }
   }
 
   /** Calls a listener of the application. If that fails, `work` ends with its error. */
