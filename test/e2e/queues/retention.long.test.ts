@@ -20,7 +20,9 @@ test('a node that has missed the definition of a group does not erase its jobs',
   await Promise.all([nodes[0].end('SIGTERM'), nodes[1].end('SIGTERM')]);
 
   const rules = JSON.stringify([{ topics: '*', keep: 'newest-per-key', maxAgeSeconds: 1 }]);
-  const alone = await family.start(3, { GRAPEVINE_NODE__RETENTION: rules });
+  // Without other members, a node follows its own clock only after this time.
+  const ownClock = { GRAPEVINE_NODE__GOSSIP__FORGET_AFTER_MS: '10000' };
+  const alone = await family.start(3, { GRAPEVINE_NODE__RETENTION: rules, ...ownClock });
   const hasErased = async () => (await bodiesIn(alone, 'news')).length === 1;
   const isWaiting = async () => (await family.lastLogLines(3, 100)).some((line) => line.includes('retention failed'));
   await until('retention has run', async () => (await hasErased()) || (await isWaiting()));
