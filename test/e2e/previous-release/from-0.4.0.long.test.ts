@@ -36,11 +36,14 @@ let load: ReturnType<typeof startLoad>;
 before(async () => {
   upgrade = await startReleased(resources, released, settings);
   application = startApplication(upgrade.connectOld());
+});
+
+// No load runs while a test waits for pruning: each of its erasures would restart the period of a block.
+test('the old nodes have gaps', async () => {
+  await untilNextEventIsPruned();
   load = startLoad(upgrade.connectOld());
   resources.defer(load.stop);
 });
-
-test('the old nodes have gaps', () => untilNextEventIsPruned());
 
 for (const [index, [name, processes]] of steps.entries()) {
   test(name, async (t) => {
@@ -49,12 +52,14 @@ for (const [index, [name, processes]] of steps.entries()) {
   });
 }
 
-test('the new nodes go on pruning', () => untilNextEventIsPruned());
+test('the new nodes go on pruning', async () => {
+  await load.stop();
+  await untilNextEventIsPruned();
+});
 
 test('every node has all kept messages with their proofs and no erased one, and no process logged an error', async () => {
   const { cluster } = upgrade;
   const { kept, erased, errors } = load;
-  await load.stop();
   assert.deepEqual(errors, []);
   await application.assertComplete(cluster);
   for (const node of cluster.nodes) {
