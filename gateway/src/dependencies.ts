@@ -5,9 +5,9 @@ import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
-import type { OpenCredentials } from './auth/open-credentials.ts';
 import type { NotifyWorkers } from './cache/replication.ts';
-import type { OpenPointStore } from './limits/point-store.ts';
+import type { OpenCredentials } from './identify/open-credentials.ts';
+import type { OpenPointStore } from './limit/point-store.ts';
 
 export interface GatewayDependencies {
   readonly config: GatewayConfig;

@@ -2,29 +2,27 @@ import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { watchCertificateExpiry } from '@grapevine/shared/http/certificate-expiry.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
-import { exposeCache, exposeCredentials, exposeLimits, exposeLoad, exposeUpstreams } from './admin/gateway-metrics.ts';
-import type { ClusterName } from './admin/readiness.ts';
-import { exposeRevocations } from './admin/revocation-metrics.ts';
 import type { GatewayDependencies } from './dependencies.ts';
-import type { EdgeApp } from './edge/edge-app.ts';
-import { createEdgeServer, setRequestTimeouts } from './edge/edge-server.ts';
-import { Http2Connections } from './edge/http2/http2-connections.ts';
-import { handleProtocolErrors } from './edge/protocol-errors.ts';
-import { GatewayCertificates } from './edge/tls/gateway-certificates.ts';
-import { handleUpgrades } from './edge/upgrades.ts';
-import { limitConnections } from './limits/connection-limit.ts';
+import { limitConnections } from './limit/connection-limit.ts';
+import type { EdgeApp } from './listen/edge-app.ts';
+import { createEdgeServer, setRequestTimeouts } from './listen/edge-server.ts';
+import { Http2Connections } from './listen/http2/http2-connections.ts';
+import { handleProtocolErrors } from './listen/protocol-errors.ts';
+import { problemSender } from './listen/steps/send-problem.ts';
+import { GatewayCertificates } from './listen/tls/gateway-certificates.ts';
+import { handleUpgrades } from './listen/upgrades.ts';
+import {
+  exposeCache,
+  exposeCredentials,
+  exposeLimits,
+  exposeLoad,
+  exposeUpstreams,
+} from './observe/gateway-metrics.ts';
+import { exposeRevocations } from './observe/revocation-metrics.ts';
 import { openGeneration } from './open-generation.ts';
-import type { GenerationParts } from './reload/generation.ts';
+import type { GenerationParts, PreparedChange } from './reload/generation.ts';
+import type { ClusterName } from './request/cell.ts';
 import { createSharedParts } from './shared-parts.ts';
-import { problemSender } from './steps/send-problem.ts';
-
-/** A configuration that is ready to use. Call exactly one of the two methods, once. */
-export interface PreparedChange {
-  /** Uses the new configuration for every request that starts from now on. */
-  commit(): void;
-  /** Releases its resources. */
-  abort(): void;
-}
 
 export interface Gateway extends Stoppable {
   readonly port: number;

@@ -14,17 +14,17 @@ import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
 import type { Logger } from 'pino';
 import { Registry } from 'prom-client';
 import { startAdmin } from './admin/admin.ts';
-import { exposeCounting } from './admin/gateway-metrics.ts';
-import { openCredentials } from './auth/open-credentials.ts';
 import type { NotifyWorkers } from './cache/replication.ts';
 import type { GatewayDependencies } from './dependencies.ts';
-import { memoryPoints, type PointSource } from './limits/point-store.ts';
+import { openCredentials } from './identify/open-credentials.ts';
+import { memoryPoints, type PointSource } from './limit/point-store.ts';
+import { exposeCounting } from './observe/gateway-metrics.ts';
 import { ConfigReload } from './reload/config-reload.ts';
 import { watchConfig } from './reload/watch-config.ts';
 import { gatewayPortFlag, startGateway } from './server.ts';
+import { startSingleProcess } from './single-process.ts';
 import { Workers } from './workers/primary.ts';
 import { pointsOfPrimary } from './workers/shared-points.ts';
-import { startSingleProcess } from './workers/single-process.ts';
 import { Primary } from './workers/worker.ts';
 
 const serviceName = 'gateway';
@@ -161,7 +161,7 @@ async function startPrimary(
 async function openPoints({ rateLimit }: GatewayConfig, logger: Logger): Promise<PointSource> {
   if (rateLimit.redis === undefined) return memoryPoints;
   // Loaded on demand: its library takes 100 ms.
-  const { RedisPoints } = await import('./limits/redis-points.ts');
+  const { RedisPoints } = await import('./limit/redis-points.ts');
   return await RedisPoints.open(rateLimit.redis, logger);
 }
 

@@ -1,25 +1,25 @@
 import { LimitedPrincipals } from '@grapevine/shared/shares/limited-principals.ts';
-import { exposeFailedParts } from './admin/composition-metrics.ts';
-import { GatewayMetrics } from './admin/gateway-metrics.ts';
-import type { ApiKeyVerifier } from './auth/api-keys.ts';
-import { ClusterRevocations } from './auth/cluster-revocations.ts';
-import type { OpenCredentials } from './auth/open-credentials.ts';
-import type { StreamWatch } from './auth/stream-watch.ts';
-import type { TokenVerifier } from './auth/token-verifier.ts';
 import type { ResponseCache } from './cache/response-cache.ts';
-import { CellKeys } from './cells/cell-keys.ts';
+import { RefCountedMap } from './collections/ref-counted.ts';
 import type { GatewayDependencies } from './dependencies.ts';
-import type { GatewayCertificates } from './edge/tls/gateway-certificates.ts';
-import type { ApiKeyRates } from './limits/api-key-rates.ts';
-import type { LoadLimits } from './limits/load-limits.ts';
-import type { KeyedRateLimiter } from './limits/rate-limiter.ts';
-import { RefCountedMap } from './reload/ref-counted.ts';
-import type { Step } from './request-context.ts';
-import type { SignIn } from './sign-in/open-sign-in.ts';
-import { Drain } from './steps/drain.ts';
-import { Pipelining } from './steps/pipelining.ts';
-import { Discovery } from './upstreams/discovery.ts';
-import { UpstreamFleet } from './upstreams/upstream-fleet.ts';
+import type { ApiKeyVerifier } from './identify/api-keys.ts';
+import { CellKeys } from './identify/cell-keys.ts';
+import type { OpenCredentials } from './identify/open-credentials.ts';
+import { ClusterRevocations } from './identify/revocations/cluster-revocations.ts';
+import type { SignIn } from './identify/sign-in/open-sign-in.ts';
+import type { StreamWatch } from './identify/stream-watch.ts';
+import type { TokenVerifier } from './identify/tokens/token-verifier.ts';
+import type { ApiKeyRates } from './limit/api-key-rates.ts';
+import type { LoadLimits } from './limit/load-limits.ts';
+import type { KeyedRateLimiter } from './limit/rate-limiter.ts';
+import { Drain } from './listen/steps/drain.ts';
+import { Pipelining } from './listen/steps/pipelining.ts';
+import type { GatewayCertificates } from './listen/tls/gateway-certificates.ts';
+import { exposeFailedParts } from './observe/composition-metrics.ts';
+import { GatewayMetrics } from './observe/gateway-metrics.ts';
+import type { Step } from './request/request-context.ts';
+import { Discovery } from './upstreams/choice/discovery.ts';
+import { UpstreamFleet } from './upstreams/choice/upstream-fleet.ts';
 
 /** Parts that all generations share. */
 export interface SharedParts {

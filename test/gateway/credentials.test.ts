@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, beforeEach, describe, test } from 'node:test';
-import { type OpenCredentials, openCredentials } from '@grapevine/gateway/auth/open-credentials.ts';
+import { type OpenCredentials, openCredentials } from '@grapevine/gateway/identify/open-credentials.ts';
 import { hmacKey, type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { problemSchema } from '@grapevine/shared/contracts/problem.ts';

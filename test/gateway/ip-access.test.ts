@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { clientAddress } from '@grapevine/gateway/limits/client-address.ts';
+import { clientAddress } from '@grapevine/gateway/limit/client-address.ts';
 import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { problemSchema } from '@grapevine/shared/contracts/problem.ts';

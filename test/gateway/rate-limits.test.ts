@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { memoryPoints } from '@grapevine/gateway/limits/point-store.ts';
+import { memoryPoints } from '@grapevine/gateway/limit/point-store.ts';
 import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { slowPoints } from '@grapevine/gateway/testing/slow-points.ts';
 import { until } from '../fixtures/until.ts';

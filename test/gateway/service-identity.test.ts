@@ -1,7 +1,7 @@
 /** The identity that the operator's own services get, and its check by `grapevine/server`. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { publicIdentityKeys, ServiceIdentitySigner } from '@grapevine/gateway/auth/service-identity.ts';
+import { publicIdentityKeys, ServiceIdentitySigner } from '@grapevine/gateway/identify/service-identity.ts';
 import { type RecordingUpstream, startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
 import { edgeKeys, type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { allUpstreams } from '@grapevine/shared/config/all-upstreams.ts';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http2';
 import { after, before, describe, test } from 'node:test';
-import { openSignIn } from '@grapevine/gateway/sign-in/open-sign-in.ts';
+import { openSignIn } from '@grapevine/gateway/identify/sign-in/open-sign-in.ts';
 import { echoWebSocket } from '@grapevine/gateway/testing/echo-websockets.ts';
 import { Http2Client } from '@grapevine/gateway/testing/http2-client.ts';
 import { sendRaw } from '@grapevine/gateway/testing/raw-connection.ts';

@@ -36,6 +36,24 @@ const node: Layers = [
   ['.'],
 ];
 
+const gateway: Layers = [
+  ['collections', 'http', 'routes'],
+  ['request'],
+  ['limit', 'rpc'],
+  ['listen'],
+  ['identify'],
+  ['upstreams/engines'],
+  ['upstreams/health'],
+  ['upstreams/choice'],
+  ['upstreams/forwarding'],
+  ['cache', 'compose'],
+  ['observe'],
+  ['reload'],
+  ['admin'],
+  ['workers'],
+  ['.'],
+];
+
 /**
  * Each subfolder of a folder in `divided` has a layer of its own. The name of such a folder, like `.` for the root,
  * stands for the files directly in it.
@@ -43,6 +61,7 @@ const node: Layers = [
 const trees = [
   { root: 'shared/src/', layers: shared, divided: [] as string[] },
   { root: 'cluster-node/src/', layers: node, divided: ['queues', 'replication', 'storage'] },
+  { root: 'gateway/src/', layers: gateway, divided: ['upstreams'] },
 ];
 
 interface Folder {
@@ -52,7 +71,7 @@ interface Folder {
   readonly layer: number;
 }
 
-/** The folders of `shared/src` and of `cluster-node/src` form layers, and only the BFFs import `shared/src/bff`. */
+/** The folders of shared code, the node and the gateway form layers, and only the BFFs import `shared/src/bff`. */
 export function checkFolderLayers(tree: SourceTree): string[] {
   const problems: string[] = [];
   for (const { path, imports } of tree.values()) {

@@ -8,15 +8,15 @@ import { serveHealth } from '@grapevine/shared/service/health.ts';
 import { Registry } from 'prom-client';
 import { type Purge, parsePurge } from '../cache/purge.ts';
 import type { CacheStatus } from '../cache/response-cache.ts';
-import type { LoadStatus } from '../limits/load-limits.ts';
-import type { CountedIn } from '../limits/point-store.ts';
-import type { RateStatus } from '../limits/rate-limiter.ts';
+import type { LoadStatus } from '../limit/load-limits.ts';
+import type { CountedIn } from '../limit/point-store.ts';
+import type { RateStatus } from '../limit/rate-limiter.ts';
+import type { Readiness } from '../observe/readiness.ts';
 import type { ConfigReload } from '../reload/config-reload.ts';
 import { pathOf } from '../routes/request-target.ts';
 import { RouteTable } from '../routes/route-table.ts';
-import type { UpstreamStatus } from '../upstreams/upstream-pool.ts';
+import type { UpstreamStatus } from '../upstreams/choice/upstream-pool.ts';
 import { isAdminHost } from './admin-host.ts';
-import type { Readiness } from './readiness.ts';
 
 /** What the admin listener reads: status of one process, or of all workers together. */
 export interface AdminSources {

@@ -1,18 +1,3 @@
-/** What the cache did for a request, for logs and metrics. */
-export type CacheVerdict =
-  /** Served from the cache, fresh. */
-  | 'hit'
-  /** Served from the cache, stale. */
-  | 'stale'
-  /** The upstream confirmed that the cached response is still valid. */
-  | 'revalidated'
-  /** Shared the response to another request that was in progress. */
-  | 'collapsed'
-  /** Fetched from the upstream. */
-  | 'miss'
-  /** The cache was not used. */
-  | 'bypass';
-
 /** Why a request was forwarded to the upstream (RFC 9211 section 2.2). */
 export type ForwardReason = 'bypass' | 'method' | 'uri-miss' | 'vary-miss' | 'stale' | 'request';
 

@@ -1,8 +1,8 @@
-import type { Exchange } from '../upstreams/exchange.ts';
-import type { Forwarding } from '../upstreams/forwarder.ts';
-import type { UpstreamResponse } from '../upstreams/upstream-response.ts';
+import type { CacheVerdict } from '../request/cache-verdict.ts';
+import type { Exchange } from '../upstreams/engines/exchange.ts';
+import type { UpstreamResponse } from '../upstreams/engines/upstream-response.ts';
+import type { Forwarding } from '../upstreams/forwarding/forwarder.ts';
 import type { CacheDirectives } from './cache-control.ts';
-import type { CacheVerdict } from './cache-status.ts';
 import type { CacheQuery } from './response-store.ts';
 import type { StoredResponse } from './stored-response.ts';
 

@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import type { ResponseReader, ResponseStream } from '../upstreams/upstream-response.ts';
+import type { ResponseReader, ResponseStream } from '../upstreams/engines/upstream-response.ts';
 
 /**
  * Copies a response body on its way to a client, up to a maximum size. If the client disconnects, the transfer can

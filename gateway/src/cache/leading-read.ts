@@ -1,8 +1,8 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import { isEventStream } from '../upstreams/attempt.ts';
-import { ClientDisconnected } from '../upstreams/failures.ts';
-import { isWebSocket, type UpstreamResponse } from '../upstreams/upstream-response.ts';
+import { isEventStream } from '../upstreams/engines/attempt.ts';
+import { ClientDisconnected } from '../upstreams/engines/failures.ts';
+import { isWebSocket, type UpstreamResponse } from '../upstreams/engines/upstream-response.ts';
 import { type ForwardReason, forwardedStatus } from './cache-status.ts';
 import type { CacheableRead, ReadResult } from './cacheable-read.ts';
 import { conditionsFor, confirms, updatedHeaders } from './conditions.ts';

@@ -1,8 +1,9 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { UpstreamResponse } from '../upstreams/upstream-response.ts';
+import type { CacheVerdict } from '../request/cache-verdict.ts';
+import type { UpstreamResponse } from '../upstreams/engines/upstream-response.ts';
 import type { CacheDirectives } from './cache-control.ts';
-import { type CacheVerdict, forwardedStatus, hitStatus } from './cache-status.ts';
+import { forwardedStatus, hitStatus } from './cache-status.ts';
 import type { CacheableRead, ReadResult, WaitingClient } from './cacheable-read.ts';
 import { CopiedStream } from './copied-stream.ts';
 import { Flight, Flights } from './flight.ts';

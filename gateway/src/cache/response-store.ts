@@ -1,4 +1,4 @@
-import { LinkedList } from '../edge/linked-list.ts';
+import { LinkedList } from '../collections/linked-list.ts';
 import type { ResponseKey, StoredResponse } from './stored-response.ts';
 import { type HeaderReader, selects } from './vary.ts';
 

@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { ListEntry } from '../edge/linked-list.ts';
+import { ListEntry } from '../collections/linked-list.ts';
 import type { Selection } from './vary.ts';
 
 /** Which callers may get a stored response. */

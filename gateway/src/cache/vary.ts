@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
-import type { Caller } from '../auth/caller.ts';
-import type { EdgeRequest } from '../request-context.ts';
+import type { Caller } from '../request/caller.ts';
+import type { EdgeRequest } from '../request/request-context.ts';
 
 /** Names and values of the request headers that selected a response (RFC 9111 section 4.1). */
 export type Selection = readonly (readonly [name: string, value: string])[];

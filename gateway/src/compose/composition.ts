@@ -1,9 +1,9 @@
 import type { PartConfig } from '@grapevine/shared/config/compose-schema.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { EdgeApp } from '../edge/edge-app.ts';
-import type { EdgeRequest } from '../request-context.ts';
+import type { EdgeApp } from '../listen/edge-app.ts';
+import type { EdgeRequest } from '../request/request-context.ts';
 import type { Route } from '../routes/route.ts';
-import { ClientDisconnected } from '../upstreams/failures.ts';
+import { ClientDisconnected } from '../upstreams/engines/failures.ts';
 import { partJson } from './part-json.ts';
 import { PartRequest } from './part-request.ts';
 import { PartResponse } from './part-response.ts';

@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
-import { type EdgeRequest, RequestContext } from '../request-context.ts';
+import { type EdgeRequest, RequestContext } from '../request/request-context.ts';
 
 /** Headers about the client's body, protocol, or copy of the composed response. They do not apply to a part. */
 const notInherited = /^(?:content-|if-|grpc-|connect-|sec-websocket-)|^(?:range|expect|transfer-encoding|upgrade)$/;

@@ -1,9 +1,9 @@
 import { EventEmitter } from 'node:events';
 import type { IncomingHttpHeaders } from 'node:http';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { EdgeResponse } from '../request-context.ts';
-import { combinedHeaders } from '../upstreams/combined-headers.ts';
-import { headersByName } from '../upstreams/headers-by-name.ts';
+import { combinedHeaders } from '../http/combined-headers.ts';
+import { headersByName } from '../http/headers-by-name.ts';
+import type { EdgeResponse } from '../request/request-context.ts';
 
 /** A part's response. The body is empty unless it is declared as JSON. */
 export interface ReceivedPart {

@@ -1,12 +1,12 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
-import type { FollowedClusters } from '../auth/cluster-revocations.ts';
-import type { OpenCredentials } from '../auth/open-credentials.ts';
 import type { ResponseCache } from '../cache/response-cache.ts';
-import type { EdgeApp } from '../edge/edge-app.ts';
-import type { LoadLimits } from '../limits/load-limits.ts';
-import type { RateStatus } from '../limits/rate-limiter.ts';
+import type { OpenCredentials } from '../identify/open-credentials.ts';
+import type { FollowedClusters } from '../identify/revocations/cluster-revocations.ts';
+import type { LoadLimits } from '../limit/load-limits.ts';
+import type { RateStatus } from '../limit/rate-limiter.ts';
+import type { EdgeApp } from '../listen/edge-app.ts';
 import type { RouteTable } from '../routes/route-table.ts';
-import type { UpstreamPool } from '../upstreams/upstream-pool.ts';
+import type { UpstreamPool } from '../upstreams/choice/upstream-pool.ts';
 
 /** Everything that the gateway builds from one configuration. */
 export interface GenerationParts {
@@ -58,4 +58,12 @@ export class Generation {
   #disposeWhenUnused(): void {
     if (this.#retired && this.#openRequests === 0) this.#resources[Symbol.dispose]();
   }
+}
+
+/** A configuration that is ready to use. Call exactly one of the two methods, once. */
+export interface PreparedChange {
+  /** Uses the new configuration for every request that starts from now on. */
+  commit(): void;
+  /** Releases its resources. */
+  abort(): void;
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import { type GatewayRouteConfig, routeList } from '@grapevine/shared/config/route-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { EdgeRequest } from '../request-context.ts';
+import type { EdgeRequest } from '../request/request-context.ts';
 import { RouteTable } from './route-table.ts';
 
 const { upstreams } = loadConfig({ environment: {} }).gateway;

@@ -1,12 +1,19 @@
+import type { IncomingHttpHeaders } from 'node:http';
 import { allRoutes } from '@grapevine/shared/config/all-routes.ts';
 import { upstreamNames } from '@grapevine/shared/config/all-upstreams.ts';
 import { builtInRoutes } from '@grapevine/shared/config/built-in-routes.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { LRUCache } from 'lru-cache';
-import type { EdgeRequest } from '../request-context.ts';
 import { ambiguousPath, checkTarget, pathOf, pathSegments } from './request-target.ts';
 import { Route } from './route.ts';
 import { foldPath, splitAtSlashes } from './spellings.ts';
+
+/** The parts of a request that choose its route. */
+interface RoutedRequest {
+  readonly method: string;
+  readonly url: string;
+  readonly headers: IncomingHttpHeaders;
+}
 
 /**
  * The route of a request, or the routes that match everything but its method. `guards` are the protected routes for
@@ -59,7 +66,7 @@ export class RouteTable {
    * Returns the first route that matches the path, host, headers and method of a request. Throws `BAD_REQUEST` for an
    * ambiguous target.
    */
-  find({ url, headers, method }: EdgeRequest): Match {
+  find({ url, headers, method }: RoutedRequest): Match {
     const { routes, slashRoutes, guards } = this.#pathOf(url);
     const otherMethods: Route[] = [];
     for (const route of routes) {
@@ -78,7 +85,7 @@ export class RouteTable {
   }
 
   /** Returns the methods of all routes that match everything but the request's method. */
-  methodsFor({ url, headers }: EdgeRequest): ReadonlySet<string> {
+  methodsFor({ url, headers }: RoutedRequest): ReadonlySet<string> {
     const routes = this.#pathOf(url).routes.filter((route) => route.matchesHostAndHeaders(headers.host, headers));
     return new Set(routes.flatMap((route) => [...route.methods]));
   }

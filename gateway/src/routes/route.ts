@@ -1,6 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { GatewayRouteConfig } from '@grapevine/shared/config/route-schema.ts';
-import type { Engine } from '../upstreams/upstream.ts';
 import { hostNameOf, isSameHost } from './host-name.ts';
 import { foldPath } from './spellings.ts';
 
@@ -29,7 +28,7 @@ interface RoutePlace {
 export class Route {
   readonly config: GatewayRouteConfig;
   readonly name: string;
-  readonly engine: Engine;
+  readonly engine: GatewayRouteConfig['engine'];
   readonly upstream: string | undefined;
   readonly isPublic: boolean;
   readonly isExtra: boolean;

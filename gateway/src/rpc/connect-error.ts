@@ -1,5 +1,5 @@
 import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { RequestContext } from '../request-context.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import { encodeDetail, errorDetail, rpcStatusOf } from './grpc-error.ts';
 
 /** Names of the statuses that the gateway uses. */

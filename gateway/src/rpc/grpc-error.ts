@@ -1,6 +1,6 @@
 import { catalogue } from '@grapevine/shared/errors/catalogue.ts';
 import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { RequestContext } from '../request-context.ts';
+import type { RequestContext } from '../request/request-context.ts';
 
 /**
  * Status codes of gRPC by the HTTP status of an error. A path without a route is a method that does not exist. A

@@ -1,5 +1,5 @@
 import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { RequestContext } from '../request-context.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import { connectError } from './connect-error.ts';
 import { grpcTrailers } from './grpc-error.ts';
 

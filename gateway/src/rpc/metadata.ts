@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import type { EdgeRequest } from '../request-context.ts';
-import { headersByName } from '../upstreams/headers-by-name.ts';
+import { headersByName } from '../http/headers-by-name.ts';
+import type { EdgeRequest } from '../request/request-context.ts';
 
 /**
  * Returns the headers of a call with a list for repeated metadata, which Node has joined. Binary values are also split

@@ -1,9 +1,9 @@
 import type { MetricObjectWithValues, MetricValue } from 'prom-client';
-import type { ClusterName } from '../admin/readiness.ts';
 import type { CacheStatus } from '../cache/response-cache.ts';
-import type { LoadStatus } from '../limits/load-limits.ts';
-import type { RateStatus } from '../limits/rate-limiter.ts';
-import type { UpstreamStatus } from '../upstreams/upstream-pool.ts';
+import type { LoadStatus } from '../limit/load-limits.ts';
+import type { RateStatus } from '../limit/rate-limiter.ts';
+import type { ClusterName } from '../request/cell.ts';
+import type { UpstreamStatus } from '../upstreams/choice/upstream-pool.ts';
 
 export type MetricsAsJson = MetricObjectWithValues<MetricValue<string>>[];
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { openMemoryPoints } from '../limits/point-store.ts';
+import { openMemoryPoints } from '../limit/point-store.ts';
 import { PointBroker, type PointsQuestion } from './shared-points.ts';
 
 const wish: PointsQuestion = {

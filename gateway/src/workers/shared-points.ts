@@ -1,6 +1,6 @@
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
-import type { OpenPointStore, PointStore, PointsTaken } from '../limits/point-store.ts';
+import type { OpenPointStore, PointStore, PointsTaken } from '../limit/point-store.ts';
 import type { Dialogue } from './dialogue.ts';
 
 /** A worker's request for points. */

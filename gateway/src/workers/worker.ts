@@ -4,7 +4,7 @@ import type { Config } from '@grapevine/shared/config/schema.ts';
 import { z } from 'zod';
 import { type Purge, purgeSchema } from '../cache/purge.ts';
 import type { CacheMessage } from '../cache/replication.ts';
-import type { PreparedChange } from '../server.ts';
+import type { PreparedChange } from '../reload/generation.ts';
 import { Dialogue } from './dialogue.ts';
 import type { MetricsAsJson, WorkerReport } from './report.ts';
 

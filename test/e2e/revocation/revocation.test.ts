@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { connect } from '@grapevine/client/connect.ts';
-import { FollowedRevocations } from '@grapevine/gateway/auth/followed-revocations.ts';
+import { FollowedRevocations } from '@grapevine/gateway/identify/revocations/followed-revocations.ts';
 import { connector } from '@grapevine/shared/http-client/connector.ts';
 import { HttpClient } from '@grapevine/shared/http-client/http-client.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';

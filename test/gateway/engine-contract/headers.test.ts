@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { connect } from 'node:http2';
 import { after, before, describe, test } from 'node:test';
+import { headersByName } from '@grapevine/gateway/http/headers-by-name.ts';
 import { ask } from '@grapevine/gateway/testing/ask.ts';
 import { allEngines, startEngineGateway } from '@grapevine/gateway/testing/engine-gateway.ts';
 import { engines, type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
-import { headersByName } from '@grapevine/gateway/upstreams/headers-by-name.ts';
 import { until } from '../../fixtures/until.ts';
 
 const date = 'Sun, 06 Nov 2044 08:49:37 GMT';

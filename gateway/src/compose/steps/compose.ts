@@ -1,0 +1,48 @@
+import { coversPath } from '@grapevine/shared/config/route-problems.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Step } from '../../request/request-context.ts';
+import { pathOf } from '../../routes/request-target.ts';
+import type { RouteTable } from '../../routes/route-table.ts';
+import { ClientDisconnected } from '../../upstreams/engines/failures.ts';
+import { deliverResponse } from '../../upstreams/forwarding/deliver-response.ts';
+import { Composition, type CompositionPorts } from '../composition.ts';
+import { PartRequest } from '../part-request.ts';
+
+/**
+ * Responds on composed routes. `deadlineMs` applies to those without their own. Returns undefined if there are none.
+ */
+export function compose({ routes }: RouteTable, deadlineMs: number, ports: CompositionPorts): Step | undefined {
+  if (routes.every(({ config }) => config.compose === undefined)) return undefined;
+  return async (request, response, next) => {
+    const { route } = request.context;
+    if (route?.config.compose === undefined) return next();
+    try {
+      const composition = new Composition(request, route, ports);
+      const json = Buffer.from(await composition.run(route.config.compose, route.config.deadlineMs ?? deadlineMs));
+      if (request.context.finished) return;
+      const headers = {
+        'content-type': 'application/json',
+        'content-length': String(json.length),
+        // Parts differ in who may read them and for how long. Each is cached by its own route.
+        'cache-control': 'no-store',
+      };
+      const body = request.method === 'HEAD' ? Buffer.alloc(0) : json;
+      deliverResponse({ status: 200, headers, body }, request, response);
+    } catch (error) {
+      if (!(error instanceof ClientDisconnected)) throw error;
+    }
+  };
+}
+
+/**
+ * Rejects a part whose route matches only because of the value of a parameter, or has no upstream. Parts therefore
+ * never have parts.
+ */
+export function confinePart(): Step {
+  return (request, _response, next) => {
+    if (!(request instanceof PartRequest)) throw new Error('the request is no part');
+    const { route } = request.context;
+    if (route?.upstream !== undefined && coversPath(route.config.path, pathOf(request.template))) return next();
+    throw new GrapevineError('BAD_REQUEST', 'The parameters lead to another route than that of this part.');
+  };
+}

@@ -1,0 +1,68 @@
+import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Claims } from '../request/caller.ts';
+import { claimAt } from './claims.ts';
+
+/** Characters of an unknown value that an error repeats. */
+const shownLength = 64;
+
+/** Says to which cell a credential belongs. It is valid only there, and that cell's revocations apply to it. */
+export class CellAssignment {
+  /** Equal for configurations that assign credentials alike. */
+  readonly id: string;
+  readonly #claim: string;
+  readonly #byValue = new Map<string, string>();
+  readonly #byIssuer = new Map<string | undefined, string>();
+  readonly #default: string | undefined;
+
+  /** Returns undefined for a gateway without cells. */
+  static of(config: Pick<GatewayConfig, 'cells' | 'cellClaim'>): CellAssignment | undefined {
+    return Object.keys(config.cells).length === 0 ? undefined : new CellAssignment(config);
+  }
+
+  private constructor({ cells, cellClaim }: Pick<GatewayConfig, 'cells' | 'cellClaim'>) {
+    this.#claim = cellClaim;
+    for (const [name, { claimValues, issuers }] of Object.entries(cells)) {
+      for (const value of [name, ...claimValues]) this.#byValue.set(value, name);
+      for (const issuer of issuers) this.#byIssuer.set(issuer, name);
+    }
+    this.#default = Object.keys(cells).find((name) => cells[name]?.default);
+    this.id = JSON.stringify([cellClaim, [...this.#byValue], [...this.#byIssuer], this.#default]);
+  }
+
+  /** Whether the cell exists, and `tenant` still stands for it. */
+  has(cell: string, tenant = cell): boolean {
+    return this.#byValue.get(tenant) === cell;
+  }
+
+  /** Returns the value by which `ofClaims` has found a cell; undefined if the issuer or the default decided. */
+  tenantOf(claims: Claims, issuer: string | undefined): string | undefined {
+    const value = this.#byIssuer.has(issuer) ? undefined : claimAt(claims, this.#claim);
+    return value === undefined ? undefined : String(value).normalize('NFC');
+  }
+
+  /** Returns the cell of verified claims. `issuer` is undefined for the main one. Throws `UNKNOWN_CELL`. */
+  ofClaims(claims: Claims, issuer: string | undefined): string {
+    return (
+      this.#byIssuer.get(issuer) ?? this.#cellFor(claimAt(claims, this.#claim), `The token's claim ${this.#claim}`)
+    );
+  }
+
+  /** Returns the cell of an API key whose entry has this `cell`. Throws `UNKNOWN_CELL`. */
+  ofApiKey(cell: string | undefined): string {
+    return this.#cellFor(cell, "The API key's cell");
+  }
+
+  /** An unknown value never leads to the default cell: its tenant may have been moved or removed. */
+  #cellFor(value: unknown, source: string): string {
+    if (value === undefined) {
+      if (this.#default !== undefined) return this.#default;
+      throw new GrapevineError('UNKNOWN_CELL', `${source} is missing, and this gateway has no default cell.`);
+    }
+    const isSingle = typeof value === 'string' || typeof value === 'number';
+    const cell = isSingle ? this.#byValue.get(String(value).normalize('NFC')) : undefined;
+    if (cell !== undefined) return cell;
+    const found = JSON.stringify(value).slice(0, shownLength);
+    throw new GrapevineError('UNKNOWN_CELL', `${source} is ${found}, which stands for no cell of this gateway.`);
+  }
+}

@@ -1,0 +1,85 @@
+import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
+import { WatchedFiles } from '@grapevine/shared/files/watched-files.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import type { Logger } from 'pino';
+import { parseApiKeys } from './api-keys.ts';
+import type { ApiKeySet, Credentials } from './credentials.ts';
+import { noRevocations, parseRevocations } from './revocations/revocations.ts';
+import { openTokenKeys } from './tokens/open-token-keys.ts';
+
+/**
+ * For each configured source, by the name of its option: whether it is unusable, so that its previous content still
+ * applies.
+ */
+export type StaleSources = Readonly<Record<string, boolean>>;
+
+/** Credentials from files and URLs that are reloaded when they change. */
+export interface OpenCredentials extends Credentials, Stoppable {
+  /** Checks all sources now. */
+  reload(): Promise<void>;
+  /** Calls `listener` after every change of keys or revocations. */
+  onChange(listener: () => void): void;
+  staleSources(): StaleSources;
+}
+
+const noApiKeys: ApiKeySet = new Map();
+
+/** Throws `CONFIG_INVALID`, naming the file, when a file cannot be read or used. */
+export async function openCredentials(
+  auth: GatewayConfig['auth'],
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+): Promise<OpenCredentials> {
+  await using opened = new AsyncDisposableStack();
+  const { tokenKeys, issuerKeys, sources } = await openTokenKeys(auth, { clock, logger }, opened);
+  const keySources = Object.values(sources);
+  const issuerNames = Object.keys(auth.issuers);
+  const apiKeys = await openFile(
+    'API keys',
+    auth.apiKeysFile,
+    (text, path) => parseApiKeys(text, path, issuerNames),
+    logger,
+  );
+  opened.defer(async () => apiKeys?.stop());
+  const revocations = await openFile('revocation list', auth.revocationsFile, parseRevocations, logger);
+  opened.defer(async () => revocations?.stop());
+  const running = opened.move();
+  return {
+    name: 'credentials',
+    tokenKeys,
+    issuerKeys,
+    get apiKeys() {
+      return apiKeys?.value ?? noApiKeys;
+    },
+    get revocations() {
+      return revocations?.value ?? noRevocations;
+    },
+    reload: async () => {
+      await Promise.all([...keySources, apiKeys, revocations].map((source) => source?.reload()));
+    },
+    onChange: (listener) => {
+      for (const source of [...keySources, apiKeys, revocations]) source?.onChange(listener);
+    },
+    staleSources: () => ({
+      ...Object.fromEntries(Object.entries(sources).map(([option, { isStale }]) => [option, isStale])),
+      ...(apiKeys && { apiKeysFile: apiKeys.isRefused }),
+      ...(revocations && { revocationsFile: revocations.isRefused }),
+    }),
+    stop: () => running.disposeAsync(),
+  };
+}
+
+async function openFile<Value>(
+  what: string,
+  path: string | undefined,
+  parse: (text: string, path: string, before?: Value) => Value,
+  logger: Logger,
+): Promise<WatchedFiles<Value> | undefined> {
+  if (path === undefined) return undefined;
+  return WatchedFiles.open({
+    what,
+    paths: [path],
+    parse: ([text = ''], before) => parse(text, path, before),
+    logger,
+  });
+}

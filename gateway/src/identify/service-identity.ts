@@ -1,0 +1,78 @@
+import { createPrivateKey, createPublicKey, hash, hkdfSync, type KeyObject, sign } from 'node:crypto';
+import { serviceIdentity } from '@grapevine/shared/contracts/edge/service-identity.ts';
+import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { JWK } from 'jose';
+import type { Caller } from '../request/caller.ts';
+
+/**
+ * A signature costs more than all other steps of a request, so a caller's is reused. Two thirds of its lifetime are
+ * left.
+ */
+const reuseMs = (serviceIdentity.lifetimeSeconds * 1_000) / 3;
+
+/** What precedes the 32 bytes of an Ed25519 private key in PKCS #8 (RFC 8410 section 7). */
+const pkcs8Prefix = Buffer.from('302e020100300506032b657004220420', 'hex');
+
+interface KeyPair {
+  readonly privateKey: KeyObject;
+  readonly publicJwk: JWK;
+}
+
+/** Signs the identities of callers for one of the operator's own services; see `serviceIdentity`. */
+export class ServiceIdentitySigner {
+  readonly #edgeKeys: IdentityKeys;
+  readonly #upstream: string;
+  readonly #clock: Clock;
+  readonly #signed = new WeakMap<Caller, { readonly jwt: string; readonly madeMs: number; readonly key: Uint8Array }>();
+
+  constructor(edgeKeys: IdentityKeys, upstream: string, clock: Clock) {
+    this.#edgeKeys = edgeKeys;
+    this.#upstream = upstream;
+    this.#clock = clock;
+  }
+
+  sign(caller: Caller): string {
+    const nowMs = this.#clock.wallMs();
+    const key = this.#edgeKeys.signing;
+    const known = this.#signed.get(caller);
+    if (known?.key === key && nowMs >= known.madeMs && nowMs < known.madeMs + reuseMs) return known.jwt;
+    const jwt = this.#make(caller, keyPairOf(key), Math.floor(nowMs / 1_000));
+    this.#signed.set(caller, { jwt, madeMs: nowMs, key });
+    return jwt;
+  }
+
+  /** jose signs only asynchronously, and requests are forwarded without waiting. */
+  #make({ subject, scopes, ownScopes = [], cell }: Caller, { privateKey, publicJwk }: KeyPair, iat: number): string {
+    const header = { alg: serviceIdentity.algorithm, typ: serviceIdentity.type, kid: publicJwk.kid };
+    const scope = [...scopes, ...ownScopes].join(' ');
+    const claims = { sub: subject, scope, cell, aud: this.#upstream, iat, exp: iat + serviceIdentity.lifetimeSeconds };
+    const text = [header, claims].map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
+    return `${text}.${sign(null, Buffer.from(text), privateKey).toString('base64url')}`;
+  }
+}
+
+/**
+ * Returns the JWK set with which services verify identities. During a rotation, it has the next key before that signs.
+ */
+export function publicIdentityKeys({ verifying }: IdentityKeys): { readonly keys: readonly JWK[] } {
+  return { keys: verifying.map((key) => keyPairOf(key).publicJwk) };
+}
+
+const keyPairs = new WeakMap<Uint8Array, KeyPair>();
+
+/** The pair is derived from an edge key, so that all gateways have the same one and rotate it without another file. */
+function keyPairOf(edgeKey: Uint8Array): KeyPair {
+  const known = keyPairs.get(edgeKey);
+  if (known !== undefined) return known;
+  const seed = new Uint8Array(hkdfSync('sha256', edgeKey, '', 'grapevine service-identity', 32));
+  const privateKey = createPrivateKey({ key: Buffer.concat([pkcs8Prefix, seed]), format: 'der', type: 'pkcs8' });
+  const { x = '' } = createPublicKey(privateKey).export({ format: 'jwk' });
+  const kid = hash('sha256', x, 'base64url').slice(0, 16);
+  const pair = {
+    privateKey,
+    publicJwk: { kty: 'OKP', crv: 'Ed25519', x, kid, alg: serviceIdentity.algorithm, use: 'sig' },
+  };
+  keyPairs.set(edgeKey, pair);
+  return pair;
+}

@@ -1,0 +1,203 @@
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Session } from '../../request/credential.ts';
+import type { EdgeRequest } from '../../request/request-context.ts';
+import type { CellAssignment } from '../cell-assignment.ts';
+import { callerOf } from '../claims.ts';
+import { unmetClaim } from '../required-claims.ts';
+import type { ClusterRevocations } from '../revocations/cluster-revocations.ts';
+import type { SignIn } from './open-sign-in.ts';
+import { noPendingLogin } from './pending-logins.ts';
+import type { SessionGate } from './session-gate.ts';
+
+/** The largest callback that a provider can post as a form. Its parameters have to fit into a URL afterwards. */
+const maxFormBytes = 8_192;
+const callbackParameters = ['code', 'state', 'iss', 'error', 'error_description'];
+
+/** A redirect, JSON, or no content. */
+export type Reply = URL | object | undefined;
+
+export interface EndpointParts extends SignIn {
+  readonly gate: SessionGate;
+  readonly revocations: ClusterRevocations;
+  readonly cells: CellAssignment | undefined;
+  readonly clock: Clock;
+}
+
+type Handler = (parts: EndpointParts, request: EdgeRequest, query: URLSearchParams) => Promise<Reply>;
+
+export interface Endpoint {
+  /** By method. */
+  readonly handlers: Readonly<Record<string, Handler>>;
+  /** If so, it counts for `signIn.rate` instead of the limit for all requests. */
+  readonly callsProvider: boolean;
+}
+
+export const endpoints: ReadonlyMap<string, Endpoint> = new Map<string, Endpoint>([
+  ['/auth/login', { handlers: { GET: login }, callsProvider: true }],
+  ['/auth/callback', { handlers: { GET: callback, POST: repeatAsGet }, callsProvider: true }],
+  ['/auth/user', { handlers: { GET: user }, callsProvider: false }],
+  ['/auth/logout', { handlers: { POST: logout }, callsProvider: false }],
+  ['/auth/logout/provider', { handlers: { GET: logoutAtProvider }, callsProvider: true }],
+]);
+
+/** Maximum length of the URL in `returnTo`, which has to fit into a cookie. */
+const maxReturnLength = 2_000;
+/** Enough for an e-mail address or an invitation. The redirect has to fit into the buffers of proxies. */
+const maxParameterLength = 256;
+const prompts = ['login', 'select_account', 'consent', 'create', 'none'];
+/** What a provider responds to `prompt=none` if it would have to show a page (OpenID Connect Core section 3.1.2.6). */
+const needsPage = /^(login|interaction|consent|account_selection)_required$/;
+
+async function login(parts: EndpointParts, request: EdgeRequest, query: URLSearchParams): Promise<Reply> {
+  const returnTo = returnAddress(parts, query.get('returnTo') ?? '/');
+  const prompt = query.get('prompt') ?? undefined;
+  if (prompt !== undefined && !prompts.includes(prompt)) {
+    throw new GrapevineError('INVALID_ARGUMENT', `Expected one of ${prompts.join(', ')} as prompt.`);
+  }
+  const passed = [...query].filter(([name]) => parts.config.pageParameters.includes(name));
+  const [tooLong] = passed.find(([, value]) => value.length > maxParameterLength) ?? [];
+  if (tooLong !== undefined) {
+    throw new GrapevineError('INVALID_ARGUMENT', `Expected at most ${maxParameterLength} characters as ${tooLong}.`);
+  }
+  const { url, ...secrets } = await parts.provider.begin({ ...Object.fromEntries(passed), ...(prompt && { prompt }) });
+  await parts.logins.add(request, { ...secrets, returnTo, ...(prompt === 'none' && { isSilent: true }) });
+  return url;
+}
+
+/** Without this check, links to the gateway could lead users to any site (an open redirect). */
+function returnAddress({ config, gate }: EndpointParts, text: string): string {
+  const url = URL.parse(text, config.publicUrl);
+  // The origin of a `blob:` URL is that of the URL inside it.
+  if (url === null || !gate.trusts(`${url.protocol}//${url.host}`)) {
+    const message = `returnTo must be a page of ${config.publicUrl}, or of an origin that gateway.cors allows with credentials.`;
+    throw new GrapevineError('RETURN_ADDRESS_REFUSED', message);
+  }
+  if (url.href.length <= maxReturnLength) return url.href;
+  const message = `returnTo has ${url.href.length} characters, expected at most ${maxReturnLength}.`;
+  throw new GrapevineError('RETURN_ADDRESS_REFUSED', message);
+}
+
+/** Browsers send no `SameSite=Lax` cookie with a form of another site, but they do with the GET that follows. */
+async function repeatAsGet({ config }: EndpointParts, request: EdgeRequest): Promise<Reply> {
+  return new URL(`/auth/callback?${await postedCallback(request)}`, config.publicUrl);
+}
+
+async function callback(parts: EndpointParts, request: EdgeRequest, query: URLSearchParams): Promise<Reply> {
+  const { config, issuer, cells, logger } = parts;
+  const pending = await parts.logins.take(request, query.get('state') ?? '');
+  if (pending === undefined) {
+    // The Back button leads a user who is signed in to the provider, and from there to here.
+    if ((await sessionOf(parts, request)) === undefined) throw noPendingLogin();
+    return new URL(config.publicUrl);
+  }
+  if (pending.isSilent === true && needsPage.test(query.get('error') ?? '')) return new URL(pending.returnTo);
+  const { claims, idToken } = await parts.provider.complete(query, pending);
+  const unmet = unmetClaim(claims, config.require ?? issuer.claims.require);
+  if (unmet !== undefined) {
+    throw new GrapevineError(
+      'FORBIDDEN',
+      `This account cannot sign in: its claim ${unmet} is missing or has another value than required.`,
+    );
+  }
+  const caller = callerOf(claims, issuer, cells?.ofClaims(claims, issuer.name));
+  // Other tabs may have streams of the browser's previous session, and signing out must end these too.
+  const previous = await sessionOf(parts, request);
+  const isSameUser = previous?.identity.subject === caller.subject && previous.identity.cell === caller.cell;
+  const tenant = cells?.tenantOf(claims, issuer.name);
+  const cookie = await parts.sessions.begin(caller, tenant, isSameUser ? previous.tokenId : undefined);
+  if (previous !== undefined && !isSameUser) {
+    // Its cell may be down, which must not keep the users of another one out. The new cookie replaces it anyway.
+    await revoke(parts, previous).catch((error: unknown) =>
+      logger.warn({ err: error }, 'could not revoke the previous session of a browser'),
+    );
+  }
+  if (!(await parts.hints.keep(request, idToken, config.sessionSeconds))) {
+    logger.warn(
+      { subject: caller.subject },
+      'an ID token is too long for a cookie, so signing out cannot send it to the provider',
+    );
+  }
+  request.context.responseHeaders.push(...cookie);
+  return new URL(pending.returnTo);
+}
+
+async function user({ gate }: EndpointParts, request: EdgeRequest): Promise<Reply> {
+  const session = await gate.admit(request);
+  const { identity, expiresMs, tag } = session;
+  request.context.identity = identity;
+  request.context.credential = { session };
+  const { subject: id, claims, scopes, ownScopes } = identity;
+  return { id, claims, scopes: [...scopes, ...ownScopes], expiresAt: new Date(expiresMs).toISOString(), tag };
+}
+
+/** Removes the cookie even if the revocation fails: the user may be leaving a shared computer. */
+async function logout(parts: EndpointParts, request: EdgeRequest): Promise<Reply> {
+  parts.gate.requireTrustedPage(request);
+  request.context.responseHeaders.push(...parts.sessions.removal());
+  await parts.hints.shorten(request);
+  const session = await sessionOf(parts, request);
+  if (session === undefined) return undefined;
+  request.context.identity = session.identity;
+  request.context.credential = { session };
+  await revoke(parts, session);
+  return undefined;
+}
+
+async function logoutAtProvider(parts: EndpointParts, request: EdgeRequest): Promise<Reply> {
+  const { provider, config, hints } = parts;
+  const home = new URL(config.publicUrl);
+  // With the hint, providers do not ask the user. Any site can link here, so it is sent only after the page has signed
+  // out.
+  if ((await sessionOf(parts, request)) !== undefined) return (await provider.logoutUrl(home, undefined)) ?? home;
+  const url = await provider.logoutUrl(home, await hints.read(request));
+  hints.remove(request);
+  return url ?? home;
+}
+
+/** Returns the browser's session, unless it is known to have ended. */
+async function sessionOf({ sessions }: EndpointParts, { headers }: EdgeRequest): Promise<Session | undefined> {
+  let session: Session | undefined;
+  try {
+    session = await sessions.open(sessions.cookieIn(headers.cookie));
+    return sessions.check(session);
+  } catch (error) {
+    if (error instanceof GrapevineError && error.code === 'SIGNED_OUT') return undefined;
+    if (error instanceof GrapevineError && error.code === 'UNAVAILABLE') return session;
+    throw error;
+  }
+}
+
+async function revoke(
+  { revocations, config, clock }: EndpointParts,
+  { tokenId, identity, expiresMs }: Session,
+): Promise<void> {
+  // A later sign-in may have made a cookie with the same id.
+  const lastExpiryMs = Math.max(expiresMs, clock.wallMs() + config.sessionSeconds * 1_000);
+  await revocations.byCell
+    .get(identity.cell)
+    ?.revokeToken({ tokenId, subject: identity.subject, expiresMs: lastExpiryMs });
+}
+
+/**
+ * Returns the parameters of a callback that came as a form (`response_mode=form_post`). Throws `SIGN_IN_FAILED` if it
+ * is too long or breaks off.
+ */
+async function postedCallback({ body }: EdgeRequest): Promise<URLSearchParams> {
+  let form = Buffer.alloc(0);
+  try {
+    // Destroying the body would close the connection before the response.
+    for await (const chunk of body.iterator({ destroyOnReturn: false })) {
+      form = Buffer.concat([form, chunk as Buffer]);
+      if (form.length > maxFormBytes) break;
+    }
+  } catch {
+    throw new GrapevineError('SIGN_IN_FAILED', 'The form of the provider broke off.');
+  }
+  if (form.length > maxFormBytes) {
+    throw new GrapevineError('SIGN_IN_FAILED', `The form of the provider has more than ${maxFormBytes} bytes.`);
+  }
+  return new URLSearchParams(
+    [...new URLSearchParams(form.toString())].filter(([name]) => callbackParameters.includes(name)),
+  );
+}

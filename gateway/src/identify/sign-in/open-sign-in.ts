@@ -1,0 +1,53 @@
+import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
+import type { SignInConfig } from '@grapevine/shared/config/sign-in-schema.ts';
+import { KeyFile } from '@grapevine/shared/identity/key-file.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Logger } from 'pino';
+import type { Credentials } from '../credentials.ts';
+import { type Issuer, issuersOf } from '../tokens/issuers.ts';
+import { Cookies } from './cookies.ts';
+import { LogoutHints } from './logout-hints.ts';
+import { PendingLogins } from './pending-logins.ts';
+import type { Provider } from './provider.ts';
+import { Sessions } from './sessions.ts';
+
+/** The parts of the cookie sign-in. */
+export interface SignIn {
+  readonly config: SignInConfig;
+  /** Turns the provider's claims into a caller. */
+  readonly issuer: Issuer;
+  readonly provider: Provider;
+  readonly logins: PendingLogins;
+  readonly sessions: Sessions;
+  readonly hints: LogoutHints;
+  readonly logger: Logger;
+  /** Must be stopped. */
+  readonly keyFile: KeyFile;
+}
+
+/**
+ * A new key seals only after this time, in which its file must reach all gateways. Kubernetes takes up to two minutes
+ * for a secret.
+ */
+const rotateAfterMs = 5 * 60_000;
+
+/** Returns undefined if sign-in is off. Throws `CONFIG_INVALID` for files that cannot be used. */
+export async function openSignIn(
+  auth: GatewayConfig['auth'],
+  credentials: Credentials,
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+): Promise<SignIn | undefined> {
+  const { signIn: config, cacheEntries } = auth;
+  if (config === undefined) return undefined;
+  const issuer = issuersOf(auth).get(config.issuer);
+  if (issuer === undefined) throw new Error(`the configuration has no issuer ${config.issuer}`);
+  // Loaded on demand, with openid-client.
+  const provider = await (await import('./provider.ts')).Provider.open(config);
+  const keyFile = await KeyFile.open({ path: config.keyFile, rotateAfterMs, clock, logger });
+  const keys = keyFile.identityKeys('sign-in');
+  const cookies = new Cookies(config.publicUrl);
+  const logins = new PendingLogins(cookies, keys, clock);
+  const sessions = new Sessions({ config, cookies, keys, credentials, cacheEntries, clock, logger });
+  const hints = new LogoutHints(config.publicUrl, keys);
+  return { config, issuer, provider, logins, sessions, hints, logger, keyFile };
+}

@@ -1,0 +1,145 @@
+import { hash, randomUUID } from 'node:crypto';
+import type { SignInConfig } from '@grapevine/shared/config/sign-in-schema.ts';
+import { grantedScopeSchema } from '@grapevine/shared/contracts/scopes.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { LRUCache } from 'lru-cache';
+import type { Logger } from 'pino';
+import { z } from 'zod';
+import type { Caller } from '../../request/caller.ts';
+import type { Session } from '../../request/credential.ts';
+import { claimAt } from '../claims.ts';
+import type { Credentials } from '../credentials.ts';
+import { rejectRevoked } from '../revocations/revocations.ts';
+import { type Cookies, maxCookieLength } from './cookies.ts';
+import { seal, unseal } from './seal.ts';
+
+const cookieName = 'session';
+
+const contentSchema = z.object({
+  tokenId: z.string(),
+  issuer: z.string(),
+  issuedAtMs: z.number(),
+  expiresMs: z.number(),
+  tenant: z.string().optional(),
+  identity: z.object({
+    subject: z.string(),
+    scopes: z.array(grantedScopeSchema).readonly(),
+    ownScopes: z.array(z.string()).readonly(),
+    claims: z.record(z.string(), z.unknown()),
+    cell: z.string().optional(),
+  }),
+});
+type Content = z.output<typeof contentSchema>;
+
+export interface SessionsOptions {
+  readonly config: SignInConfig;
+  readonly cookies: Cookies;
+  readonly keys: IdentityKeys;
+  readonly credentials: Pick<Credentials, 'revocations' | 'cells'>;
+  /** Size of the cache of opened cookies; 0 turns it off. */
+  readonly cacheEntries: number;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** Sessions are stored only in their cookies, so every gateway with the keys knows them. */
+export class Sessions {
+  readonly #options: SessionsOptions;
+  /** Sessions that were decrypted before. The key is the hash of the cookie, because the cookie may have 4 KiB. */
+  readonly #opened: LRUCache<string, Session> | undefined;
+
+  constructor(options: SessionsOptions) {
+    this.#options = options;
+    this.#opened = options.cacheEntries === 0 ? undefined : new LRUCache({ max: options.cacheEntries });
+  }
+
+  /**
+   * Returns the header that begins a session, under `tokenId` if it continues another. Throws `REVOKED` for a banned
+   * principal, and `SIGN_IN_FAILED` if the cookie is too large even without claims.
+   */
+  async begin(
+    caller: Caller,
+    tenant: string | undefined,
+    tokenId = `session:${randomUUID()}`,
+  ): Promise<readonly [string, string]> {
+    const { config, cookies, keys, credentials, clock, logger } = this.#options;
+    const { subject, scopes, ownScopes = [], cell } = caller;
+    const issuedAtMs = clock.wallMs();
+    rejectRevoked(credentials.revocations, { subject, issuedAtMs, cell });
+    const expiresMs = issuedAtMs + config.sessionSeconds * 1_000;
+    const kept = config.keepClaims
+      .map((name) => [name, claimAt(caller.claims, name)] as const)
+      .filter(([, value]) => value !== undefined)
+      .sort(([, a], [, b]) => JSON.stringify(a).length - JSON.stringify(b).length);
+    for (;;) {
+      const identity = { subject, scopes, ownScopes, claims: Object.fromEntries(kept), cell };
+      const content: Content = { tokenId, issuer: config.issuer, issuedAtMs, expiresMs, tenant, identity };
+      const sealed = await seal(content, keys);
+      const length = cookies.lengthOf(cookieName, sealed);
+      if (length <= maxCookieLength) return cookies.set(cookieName, sealed, config.sessionSeconds);
+      const [claim] = kept.pop() ?? [];
+      if (claim === undefined) {
+        throw new GrapevineError(
+          'SIGN_IN_FAILED',
+          `The session needs a cookie of ${length} bytes, and browsers keep at most ${maxCookieLength}. The account has too many scopes.`,
+        );
+      }
+      logger.warn({ subject, claim }, 'left a claim out of a session, because its cookie was too large');
+    }
+  }
+
+  /** Returns the header that removes the cookie. */
+  removal(): readonly [string, string] {
+    return this.#options.cookies.remove(cookieName);
+  }
+
+  /** Returns the sealed session in a `Cookie` header. */
+  cookieIn(header: string | undefined): string | undefined {
+    return this.#options.cookies.read(header).get(cookieName);
+  }
+
+  /** Returns the session in a cookie, which may have ended. Throws `SIGNED_OUT` if there is none. */
+  async open(cookie: string | undefined): Promise<Session> {
+    if (cookie === undefined) throw signedOut('There is no session, or it has expired.');
+    const cacheKey = hash('sha256', cookie, 'base64');
+    const known = this.#opened?.get(cacheKey);
+    if (known !== undefined) return known;
+    const unsealed = await unseal(cookie, contentSchema, this.#options.keys);
+    if (unsealed?.content.issuer !== this.#options.config.issuer) throw unreadable();
+    const { content, key } = unsealed;
+    const { subject, cell } = content.identity;
+    const { cells } = this.#options.credentials;
+    if (cell === undefined ? cells !== undefined : cells?.has(cell, content.tenant) !== true) {
+      throw signedOut('The cells of the gateway have changed.');
+    }
+    const tag = hash('sha256', cell === undefined ? subject : `${cell}/${subject}`, 'base64url').slice(0, 22);
+    const session = { ...content, key, tag };
+    this.#opened?.set(cacheKey, session);
+    return session;
+  }
+
+  /** Returns `session` if it is valid now. Throws `SIGNED_OUT`, or `UNAVAILABLE` while the revocations are unknown. */
+  check(session: Session): Session {
+    const { keys, credentials, clock } = this.#options;
+    const { identity, tokenId, issuedAtMs } = session;
+    if (clock.wallMs() >= session.expiresMs) throw signedOut('The session has expired.');
+    if (!keys.verifying.some((key) => Buffer.compare(key, session.key) === 0)) throw unreadable();
+    try {
+      rejectRevoked(credentials.revocations, { subject: identity.subject, tokenId, issuedAtMs, cell: identity.cell });
+    } catch (error) {
+      const isRevoked = error instanceof GrapevineError && error.code === 'REVOKED';
+      throw isRevoked ? signedOut('The user has signed out, or the session was revoked.') : error;
+    }
+    return session;
+  }
+}
+
+export function signedOut(reason: string): GrapevineError {
+  return new GrapevineError('SIGNED_OUT', `${reason} Sign in at /auth/login.`);
+}
+
+function unreadable(): GrapevineError {
+  return signedOut('The session cookie is invalid, or its key was removed.');
+}

@@ -1,0 +1,104 @@
+import type { IncomingHttpHeaders } from 'node:http';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { apiKeyPrefix } from '@grapevine/shared/identity/api-key.ts';
+import type { Identity } from '@grapevine/shared/identity/identity.ts';
+import type { Step } from '../../request/request-context.ts';
+import type { ApiKeyVerifier } from '../api-keys.ts';
+import { offeredBearer } from '../bearer-subprotocol.ts';
+import { challenge } from '../challenge.ts';
+import type { SessionGate } from '../sign-in/session-gate.ts';
+import type { StreamWatch } from '../stream-watch.ts';
+import type { TokenVerifier } from '../tokens/token-verifier.ts';
+
+type SentCredential = { readonly token: string } | { readonly apiKey: string };
+
+/** Precedes a token (RFC 6750 section 2.1). Schemes are case-insensitive (RFC 9110 section 11.1). */
+const bearerPattern = /^bearer +/i;
+const apiKeyPattern = /^apikey +(\S+)$/i;
+/** Browsers add these by themselves once a proxy in front of the gateway has asked for them. */
+const proxyLoginPattern = /^(basic|digest|negotiate|ntlm) /i;
+const apiKeyHeader = 'x-api-key';
+
+/**
+ * Authenticates the caller by a bearer token or an API key in the headers, or by the token that a WebSocket offers as a
+ * subprotocol. Tokens in the URL are ignored, because they would appear in logs. Public routes need no credentials and
+ * ignore them. A cached token passes synchronously. `streams` checks the caller of a stream until it ends. Without
+ * these credentials, a session cookie counts if `gate` admits it.
+ */
+export function authenticate(
+  tokens: TokenVerifier,
+  apiKeys: ApiKeyVerifier,
+  streams: StreamWatch,
+  gate?: SessionGate,
+): Step {
+  return (request, _response, next) => {
+    const { context, headers } = request;
+    if (context.route?.isPublic === true && context.guards === undefined) return next();
+    const reject = (error: unknown): never => {
+      context.setResponseHeader('www-authenticate', challenge(headers));
+      throw error;
+    };
+    const accept = (identity: Identity): void => {
+      context.identity = identity;
+      if (!context.finished) next();
+    };
+    const subprotocol = context.upgrade === undefined ? undefined : offeredBearer(headers);
+    context.streams = streams;
+    if (
+      gate?.isFor(request) === true &&
+      (subprotocol ?? authorizationIn(headers) ?? headers[apiKeyHeader]) === undefined
+    ) {
+      return gate.admit(request).then((session) => {
+        context.credential = { session };
+        accept(session.identity);
+      }, reject);
+    }
+    const credential = subprotocol === undefined ? credentialIn(headers) : bearer(subprotocol);
+    if (credential instanceof GrapevineError) return reject(credential);
+    context.credential = credential;
+    if ('apiKey' in credential) {
+      try {
+        context.apiKey = apiKeys.verify(credential.apiKey);
+      } catch (error) {
+        return reject(error);
+      }
+      return accept(context.apiKey.identity);
+    }
+    const known = tokens.lookUp(credential.token);
+    return known === undefined ? tokens.verify(credential.token).then(accept, reject) : accept(known);
+  };
+}
+
+/**
+ * Returns the credential in the headers, or the error. Two credentials could name two callers, so they are rejected.
+ * Generated clients often send the same one in every way that the description of an API allows.
+ */
+function credentialIn(headers: IncomingHttpHeaders): SentCredential | GrapevineError {
+  const { authorization, [apiKeyHeader]: apiKey } = headers;
+  if (apiKey !== undefined && authorizationIn(headers) === undefined) return { apiKey: String(apiKey) };
+  if (authorization === undefined) {
+    return unauthenticated('Send a token in the header Authorization: Bearer <token>, or an API key in X-API-Key.');
+  }
+  if (apiKey !== undefined && authorization !== `Bearer ${String(apiKey)}`) {
+    return unauthenticated('Send a token or an API key, not both.');
+  }
+  const scheme = bearerPattern.exec(authorization)?.[0];
+  if (scheme !== undefined) return bearer(authorization.slice(scheme.length));
+  const inAuthorization = apiKeyPattern.exec(authorization)?.[1];
+  if (inAuthorization !== undefined) return { apiKey: inAuthorization };
+  return unauthenticated('The Authorization header must read: Bearer <token>, or ApiKey <key>.');
+}
+
+/** Returns `Authorization`, unless it is meant for a proxy. */
+function authorizationIn({ authorization }: IncomingHttpHeaders): string | undefined {
+  return authorization === undefined || proxyLoginPattern.test(authorization) ? undefined : authorization;
+}
+
+/** Client libraries know only this scheme, so it can contain an API key too. */
+function bearer(text: string): SentCredential {
+  return text.startsWith(apiKeyPrefix) ? { apiKey: text } : { token: text };
+}
+
+function unauthenticated(detail: string): GrapevineError {
+  return new GrapevineError('UNAUTHENTICATED', detail);
+}

@@ -1,0 +1,69 @@
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Logger } from 'pino';
+import { rateKeyOf } from '../../limit/address-key.ts';
+import type { KeyedRateLimiter } from '../../limit/rate-limiter.ts';
+import type { EdgeRequest, EdgeResponse, Step } from '../../request/request-context.ts';
+import { pathOf } from '../../routes/request-target.ts';
+import { type EndpointParts, endpoints, type Reply } from '../sign-in/endpoints.ts';
+import { errorPage, errorPageHeaders } from '../sign-in/error-page.ts';
+
+export interface SignInParts extends EndpointParts {
+  readonly byAddress: KeyedRateLimiter;
+  /** The rate limit of the endpoints that call the provider. */
+  readonly bySignIn: KeyedRateLimiter;
+}
+
+/**
+ * Serves the endpoints of the cookie sign-in, which override all routes. People see most of their errors, so browsers
+ * get these as pages. Returns undefined if sign-in is off.
+ */
+export function serveSignIn(parts: SignInParts | undefined, logger: Logger): Step | undefined {
+  if (parts === undefined) return undefined;
+  return (request, response, next) => {
+    const { context, url, method } = request;
+    const path = pathOf(url);
+    const endpoint = endpoints.get(path);
+    if (endpoint === undefined) return next();
+    const handle = async (): Promise<void> => {
+      const limiter = endpoint.callsProvider ? parts.bySignIn : parts.byAddress;
+      const verdict = await limiter.charge(rateKeyOf(context.address));
+      if (!verdict.allowed) throw limiter.refusal('this address', verdict);
+      const handler = endpoint.handlers[method];
+      if (handler === undefined) {
+        const allowed = Object.keys(endpoint.handlers);
+        context.setResponseHeader('allow', allowed.join(', '));
+        throw new GrapevineError('METHOD_NOT_ALLOWED', `Found ${method}; expected ${allowed.join(' or ')}.`);
+      }
+      sendReply(await handler(parts, request, new URLSearchParams(url.slice(path.length))), request, response);
+    };
+    return handle().catch((error: unknown) => {
+      if (!(error instanceof GrapevineError)) throw error;
+      const wantsPage = request.headers.accept?.includes('text/html') === true;
+      if (wantsPage || error.code === 'SIGN_IN_FAILED') {
+        logger.warn({ requestId: context.requestId, code: error.code, err: error.cause }, error.message);
+      }
+      if (!wantsPage) throw error;
+      context.errorCode = error.code;
+      send(error.status, errorPageHeaders, errorPage(error, context.requestId), request, response);
+    });
+  };
+}
+
+function sendReply(reply: Reply, request: EdgeRequest, response: EdgeResponse): void {
+  if (reply instanceof URL) send(303, ['location', reply.href], '', request, response);
+  else if (reply === undefined) send(204, [], undefined, request, response);
+  else send(200, ['content-type', 'application/json'], JSON.stringify(reply), request, response);
+}
+
+function send(
+  status: number,
+  headers: readonly string[],
+  body: string | undefined,
+  { context, method }: EdgeRequest,
+  response: EdgeResponse,
+): void {
+  if (context.finished) return;
+  const length = body === undefined ? [] : ['content-length', String(Buffer.byteLength(body))];
+  response.writeHead(status, [...context.responseHeaders, ...headers, 'cache-control', 'no-store', ...length]);
+  response.end(method === 'HEAD' ? undefined : body);
+}

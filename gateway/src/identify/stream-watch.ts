@@ -1,0 +1,125 @@
+import { includesScope } from '@grapevine/shared/contracts/scopes.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Caller } from '../request/caller.ts';
+import type { Credential, WatchedStream } from '../request/credential.ts';
+import type { ApiKeyVerifier } from './api-keys.ts';
+import type { Sessions } from './sign-in/sessions.ts';
+import type { TokenVerifier, VerifiedToken } from './tokens/token-verifier.ts';
+
+/** What the last check of a stream has found. */
+interface LastCheck {
+  token: VerifiedToken | undefined;
+  /** Wall-clock time of the next check, unless the credentials change before. */
+  dueMs: number;
+}
+
+/**
+ * Milliseconds between two looks at the clock, which can be set at any time. A stream can outlive its expiry by this
+ * much.
+ */
+const tickMs = 1_000;
+/** `UNAVAILABLE`: the key that verified the token was removed, while those of an issuer cannot be fetched. */
+const rejections: ReadonlySet<string> = new Set([
+  'UNAUTHENTICATED',
+  'REVOKED',
+  'SIGNED_OUT',
+  'UNKNOWN_CELL',
+  'UNAVAILABLE',
+]);
+
+/**
+ * Ends streams, long polls and WebSockets when their caller's credential becomes invalid (it expired, was revoked, or
+ * its key was removed) or loses a scope. A stream is checked when it begins, when its credential expires, and by
+ * `checkAll`.
+ */
+export class StreamWatch {
+  readonly #tokens: TokenVerifier;
+  readonly #apiKeys: ApiKeyVerifier;
+  readonly #clock: Clock;
+  readonly #sessions: Sessions | undefined;
+  readonly #open = new Map<WatchedStream, LastCheck>();
+  /** No stream is due earlier. */
+  #firstDueMs = Infinity;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(tokens: TokenVerifier, apiKeys: ApiKeyVerifier, clock: Clock, sessions?: Sessions) {
+    this.#tokens = tokens;
+    this.#apiKeys = apiKeys;
+    this.#clock = clock;
+    this.#sessions = sessions;
+  }
+
+  /** Watches `stream` until it is ended, or the returned function is called. */
+  watch(stream: WatchedStream): () => void {
+    const last = { token: undefined, dueMs: Infinity };
+    this.#open.set(stream, last);
+    this.#timer ??= setInterval(() => this.#checkDue(), tickMs).unref();
+    // The credentials may have changed since the request was authenticated.
+    void this.#check(stream, last);
+    return () => void this.#open.delete(stream);
+  }
+
+  /** Must be called after keys or revocations have changed. */
+  checkAll(): void {
+    for (const [stream, last] of this.#open) void this.#check(stream, last);
+  }
+
+  #checkDue(): void {
+    if (this.#open.size === 0) {
+      clearInterval(this.#timer);
+      this.#timer = undefined;
+    }
+    const nowMs = this.#clock.wallMs();
+    if (nowMs < this.#firstDueMs) return;
+    this.#firstDueMs = Infinity;
+    for (const [stream, last] of this.#open) {
+      if (last.dueMs <= nowMs) void this.#check(stream, last);
+      else this.#firstDueMs = Math.min(this.#firstDueMs, last.dueMs);
+    }
+  }
+
+  /**
+   * Verifies a stream's credential again. Only a rejection makes it invalid; after an unexpected error, the next tick
+   * repeats the check.
+   */
+  async #check(stream: WatchedStream, last: LastCheck): Promise<void> {
+    try {
+      const { identity, expiresMs } = await this.#verify(stream.credential, last);
+      last.dueMs = expiresMs;
+      if (!keepsScopes(stream.identity, identity)) this.#end(stream);
+    } catch (error) {
+      last.dueMs = 0;
+      if (error instanceof GrapevineError && rejections.has(error.code)) this.#end(stream, error);
+    }
+    this.#firstDueMs = Math.min(this.#firstDueMs, last.dueMs);
+  }
+
+  /**
+   * There may be more streams than the verifier caches tokens, and a revocation must not wait for thousands of
+   * signatures.
+   */
+  async #verify(credential: Credential, last: LastCheck): Promise<Pick<VerifiedToken, 'identity' | 'expiresMs'>> {
+    if ('apiKey' in credential) return this.#apiKeys.verify(credential.apiKey);
+    if ('session' in credential) {
+      this.#sessions?.check(credential.session);
+      return credential.session;
+    }
+    if (last.token === undefined || !this.#tokens.isStillValid(last.token)) {
+      last.token = await this.#tokens.inspect(credential.token);
+    }
+    return last.token;
+  }
+
+  #end(stream: WatchedStream, refusal?: GrapevineError): void {
+    if (this.#open.delete(stream)) stream.endStream(refusal);
+  }
+}
+
+function keepsScopes({ scopes, ownScopes = [], cell }: Caller, now: Caller): boolean {
+  return (
+    cell === now.cell &&
+    scopes.every((scope) => includesScope(now.scopes, scope)) &&
+    ownScopes.every((scope) => now.ownScopes?.includes(scope))
+  );
+}

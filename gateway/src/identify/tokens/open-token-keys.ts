@@ -1,0 +1,48 @@
+import type { IssuerConfig } from '@grapevine/shared/config/issuers-schema.ts';
+import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
+import type { Credentials } from '../credentials.ts';
+import { JwksUrl, type JwksUrlOptions } from './jwks-url.ts';
+import { allTokenKeys, JwksFile, type TokenKeys } from './token-keys.ts';
+
+type KeySource = JwksFile | JwksUrl;
+
+/** The keys of all issuers. */
+export interface OpenTokenKeys extends Required<Pick<Credentials, 'tokenKeys' | 'issuerKeys'>> {
+  /** Where they come from, by the name of the option below `gateway.auth`. */
+  readonly sources: Readonly<Record<string, KeySource>>;
+}
+
+/**
+ * Opens the key files and URLs of all issuers. Disposing `opened` stops them. Throws `CONFIG_INVALID` when a file
+ * cannot be used.
+ */
+export async function openTokenKeys(
+  auth: GatewayConfig['auth'],
+  { clock, logger }: Pick<JwksUrlOptions, 'clock' | 'logger'>,
+  opened: AsyncDisposableStack,
+): Promise<OpenTokenKeys> {
+  const sources: Record<string, KeySource> = {};
+  const keep = (option: string, source: KeySource): TokenKeys => {
+    sources[option] = source;
+    return opened.adopt(source, () => source.stop());
+  };
+  const open = async (
+    { issuer, jwksFile: path, jwksUrl: url, requireKeyId }: IssuerConfig,
+    section: string,
+  ): Promise<TokenKeys> => {
+    const file = path === undefined ? undefined : keep(`${section}jwksFile`, await JwksFile.open({ path, logger }));
+    if (file !== undefined && url === undefined) return file;
+    const options = { url: url ?? issuer, discover: url === undefined, requireKeyId, refreshMs: auth.jwksRefreshMs };
+    const remote = keep(`${section}jwksUrl`, await JwksUrl.open({ ...options, clock, logger }));
+    return file === undefined ? remote : allTokenKeys(file, remote);
+  };
+
+  // At the same time, because each unreachable issuer takes a timeout.
+  const main = open(auth, '');
+  const named = Object.entries(auth.issuers).map(
+    async ([name, issuer]) => [name, await open(issuer, `issuers.${name}.`)] as const,
+  );
+  // If one fails, the others must be in `opened` before it is disposed.
+  await Promise.allSettled([main, ...named]);
+  return { tokenKeys: await main, issuerKeys: new Map(await Promise.all(named)), sources };
+}

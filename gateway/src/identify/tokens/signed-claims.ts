@@ -1,0 +1,108 @@
+import { decodeJwt, decodeProtectedHeader, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose';
+import { unmetClaim } from '../required-claims.ts';
+import { invalidToken } from './invalid-token.ts';
+import type { Issuer } from './issuers.ts';
+import { type PinnedKey, pinnedName } from './key-set.ts';
+import type { TokenKeys } from './token-keys.ts';
+
+/** The longest id that our own keys can have. */
+const maxKeyIdLength = 128;
+/** Anyone can invent a token without `kid`, and each key costs one signature check. A rotation needs two or three. */
+const maxKeysToTry = 4;
+
+/**
+ * Header members with which a token supplies its own key, or says where to fetch one. Trusting them would let anyone
+ * sign tokens (RFC 8725 section 3.10).
+ */
+const keyMembers = ['jwk', 'jku', 'x5c', 'x5u'];
+
+const malformed = 'it is not a well-formed signed JWT';
+
+/** Returns the `iss` that a token claims. It is not verified, and only chooses the keys that must verify the token. */
+export function claimedIssuer(token: string): string | undefined {
+  const { iss } = decoded(decodeJwt, token);
+  return typeof iss === 'string' ? iss.normalize('NFC') : undefined;
+}
+
+/**
+ * Returns the claims of a token of `issuer`. Checks the signature, with one of `keys` and that key's own algorithm,
+ * then the times, issuer, audience and required claims. Throws `UNAUTHENTICATED` saying what is wrong.
+ */
+export async function signedClaims(
+  token: string,
+  issuer: Issuer,
+  keys: TokenKeys,
+  options: JWTVerifyOptions,
+): Promise<JWTPayload> {
+  // First, because the keys of another issuer would only be reported as unknown.
+  if (claimedIssuer(token) !== issuer.issuer) throw invalidToken(unexpected('iss'));
+  const claims = await verifyWithAny(token, await keysFor(token, issuer, keys), options);
+  // A token that names other audiences is never meant for us (RFC 7519 section 4.1.3).
+  const isForUs =
+    claims.aud === undefined ? issuer.requireAudience === false : isNamed(issuer.audience, [claims.aud].flat());
+  if (!isForUs) throw invalidToken(unexpected('aud'));
+  const unmet = unmetClaim(claims, issuer.claims.require);
+  if (unmet !== undefined) throw invalidToken(unexpected(unmet));
+  return claims;
+}
+
+async function keysFor(token: string, issuer: Issuer, keys: TokenKeys): Promise<readonly PinnedKey[]> {
+  const header = decoded(decodeProtectedHeader, token);
+  const { kid, alg } = header;
+  const keyMember = keyMembers.find((member) => member in header);
+  if (keyMember !== undefined)
+    throw invalidToken(`its header has the member ${keyMember}; only configured keys are used`);
+  if (typeof alg !== 'string') throw invalidToken(malformed);
+  // The pinned algorithm: an HS256 token "signed" with the bytes of a public key must not be verified (RFC 8725
+  // section 2.1).
+  const fits = ({ algorithm }: PinnedKey): boolean => algorithm === pinnedName(alg);
+  if (kid === undefined && issuer.requireKeyId === false) {
+    const fitting = (await keys.all()).filter(fits);
+    if (fitting.length > 0 && fitting.length <= maxKeysToTry) return fitting;
+    throw invalidToken(`it has no key id, and ${fitting.length} keys have its alg; expected 1 to ${maxKeysToTry}`);
+  }
+  const key = typeof kid === 'string' && kid.length <= maxKeyIdLength ? await keys.find(kid) : undefined;
+  if (key === undefined) throw invalidToken('its key id is unknown');
+  if (!fits(key)) throw invalidToken('its alg differs from that of its key');
+  return [key];
+}
+
+async function verifyWithAny(
+  token: string,
+  keys: readonly PinnedKey[],
+  options: JWTVerifyOptions,
+): Promise<JWTPayload> {
+  for (const { key } of keys) {
+    try {
+      return (await jwtVerify(token, key, options)).payload;
+    } catch (error) {
+      if (error instanceof errors.JWSSignatureVerificationFailed) continue;
+      throw error instanceof errors.JOSEError ? invalidToken(reasonOf(error)) : error;
+    }
+  }
+  throw invalidToken('its signature is invalid');
+}
+
+function decoded<Part>(decode: (token: string) => Part, token: string): Part {
+  try {
+    return decode(token);
+  } catch {
+    throw invalidToken(malformed);
+  }
+}
+
+/** What a caller may learn about a failed check: enough to correct an honest mistake. */
+function reasonOf(error: errors.JOSEError): string {
+  if (error instanceof errors.JWTExpired) return 'it has expired';
+  if (error instanceof errors.JWTClaimValidationFailed) return unexpected(error.claim);
+  return malformed;
+}
+
+function unexpected(claim: string): string {
+  return `its claim ${claim} is missing or has an unexpected value`;
+}
+
+/** Whether `found` contains one of `expected`, which are in NFC. The library compares code units. */
+function isNamed(expected: Issuer['audience'], found: readonly unknown[]): boolean {
+  return found.some((one) => typeof one === 'string' && [expected].flat().includes(one.normalize('NFC')));
+}

@@ -1,0 +1,138 @@
+import { type Cell, keyIn } from '../request/cell.ts';
+import type { RequestContext } from '../request/request-context.ts';
+import type { Route } from '../routes/route.ts';
+import { LoopDelay } from './loop-delay.ts';
+import { RouteShares } from './route-shares.ts';
+
+export interface LoadOptions {
+  /** Open requests in this process. */
+  readonly maxInFlight: number;
+  /** Open WebSockets, event streams, streaming calls and long polls in this process. */
+  readonly maxStreams: number;
+  /** Longest delay of the event loop, in milliseconds. */
+  readonly maxLoopDelayMs: number;
+}
+
+/** Which limit was reached. */
+export type ShedReason = 'in-flight' | 'streams' | 'cell' | 'route' | 'loop-delay';
+
+/** The load as the admin listener shows it. */
+export interface LoadStatus extends LoadOptions {
+  readonly inFlight: number;
+  readonly streams: number;
+  readonly loopDelayMs: number;
+  /** Rejected requests. */
+  readonly shed: Readonly<Record<ShedReason, number>>;
+}
+
+/** Operators may exceed the limit by this factor, so that they can find the cause of an overload. */
+const priorityShare = 1.1;
+
+/**
+ * Detects overload of this process. There is no queue: queued requests would be served late and delay the others,
+ * whereas rejected ones can be retried elsewhere or later.
+ */
+export class LoadLimits {
+  readonly #options: LoadOptions;
+  readonly #delay = new LoopDelay();
+  readonly #shares = new RouteShares();
+  /**
+   * The open requests by cell and route. Routes go by name, because a new configuration creates new routes while
+   * requests of the old ones are still open.
+   */
+  readonly #byRoute = new Map<string, number>();
+  /** Open requests without streams, by the name of their cell. */
+  readonly #byCell = new Map<string, number>();
+  readonly #shed: Record<ShedReason, number> = { 'in-flight': 0, streams: 0, cell: 0, route: 0, 'loop-delay': 0 };
+  #inFlight = 0;
+  #streams = 0;
+
+  constructor(options: LoadOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Returns why the request must be rejected. If it returns undefined, the request is admitted, and `leave` must be
+   * called when it has finished.
+   */
+  enter(context: RequestContext, asksForStream: boolean): ShedReason | undefined {
+    const { route, cell } = context;
+    const reason = this.#reason(context, asksForStream);
+    if (reason !== undefined) {
+      this.#shed[reason]++;
+      return reason;
+    }
+    this.#countInFlight(cell, 1);
+    if (route !== undefined) this.#count(route, cell, 1);
+    return undefined;
+  }
+
+  /**
+   * Counts an admitted request as a stream from now on. A stream above `maxStreams` keeps its place among the requests.
+   */
+  countAsStream(context: RequestContext): void {
+    if (context.countsAsStream || this.#streams >= this.#options.maxStreams) return;
+    context.countsAsStream = true;
+    this.#countInFlight(context.cell, -1);
+    this.#streams++;
+  }
+
+  leave({ route, cell, countsAsStream }: RequestContext): void {
+    if (countsAsStream) this.#streams--;
+    else this.#countInFlight(cell, -1);
+    if (route !== undefined) this.#count(route, cell, -1);
+  }
+
+  status(): LoadStatus {
+    const loopDelayMs = Math.round(this.#delay.ms);
+    return { ...this.#options, inFlight: this.#inFlight, streams: this.#streams, loopDelayMs, shed: { ...this.#shed } };
+  }
+
+  stop(): void {
+    this.#delay.stop();
+  }
+
+  #reason(context: RequestContext, asksForStream: boolean): ShedReason | undefined {
+    const { maxInFlight, maxStreams } = this.#options;
+    const { route, cell } = context;
+    if (this.#inFlight >= maxInFlight) {
+      if (!isPriority(context) || this.#inFlight >= Math.ceil(maxInFlight * priorityShare)) return 'in-flight';
+    }
+    if (asksForStream && this.#streams >= maxStreams && !isPriority(context)) return 'streams';
+    if (cell !== undefined && (this.#byCell.get(cell.name) ?? 0) >= cell.maxInFlight) return 'cell';
+    const mostOnRoute = route?.config.maxInFlight;
+    if (route !== undefined && mostOnRoute !== undefined && this.#openOn(route, cell) >= mostOnRoute) return 'route';
+    return this.#addsToDelay(context) ? 'loop-delay' : undefined;
+  }
+
+  /**
+   * Rejecting the few requests of a quiet route would not relieve the loop, so a flood on another route leaves them
+   * alone.
+   */
+  #addsToDelay(context: RequestContext): boolean {
+    const isLate = this.#delay.ms > this.#options.maxLoopDelayMs;
+    if (isPriority(context)) return false;
+    const route = context.route?.name ?? '';
+    this.#shares.count(route);
+    return isLate && this.#shares.isBusy(route);
+  }
+
+  #countInFlight(cell: Cell | undefined, change: number): void {
+    this.#inFlight += change;
+    if (cell !== undefined) this.#byCell.set(cell.name, (this.#byCell.get(cell.name) ?? 0) + change);
+  }
+
+  #openOn(route: Route, cell: Cell | undefined): number {
+    return this.#byRoute.get(keyIn(cell, route.name)) ?? 0;
+  }
+
+  #count(route: Route, cell: Cell | undefined, change: number): void {
+    // Entries of 0 stay: there are only as many as route names, and a Map whose only entry comes and goes is rebuilt
+    // constantly.
+    this.#byRoute.set(keyIn(cell, route.name), this.#openOn(route, cell) + change);
+  }
+}
+
+function isPriority({ route, identity }: RequestContext): boolean {
+  return route?.config.priority === 'high' || identity?.scopes.some((scope) => scope.startsWith('cluster:')) === true;
+}

@@ -1,0 +1,32 @@
+import { TLSSocket } from 'node:tls';
+import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { AddressList } from '@grapevine/shared/http/address-list.ts';
+import type { Step } from '../../request/request-context.ts';
+import { clientAddress } from '../client-address.ts';
+
+/**
+ * Determines the client's address behind trusted proxies, and rejects addresses that are denied, or not on the allow
+ * list if there is one. The deny list has priority.
+ */
+export function ipAccess(access: GatewayConfig['ipAccess']): Step {
+  const allow = new AddressList(access.allow);
+  const deny = new AddressList(access.deny);
+  const trusted = new AddressList(access.trustedProxies);
+  return ({ context, headers, socket }, _response, next) => {
+    const peer = context.address;
+    if (socket instanceof TLSSocket) context.scheme = 'https';
+    if (trusted.contains(peer)) {
+      context.address = clientAddress(peer, headerText(headers['x-forwarded-for']), trusted);
+      if (headerText(headers['x-forwarded-proto'])?.toLowerCase() === 'https') context.scheme = 'https';
+    }
+    if (deny.contains(context.address) || (!allow.isEmpty && !allow.contains(context.address))) {
+      throw new GrapevineError('ADDRESS_REFUSED', 'Requests from this address are not allowed.');
+    }
+    next();
+  };
+}
+
+function headerText(value: string | readonly string[] | undefined): string | undefined {
+  return typeof value === 'string' ? value : value?.join(',');
+}

@@ -1,0 +1,40 @@
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { EdgeRequest, Step } from '../../request/request-context.ts';
+import type { LoadLimits, ShedReason } from '../load-limits.ts';
+
+/** Random delays keep clients that were rejected at the same moment from retrying at the same moment. */
+const longestRetryAfterSeconds = 3;
+
+const explanations: Readonly<Record<ShedReason, string>> = {
+  'in-flight': 'The gateway has too many open requests.',
+  streams: 'The gateway has too many open streams and WebSockets (gateway.load.maxStreams).',
+  cell: 'This cell has too many open requests.',
+  route: 'This route has too many open requests.',
+  'loop-delay': 'The gateway is overloaded.',
+};
+
+/**
+ * Rejects requests during overload, before they cost much. It runs after authentication, because operators and routes
+ * of high priority are admitted longer. Checking a cached token costs only a lookup.
+ */
+export function shedLoad(limits: LoadLimits, random: Random): Step {
+  return (request, _response, next) => {
+    const { context } = request;
+    const reason = limits.enter(context, asksForStream(request));
+    if (reason !== undefined) {
+      const retryAfterSeconds = 1 + random.below(longestRetryAfterSeconds);
+      throw new GrapevineError('OVERLOADED', explanations[reason], { retryAfterSeconds });
+    }
+    context.load = limits;
+    context.onFinished.push(() => limits.leave(context));
+    next();
+  };
+}
+
+/** Whether a call of gRPC is a stream shows only in its response. */
+export function asksForStream({ context, headers }: EdgeRequest): boolean {
+  return (
+    context.upgrade !== undefined || context.route?.config.longPoll === true || headers.accept === 'text/event-stream'
+  );
+}

@@ -1,0 +1,40 @@
+import { Router } from 'express';
+import type { EdgeRequest, EdgeResponse, Step } from '../request/request-context.ts';
+
+/** Handles a request by any version of HTTP. */
+export type EdgeApp = (request: EdgeRequest, response: EdgeResponse) => void;
+
+export type ErrorHandler = (thrown: unknown, request: EdgeRequest, response: EdgeResponse) => void;
+
+/**
+ * What the gateway uses of Express's `Router`. Its own types demand requests of an Express application, but it needs
+ * only `method` and `url`.
+ */
+interface EdgeRouter {
+  (request: EdgeRequest, response: EdgeResponse, done: (thrown?: unknown) => void): void;
+  use(...middleware: (Step | ((...args: [...Parameters<ErrorHandler>, next: unknown]) => void))[]): void;
+}
+
+/**
+ * Returns a request handler that runs `steps` as the middleware of an Express router; their errors go to `onError`. An
+ * Express application would replace the prototypes of requests and responses with those of HTTP/1.1. No step parses the
+ * body or the query: both belong to the upstream.
+ */
+export function createEdgeApp(steps: readonly Step[], onError: ErrorHandler): EdgeApp {
+  const router = Router() as unknown as EdgeRouter;
+  router.use(...steps);
+  // Express recognizes error handlers by their four parameters.
+  router.use((thrown: unknown, request: EdgeRequest, response: EdgeResponse, _next: unknown) =>
+    onError(thrown, request, response),
+  );
+  const app: EdgeApp = (request, response) =>
+    router(request, response, (thrown) => {
+      // The error could not be sent.
+      if (thrown !== undefined) return void response.destroy();
+      // The router runs nothing for a target that it cannot parse. With this one, the steps log, count and reject the
+      // request.
+      request.url = '*';
+      app(request, response);
+    });
+  return app;
+}

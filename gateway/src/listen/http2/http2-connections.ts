@@ -1,0 +1,244 @@
+import { constants, createServer, type Http2Server, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
+import type { Socket } from 'node:net';
+import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { AddressLimit } from '../../limit/address-limit.ts';
+import { rpcProtocolOf } from '../../rpc/rpc-protocol.ts';
+import type { EdgeApp, ErrorHandler } from '../edge-app.ts';
+import { Http2Request, Http2Response } from './http2-exchange.ts';
+import { sendShutdownNotice } from './shutdown-notice.ts';
+
+/**
+ * Node's limits for one connection. A client that exceeds the first two is told so by a reset of the request; the
+ * others end the connection.
+ */
+const limits = {
+  settings: {
+    /**
+     * Requests and streams at once. All tabs of a browser share a connection, and a service may have hundreds of
+     * subscriptions on one. Each takes about 10 KB.
+     */
+    maxConcurrentStreams: 1_000,
+    /** Headers of one request. Above those that the gateway accepts, so that clients get an error that says why. */
+    maxHeaderListSize: 48 * 1024,
+  },
+  /** Header lines of one request. Browsers send each cookie as a line of its own. */
+  maxHeaderListPairs: 512,
+  /** Memory in MB for headers and for data that waits to be sent: 16 KB for each request. */
+  maxSessionMemory: 16,
+  /**
+   * Requests that a client may cancel: this many at once, and in the long run this many per second. Leaving a page
+   * cancels all that it was loading. Without a limit, a client could start and cancel any number ("rapid reset").
+   */
+  streamResetBurst: 1_000,
+  streamResetRate: 33,
+  /** Entries of one SETTINGS frame. There are fewer than ten kinds. */
+  maxSettings: 32,
+};
+/**
+ * PING and SETTINGS frames that a client may send at once, and in the long run per second. Each needs a response, but
+ * rate limits count only requests. Clients of gRPC send a PING for every round trip while they measure the bandwidth.
+ */
+const controlFrameBurst = 20_000;
+const controlFrameRate = 5_000;
+/** Longest interval between two checks of all connections. */
+const checkMs = 1_000;
+/** Time after the response for a client to notice that the rest of its request is not needed. */
+const discardMs = 5_000;
+/** How much of a request may be on its way. Node's default of 64 KB would limit uploads from far away to 1 MB/s. */
+const connectionWindowBytes = 1024 * 1024;
+const streamWindowBytes = 256 * 1024;
+
+/** Time until no worker accepts connections any more. Clients that are sent away before that could come back. */
+const portClosedMs = 100;
+
+/** Timeouts in milliseconds, as the server for HTTP/1.1 has them. They can change at any time. */
+export interface ConnectionTimeouts {
+  readonly keepAliveTimeout: number;
+  readonly requestTimeout: number;
+}
+
+/** A request whose body has not arrived completely. */
+interface OpenUpload {
+  readonly stream: ServerHttp2Stream;
+  readonly request: Http2Request;
+  readonly response: Http2Response;
+  /** Whether the response is complete. */
+  isAnswered: boolean;
+  /** Checks since the request or its response. */
+  checks: number;
+}
+
+function isCall({ request }: OpenUpload): boolean {
+  return rpcProtocolOf(request.headers) !== undefined;
+}
+
+class Connection {
+  readonly socket: Socket;
+  readonly uploads = new Set<OpenUpload>();
+  openStreams = 0;
+  /** Recent ones; the allowed rate is subtracted in every check. */
+  controlFrames = 0;
+  /** Checks since its last request ended. */
+  idleChecks = 0;
+  /** Checks with an open call since the client last sent anything, and what it had sent then. */
+  silentChecks = 0;
+  bytesRead = 0;
+
+  constructor(socket: Socket) {
+    this.socket = socket;
+  }
+}
+
+/** Serves the connections of clients that speak HTTP/2. It does not listen, because HTTP/1.1 uses the same port. */
+export class Http2Connections {
+  readonly #server: Http2Server;
+  readonly #app: EdgeApp;
+  readonly #onError: ErrorHandler;
+  /** With HTTP/1.1, the limit for connections also limits the open requests of an address. */
+  readonly #requests: AddressLimit;
+  readonly #connections = new Map<ServerHttp2Session, Connection>();
+  #checks: NodeJS.Timeout | undefined = undefined;
+  #timers: readonly NodeJS.Timeout[] = [];
+  #isDraining = false;
+
+  constructor(app: EdgeApp, onError: ErrorHandler, config: GatewayConfig) {
+    this.#app = app;
+    this.#onError = onError;
+    this.#requests = new AddressLimit(config);
+    const settings = { ...limits.settings, initialWindowSize: streamWindowBytes };
+    this.#server = createServer({ ...limits, settings, strictSingleValueFields: false });
+  }
+
+  /** Starts to close idle connections and to reject slow requests. */
+  watch(timeouts: ConnectionTimeouts): void {
+    const intervalMs = Math.min(checkMs, timeouts.requestTimeout);
+    this.#checks = setInterval(() => this.#check(timeouts, intervalMs), intervalMs);
+    this.#checks.unref();
+  }
+
+  /** Takes a connection over, with the bytes that its client has sent so far. */
+  serve(socket: Socket): void {
+    // Requests by HTTP/2 end separately, so a client that closes its side has disconnected.
+    socket.once('end', () => socket.destroy());
+    this.#server.once('session', (session) => this.#open(session, new Connection(socket)));
+    this.#server.emit('connection', socket);
+  }
+
+  /**
+   * Asks clients to use other connections for their next requests (GOAWAY). Requests that are already on their way are
+   * served for `graceMs`: proxies cannot repeat all of them. Then each connection closes after its last request.
+   */
+  drain(graceMs: number): void {
+    const ask = (): void => {
+      for (const [session, { socket }] of this.#connections) {
+        if (!session.closed && !sendShutdownNotice(socket)) session.close();
+      }
+    };
+    const close = (): void => {
+      this.#isDraining = true;
+      for (const session of this.#connections.keys()) session.close();
+    };
+    this.#timers = [setTimeout(ask, Math.min(portClosedMs, graceMs / 2)), setTimeout(close, graceMs)];
+  }
+
+  /** Closes all connections, including those in use. */
+  close(): void {
+    clearInterval(this.#checks);
+    for (const timer of this.#timers) clearTimeout(timer);
+    for (const { socket } of this.#connections.values()) socket.destroy();
+  }
+
+  #open(session: ServerHttp2Session, connection: Connection): void {
+    this.#connections.set(session, connection);
+    session.once('close', () => this.#connections.delete(session));
+    session.setLocalWindowSize(connectionWindowBytes);
+    const countFrame = (): void => {
+      connection.controlFrames++;
+      if (connection.controlFrames > controlFrameBurst) {
+        session.destroy(new Error('too many control frames'), constants.NGHTTP2_ENHANCE_YOUR_CALM);
+      }
+    };
+    session.on('ping', countFrame);
+    session.on('remoteSettings', countFrame);
+    session.on('stream', (stream, headers, _flags, rawHeaders) => {
+      // `close` follows.
+      stream.on('error', () => {});
+      // Cancelled before it was handled.
+      if (stream.destroyed) return;
+      const request = new Http2Request(stream, headers, rawHeaders, connection.socket);
+      const response = new Http2Response(stream);
+      this.#track(connection, { stream, request, response, isAnswered: false, checks: 0 });
+      if (this.#isDraining) session.close();
+      // The client waits for this before it sends the body (RFC 9110 section 10.1.1). Node does it only for HTTP/1.1.
+      if (headers.expect?.toLowerCase() === '100-continue') stream.additionalHeaders({ ':status': 100 });
+      const leave = this.#requests.open(connection.socket.remoteAddress);
+      if (leave === undefined) {
+        const message = 'This address has too many open requests.';
+        this.#onError(new GrapevineError('RATE_LIMITED', message, { retryAfterSeconds: 1 }), request, response);
+        return;
+      }
+      stream.once('close', leave);
+      this.#app(request, response);
+    });
+  }
+
+  #track(connection: Connection, upload: OpenUpload): void {
+    const { stream, request } = upload;
+    connection.openStreams++;
+    connection.idleChecks = 0;
+    if (!stream.endAfterHeaders) {
+      connection.uploads.add(upload);
+      stream.once('end', () => connection.uploads.delete(upload));
+    }
+    stream.once('close', () => {
+      connection.openStreams--;
+      connection.uploads.delete(upload);
+      request.context.finish();
+    });
+  }
+
+  /** Counts checks instead of time, so that a process that is late first reads what has arrived. */
+  #check({ keepAliveTimeout, requestTimeout }: ConnectionTimeouts, intervalMs: number): void {
+    const allowedFrames = (controlFrameRate * intervalMs) / 1_000;
+    for (const [session, connection] of this.#connections) {
+      connection.controlFrames = Math.max(0, connection.controlFrames - allowedFrames);
+      if (connection.openStreams === 0 && ++connection.idleChecks * intervalMs > keepAliveTimeout) session.close();
+      for (const upload of connection.uploads) this.#checkUpload(upload, requestTimeout, intervalMs);
+      this.#checkCalls(session, connection, requestTimeout / intervalMs);
+    }
+  }
+
+  /**
+   * The client of a call may send messages for any time, so only a PING shows that it has stalled, for example behind a
+   * proxy that keeps the connection open. A stream of jobs would otherwise use up their attempts. `timeoutChecks`: the
+   * timeout as a number of checks.
+   */
+  #checkCalls(session: ServerHttp2Session, connection: Connection, timeoutChecks: number): void {
+    if (session.closed || session.destroyed || !connection.uploads.values().some(isCall)) return;
+    const { socket } = connection;
+    // Any bytes count: the response to a PING may wait behind a slow upload.
+    connection.silentChecks = socket.bytesRead === connection.bytesRead ? connection.silentChecks + 1 : 0;
+    connection.bytesRead = socket.bytesRead;
+    const pingAt = Math.ceil(timeoutChecks / 3);
+    if (connection.silentChecks === pingAt) session.ping(() => {});
+    else if (connection.silentChecks > Math.max(pingAt, timeoutChecks)) socket.destroy();
+  }
+
+  #checkUpload(upload: OpenUpload, requestTimeout: number, intervalMs: number): void {
+    const { stream, request, response } = upload;
+    if (response.hasEnded && !upload.isAnswered) {
+      upload.isAnswered = true;
+      upload.checks = 0;
+    }
+    const ms = ++upload.checks * intervalMs;
+    if (upload.isAnswered) {
+      if (ms <= discardMs) return;
+      if (stream.writableEnded) stream.close();
+      else stream.end();
+    } else if (ms > requestTimeout && !isCall(upload)) {
+      const message = 'The request did not arrive completely within the time allowed.';
+      this.#onError(new GrapevineError('REQUEST_TIMEOUT', message), request, response);
+    }
+  }
+}

@@ -1,0 +1,68 @@
+import { type Server, STATUS_CODES } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { problemHeaders, problemOf } from '@grapevine/shared/contracts/problem.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Logger } from 'pino';
+import { lingeringClose } from '../http/linger.ts';
+import { notEncoded } from '../routes/request-target.ts';
+import type { Http1Request, Http1Response } from './http1-exchange.ts';
+import type { Pipelining } from './steps/pipelining.ts';
+
+/**
+ * All headers of one request together. This is Node's default, set explicitly because the error message contains it.
+ */
+export const maxHeaderBytes = 16 * 1024;
+
+/** The server for clients. */
+export type EdgeServer = Server<typeof Http1Request, typeof Http1Response>;
+
+/**
+ * Responds to errors that Node reports outside the request handler: invalid syntax, headers that are too large, senders
+ * that are too slow, and CONNECT. The client gets a problem document and the connection is closed. If a response has
+ * already started, the connection is closed without one.
+ */
+export function handleProtocolErrors(server: EdgeServer, pipelining: Pipelining, logger: Logger): void {
+  const refused = new WeakSet<Duplex>();
+  server.on('clientError', (error: NodeJS.ErrnoException, socket) => {
+    // The parser reports another error for every byte that arrives while the response is being sent.
+    if (refused.has(socket)) return;
+    refused.add(socket);
+    // The client has only gone away.
+    if (error.code === 'ECONNRESET') return void socket.destroy();
+    const problem = errorFor(error);
+    const current = pipelining.latest(socket);
+    if (current !== undefined) current.request.context.errorCode = problem.code;
+    const cannotRespond = current !== undefined && (!current.started || current.response.headersSent);
+    logger.debug({ code: problem.code, reason: error.code }, 'a connection broke the protocol');
+    if (cannotRespond || !socket.writable) socket.destroy();
+    else sendError(socket, problem);
+  });
+  server.on('connect', (_request, socket) => {
+    sendError(socket, new GrapevineError('METHOD_NOT_ALLOWED', 'The gateway does not support CONNECT.'));
+  });
+}
+
+function errorFor(error: NodeJS.ErrnoException): GrapevineError {
+  switch (error.code) {
+    case 'HPE_HEADER_OVERFLOW':
+      return new GrapevineError('HEADERS_TOO_LARGE', `The headers are larger than ${maxHeaderBytes} bytes.`);
+    case 'HPE_CHUNK_EXTENSIONS_OVERFLOW':
+      return new GrapevineError('PAYLOAD_TOO_LARGE', 'The extensions of the chunked body are too large.');
+    case 'HPE_INVALID_URL':
+    // After a space, the parser expects the version of HTTP.
+    case 'HPE_INVALID_CONSTANT':
+      return notEncoded();
+    case 'ERR_HTTP_REQUEST_TIMEOUT':
+      return new GrapevineError('REQUEST_TIMEOUT', 'The request did not arrive completely within the time allowed.');
+    default:
+      return new GrapevineError('BAD_REQUEST', 'This is not a well-formed HTTP/1.1 request.');
+  }
+}
+
+/** Writes a whole response to a socket that has no response object, and closes it. */
+function sendError(socket: Duplex, error: GrapevineError): void {
+  const body = JSON.stringify(problemOf(error));
+  const headers = { ...problemHeaders(error), 'content-length': Buffer.byteLength(body), connection: 'close' };
+  const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+  lingeringClose(socket, `HTTP/1.1 ${error.status} ${STATUS_CODES[error.status]}\r\n${lines.join('')}\r\n${body}`);
+}

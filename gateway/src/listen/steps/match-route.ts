@@ -1,0 +1,84 @@
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { EdgeRequest, Step } from '../../request/request-context.ts';
+import type { Route } from '../../routes/route.ts';
+import type { Match, RouteTable } from '../../routes/route-table.ts';
+import { rpcProtocolOf } from '../../rpc/rpc-protocol.ts';
+import { allowOwnPages } from './security-headers.ts';
+
+/**
+ * Finds the request's route for the steps after it. It handles redirects itself, and also OPTIONS requests without
+ * credentials, which browsers send, when the upstream would reject them.
+ */
+export function matchRoute(table: RouteTable): Step {
+  return (request, response, next) => {
+    const { context } = request;
+    const match = table.find(request);
+    if (request.method === 'OPTIONS' && !reachesUpstream(match, request)) {
+      const methods = table.methodsFor(request);
+      if (methods.size === 0) throw notFound();
+      response
+        .writeHead(204, [...context.responseHeaders, 'allow', joinMethods(new Set([...methods, 'OPTIONS']))])
+        .end();
+      return;
+    }
+    const route = routeOf(match, request);
+    context.route = route;
+    if ('guards' in match) context.guards = match.guards;
+    context.responseHeaders.push(...route.versionHeaders);
+    if (route.isExtra) allowOwnPages(context);
+    const { redirect, webSockets } = route.config;
+    if (context.upgrade !== undefined && !webSockets) {
+      throw new GrapevineError('UPGRADE_REFUSED', 'This path does not support WebSockets.');
+    }
+    if (webSockets && lostUpgrade(request)) {
+      throw new GrapevineError(
+        'BAD_REQUEST',
+        'A WebSocket needs the header `Upgrade: websocket` by HTTP/1.1. If the client sent it, a proxy in front of the gateway has removed it.',
+      );
+    }
+    if (lostHttp2(request)) {
+      throw new GrapevineError(
+        'BAD_REQUEST',
+        'gRPC needs HTTP/2, and this call arrived by HTTP/1.1. If the client used HTTP/2, configure the proxy in front of the gateway to forward gRPC by HTTP/2 as well.',
+      );
+    }
+    if (redirect === undefined) next();
+    else response.writeHead(302, [...context.responseHeaders, 'location', redirect, 'content-length', '0']).end();
+  };
+}
+
+/**
+ * Whether this was the handshake of a WebSocket. Many proxies remove `Upgrade` unless they are configured otherwise.
+ */
+function lostUpgrade({ headers }: EdgeRequest): boolean {
+  return headers['sec-websocket-key'] !== undefined && headers.upgrade === undefined;
+}
+
+/** Whether this is a call by gRPC whose status could not reach the client: HTTP/1.1 has no trailers here. */
+function lostHttp2({ httpVersion, headers }: EdgeRequest): boolean {
+  return httpVersion !== '2.0' && rpcProtocolOf(headers) === 'grpc';
+}
+
+function reachesUpstream(match: Match, { headers }: EdgeRequest): boolean {
+  if (!('route' in match)) return false;
+  const isOpen = match.route.isPublic && match.guards === undefined;
+  return isOpen || headers.authorization !== undefined || headers['x-api-key'] !== undefined;
+}
+
+function routeOf(match: Match, request: EdgeRequest): Route {
+  if ('route' in match) return match.route;
+  const [route] = match.otherMethods;
+  if (route === undefined) throw notFound();
+  request.context.route = route;
+  const allowed = joinMethods(new Set(match.otherMethods.flatMap(({ methods }) => [...methods])));
+  request.context.setResponseHeader('allow', allowed);
+  throw new GrapevineError('METHOD_NOT_ALLOWED', `Found ${request.method}; expected one of ${allowed}.`);
+}
+
+function joinMethods(methods: ReadonlySet<string>): string {
+  return [...methods].join(', ');
+}
+
+function notFound(): GrapevineError {
+  return new GrapevineError('NOT_FOUND', 'No route has this path.');
+}

@@ -1,0 +1,42 @@
+import type { Duplex } from 'node:stream';
+import type { EdgeRequest, EdgeResponse, Step } from '../../request/request-context.ts';
+
+/** The most recent request on a connection. */
+export interface PipelinedRequest {
+  readonly request: EdgeRequest;
+  readonly response: EdgeResponse;
+  /** Whether it is being handled, or still waits for the responses to earlier requests. */
+  started: boolean;
+}
+
+/**
+ * Handles pipelined requests one after the other. In parallel, a read could overtake the write before it (RFC 9112
+ * section 9.3.2), and one connection could cause any amount of work at once.
+ */
+export class Pipelining {
+  readonly #latest = new WeakMap<Duplex, PipelinedRequest>();
+
+  readonly step: Step = (request, response, next) => {
+    // Requests by HTTP/2 are independent of each other, and their number is limited.
+    if (request.httpVersion === '2.0') return next();
+    const { socket } = request;
+    const previous = this.#latest.get(socket);
+    const current = { request, response, started: previous === undefined || previous.response.closed };
+    this.#latest.set(socket, current);
+    if (current.started) {
+      next();
+      return;
+    }
+    previous?.response.once('close', () => {
+      current.started = true;
+      // If the connection has closed meanwhile, there is no client for the response.
+      if (!socket.destroyed) next();
+    });
+  };
+
+  /** Returns the most recent request on this connection, if it is still open. */
+  latest(socket: Duplex): PipelinedRequest | undefined {
+    const current = this.#latest.get(socket);
+    return current?.response.closed === true ? undefined : current;
+  }
+}

@@ -1,0 +1,25 @@
+import { exposeGauge, type Sample } from '@grapevine/shared/telemetry/scraped-metrics.ts';
+import type { Registry } from 'prom-client';
+import type { ClusterRevocations } from '../identify/revocations/cluster-revocations.ts';
+import { followStates } from '../identify/revocations/followed-revocations.ts';
+import { cellLabel } from './gateway-metrics.ts';
+
+export function exposeRevocations(registry: Registry, { byCell }: ClusterRevocations): void {
+  exposeGauge(registry, {
+    name: 'grapevine_gateway_revocations',
+    help: 'Revocations of the cluster that the gateway applies, without those of its file.',
+    aggregator: 'max',
+    labelNames: ['cell'],
+    samples: () => [...byCell].map(([cell, { size }]) => [cellLabel(cell), size]),
+  });
+  exposeGauge(registry, {
+    name: 'grapevine_gateway_revocations_state',
+    help: '1 for the state in which a worker follows the revocations of the cluster: off, loading, following, unsupported or cut-off.',
+    aggregator: 'max',
+    labelNames: ['state', 'cell'],
+    samples: () =>
+      [...byCell].flatMap(([cell, followed]) =>
+        followStates.map((state): Sample => [{ state, ...cellLabel(cell) }, Number(state === followed.state)]),
+      ),
+  });
+}

@@ -1,0 +1,114 @@
+import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
+import type { ResponseCache } from './cache/response-cache.ts';
+import { cacheResponses } from './cache/steps/cache.ts';
+import { compose, confinePart } from './compose/steps/compose.ts';
+import type { GatewayDependencies } from './dependencies.ts';
+import type { SessionGate } from './identify/sign-in/session-gate.ts';
+import { authenticate } from './identify/steps/authenticate.ts';
+import { authorize } from './identify/steps/authorize.ts';
+import { identityKeys } from './identify/steps/identity-keys.ts';
+import { type SignInParts, serveSignIn } from './identify/steps/sign-in.ts';
+import type { ApiKeyRates } from './limit/api-key-rates.ts';
+import type { LoadLimits } from './limit/load-limits.ts';
+import type { KeyedRateLimiter } from './limit/rate-limiter.ts';
+import { bodyLimit } from './limit/steps/body-limit.ts';
+import { ipAccess } from './limit/steps/ip-access.ts';
+import { limitAddress, limitPrincipal, limitRoute } from './limit/steps/rate-limit.ts';
+import { shedLoad } from './limit/steps/shed-load.ts';
+import { createEdgeApp, type EdgeApp } from './listen/edge-app.ts';
+import { cors } from './listen/steps/cors.ts';
+import { matchRoute } from './listen/steps/match-route.ts';
+import { requestId } from './listen/steps/request-id.ts';
+import { securityHeaders } from './listen/steps/security-headers.ts';
+import { problemSender } from './listen/steps/send-problem.ts';
+import { wellFormed } from './listen/steps/well-formed.ts';
+import type { Readiness } from './observe/readiness.ts';
+import { accessLog } from './observe/steps/access-log.ts';
+import { health } from './observe/steps/health.ts';
+import { listCells } from './observe/steps/list-cells.ts';
+import { traceRequest } from './observe/steps/trace-request.ts';
+import type { Cell } from './request/cell.ts';
+import type { Step } from './request/request-context.ts';
+import type { Route } from './routes/route.ts';
+import type { RouteTable } from './routes/route-table.ts';
+import type { Authentication, SharedParts } from './shared-parts.ts';
+import type { OpenUpstreams } from './upstreams/choice/open-upstreams.ts';
+import { chooseCell } from './upstreams/choice/steps/choose-cell.ts';
+import type { Forwarder } from './upstreams/forwarding/forwarder.ts';
+import { forward } from './upstreams/forwarding/steps/forward.ts';
+
+/** What the steps work with, built for one configuration. */
+interface PipelineParts {
+  readonly routes: RouteTable;
+  readonly cells: readonly Cell[];
+  readonly identify: Pick<Authentication, 'tokens' | 'apiKeys' | 'streams'> & {
+    readonly signIn: (SignInParts & { readonly gate: SessionGate }) | undefined;
+  };
+  readonly limit: {
+    readonly byAddress: KeyedRateLimiter;
+    readonly byPrincipal: KeyedRateLimiter;
+    readonly byApiKey: ApiKeyRates;
+    readonly byRoute: ReadonlyMap<Route, KeyedRateLimiter>;
+    readonly shares: Step;
+    readonly load: LoadLimits;
+  };
+  readonly cache: ResponseCache;
+  readonly upstreams: OpenUpstreams;
+  readonly forwarder: Forwarder;
+  readonly readiness: () => Readiness;
+}
+
+/** Lists the steps that a request passes, in their order. A step that the configuration turns off is undefined. */
+export function pipeline(
+  config: GatewayConfig,
+  { clock, random, logger, tracing, edgeKeys }: GatewayDependencies,
+  { pipelining, drain, requestMetrics, limited, countFailedPart }: SharedParts,
+  { routes, cells, identify, limit, cache, upstreams, forwarder, readiness }: PipelineParts,
+): EdgeApp {
+  const onError = problemSender(logger);
+  const trace = traceRequest(tracing);
+  const log = accessLog(logger, requestMetrics, clock);
+  const match = matchRoute(routes);
+  const identification = [
+    limitAddress(limit.byAddress),
+    authenticate(identify.tokens, identify.apiKeys, identify.streams, identify.signIn?.gate),
+    chooseCell(cells, upstreams.upstreams),
+  ].filter((step) => step !== undefined);
+  const admission = [
+    bodyLimit(config.maxBodyBytes),
+    ...identification,
+    authorize(),
+    limit.shares,
+    shedLoad(limit.load, random),
+    limitPrincipal({
+      principal: limit.byPrincipal,
+      apiKeys: limit.byApiKey,
+      costPerRequest: config.rateLimit.costPerRequest,
+      limited,
+    }),
+    limitRoute(limit.byRoute),
+  ].filter((step) => step !== undefined);
+  const forwarding = [cacheResponses(cache, forwarder, clock), forward(forwarder, clock)];
+  // The parts of a composed route pass the same steps as a client's request, except those about its connection.
+  const partApp = createEdgeApp([trace, log, match, confinePart(), ...admission, ...forwarding], onError);
+  const steps = [
+    pipelining.step,
+    drain.step,
+    health(config.healthPath, () => (drain.draining ? { status: 'draining' } : readiness())),
+    trace,
+    requestId(random),
+    log,
+    securityHeaders(config.tls?.hstsSeconds ?? 0),
+    ipAccess(config.ipAccess),
+    wellFormed(),
+    identityKeys(edgeKeys, upstreams.ownServices),
+    cors(config.cors),
+    serveSignIn(identify.signIn, logger),
+    listCells(cells, { identification, readiness, onError }),
+    match,
+    ...admission,
+    compose(routes, config.deadlineMs, { app: partApp, countFailure: countFailedPart }),
+    ...forwarding,
+  ].filter((step) => step !== undefined);
+  return createEdgeApp(steps, onError);
+}

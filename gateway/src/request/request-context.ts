@@ -1,0 +1,163 @@
+import type { IncomingHttpHeaders } from 'node:http';
+import type { Socket } from 'node:net';
+import type { Duplex, Readable } from 'node:stream';
+import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
+import type { Route } from '../routes/route.ts';
+import type { CacheVerdict } from './cache-verdict.ts';
+import type { Caller } from './caller.ts';
+import type { Cell } from './cell.ts';
+import type { ApiKey, Credential, WatchedStream } from './credential.ts';
+
+/** What the steps find out about one request. Each step adds its part. */
+export class RequestContext {
+  /** The id under which all processes log the request. */
+  requestId = '';
+  /** Id of the request's trace, if tracing is on. */
+  traceId: string | undefined = undefined;
+  /** The client's address: the peer's, or the one reported by trusted proxies. IPv4-mapped IPv6 is written as IPv4. */
+  address = '';
+  /** The scheme that the client used, as far as the gateway or a trusted proxy knows. */
+  scheme: 'http' | 'https' = 'http';
+  /**
+   * Headers for every response to this request, as alternating names in lower case and values. They stay in one list
+   * until the head is written: Node sends such a list unchanged, whereas headers that are set one by one are checked
+   * and copied twice.
+   */
+  readonly responseHeaders: string[] = [];
+  route: Route | undefined = undefined;
+  /** Protected routes whose path the request spells differently; undefined if there are none. */
+  guards: readonly Route[] | undefined;
+  identity: Caller | undefined = undefined;
+  /** The cluster that gets the request, if there are several. */
+  cell: Cell | undefined = undefined;
+  /** The caller's credential, and the watch that ends a stream when it becomes invalid. */
+  credential: Credential | undefined = undefined;
+  streams: { watch(stream: WatchedStream): () => void } | undefined = undefined;
+  /** The API key that proved `identity`, if there was one. */
+  apiKey: ApiKey | undefined = undefined;
+  /** The limits that have admitted the request, and whether they count it as a stream. */
+  load: { countAsStream(context: RequestContext): void } | undefined = undefined;
+  countsAsStream = false;
+  /** Largest body that this request may have. */
+  maxBodyBytes = 0;
+  /** Charges the caller's rate limit with the cost that the upstream reported. */
+  chargeCost: ((context: RequestContext, cost: number) => Promise<void>) | undefined = undefined;
+  /** What the cache did for the request, on routes with a cache. */
+  cache: CacheVerdict | undefined = undefined;
+  /** Called with the upstream's response before the client gets it. */
+  readonly onResponse: ((response: { readonly status: number; readonly headers: IncomingHttpHeaders }) => void)[] = [];
+  /** The cost that the upstream reported. */
+  cost = 0;
+  /** Upstream instances that got the request, in order. */
+  tried: readonly { readonly url: string }[] = [];
+  /** Monotonic times at which the request was forwarded and at which the response began, after any retries. */
+  sentMs: number | undefined = undefined;
+  responseStartedMs: number | undefined = undefined;
+  /** The client's connection, if it asks for a WebSocket. */
+  upgrade: Duplex | undefined = undefined;
+  /** Ends a stream that would not end by itself, as its protocol requires. */
+  endStream: (() => void) | undefined = undefined;
+  /** Whether the gateway stops, so that a stream ends as soon as it has begun. */
+  isStopping = false;
+  /**
+   * Called once, when the response was sent or its connection has closed. One event listener for all costs less than
+   * one for each.
+   */
+  readonly onFinished: (() => void)[] = [];
+  /** Whether the response was sent or its connection has closed. */
+  finished = false;
+  /** Status of a call by gRPC, whose HTTP status is always 200. */
+  grpcStatus: string | undefined = undefined;
+  /** Whether the upstream's 503 only asks the caller to slow down. */
+  isBackpressure = false;
+  /** Code of the error that the gateway itself returned. */
+  errorCode: ErrorCode | undefined = undefined;
+
+  /** Whether a session cookie has proved `identity`. */
+  get hasSession(): boolean {
+    return this.credential !== undefined && 'session' in this.credential;
+  }
+
+  /** Ends the request: the response was sent, or its connection has closed. */
+  finish(): void {
+    this.finished = true;
+    for (const run of this.onFinished) run();
+  }
+
+  /**
+   * Marks the response as a stream, or the request as a long poll, that `endStream` ends. The caller's credential is
+   * checked until it has ended.
+   */
+  beginStream(endStream: WatchedStream['endStream']): void {
+    this.endStream = endStream;
+    if (this.finished) return;
+    this.load?.countAsStream(this);
+    if (this.isStopping) setImmediate(endStream);
+    const { credential, identity, streams } = this;
+    if (credential === undefined || identity === undefined || streams === undefined) return;
+    this.onFinished.push(streams.watch({ credential, identity, endStream }));
+  }
+
+  /** Sets a header for the response, replacing an earlier one with this name. `name` is in lower case. */
+  setResponseHeader(name: string, value: string): void {
+    const at = this.responseHeaders.indexOf(name);
+    if (at === -1) this.responseHeaders.push(name, value);
+    else this.responseHeaders[at + 1] = value;
+  }
+}
+
+/** A request to the gateway, as the steps see it. They do not depend on the version of HTTP. */
+export interface EdgeRequest {
+  readonly context: RequestContext;
+  readonly httpVersion: string;
+  readonly method: string;
+  /** Path and query, as the client sent them. */
+  url: string;
+  /** By name in lower case. The authority of an HTTP/2 request is its `host`. */
+  readonly headers: IncomingHttpHeaders;
+  /** Alternating names and values of all header lines. */
+  readonly rawHeaders: readonly string[];
+  /** The client's connection. Other requests may use it at the same time. */
+  readonly socket: Socket;
+  readonly body: Readable;
+  /** Whether there is a body without an announced length. */
+  readonly hasOpenBody: boolean;
+  /** Whether the whole request has arrived. */
+  readonly complete: boolean;
+}
+
+/** The gateway's response to a client, as the steps see it. It has the members of `ServerResponse` that they use. */
+export interface EdgeResponse {
+  readonly statusCode: number;
+  readonly headersSent: boolean;
+  /** Whether the response was sent completely. */
+  readonly writableFinished: boolean;
+  /** Whether it was sent, or its connection has closed. */
+  readonly closed: boolean;
+  /** Bytes that were written to the client so far, also for earlier responses on the same connection. */
+  readonly bytesWritten: number;
+  /** Whether the connection stays open after the response. HTTP/2 connections do not end with a response. */
+  shouldKeepAlive: boolean;
+  /** `headers` alternate between names and values. */
+  writeInformation(status: number, headers: string[]): unknown;
+  /** Throws if HTTP does not allow one of the headers. A list of them alternates between names and values. */
+  writeHead(status: number, headers: string[] | Record<string, string>): EdgeResponse;
+  /** Sends the head without waiting for the body. */
+  flushHeaders(): void;
+  /** Returns false if the client reads more slowly; `drain` follows. */
+  write(chunk: Buffer): boolean;
+  end(body?: string | Buffer): unknown;
+  /** Ends the response. `trailers` alternate between names and values; only clients of HTTP/2 get them. */
+  endWithTrailers(trailers: string[]): void;
+  /** Breaks off the response. */
+  destroy(): unknown;
+  on(event: 'close' | 'drain', listener: () => void): unknown;
+  once(event: 'close' | 'drain', listener: () => void): unknown;
+}
+
+/**
+ * Express middleware for one aspect of a request: it calls `next`, sends a response, or throws the error for the
+ * client. A step that has waited calls `next` only if the request is not `finished`: what later steps count would never
+ * be released. `pipeline.ts` lists all steps.
+ */
+export type Step = (request: EdgeRequest, response: EdgeResponse, next: () => void) => void | Promise<void>;

@@ -1,0 +1,66 @@
+import type { ConfigSources } from '@grapevine/shared/config/load.ts';
+import type { Config } from '@grapevine/shared/config/schema.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import { startAdmin } from './admin/admin.ts';
+import type { GatewayDependencies } from './dependencies.ts';
+import type { PointSource } from './limit/point-store.ts';
+import { exposeCounting } from './observe/gateway-metrics.ts';
+import { readinessOf } from './observe/readiness.ts';
+import { ConfigReload } from './reload/config-reload.ts';
+import { watchConfig } from './reload/watch-config.ts';
+import { startGateway } from './server.ts';
+
+export interface SingleProcessGateway extends Stoppable {
+  readonly port: number;
+  readonly adminPort: number;
+  /** Checks the configuration and credential files now. Never throws. */
+  reload(): Promise<void>;
+}
+
+/**
+ * Starts the gateway and its admin listener in one process; the admin listener stops after the last request. `whole` is
+ * the configuration that contains `dependencies.config`, read from `sources`. Throws like `startGateway`.
+ */
+export async function startSingleProcess(
+  dependencies: Omit<GatewayDependencies, 'openPoints'>,
+  points: PointSource,
+  whole: Config,
+  sources: ConfigSources,
+): Promise<SingleProcessGateway> {
+  await using opened = new AsyncDisposableStack();
+  const gateway = await startGateway({ ...dependencies, openPoints: points.open });
+  const { clock, logger, metrics, development } = dependencies;
+  exposeCounting(metrics, points);
+  const apply = async ({ gateway: next }: Config): Promise<void> => (await gateway.prepare(next)).commit();
+  const config = new ConfigReload({ sources, config: whole, apply, clock, logger, metrics });
+  const admin = await startAdmin({
+    config,
+    development,
+    metrics: () => metrics.metrics(),
+    upstreams: async () => gateway.current.upstreams.status(),
+    rates: async () => gateway.current.rates(),
+    cache: async () => gateway.current.cache.status(),
+    purge: async (purge) => gateway.current.cache.purge(purge),
+    countedIn: () => points.countedIn,
+    load: async () => gateway.current.load.status(),
+    readiness: async () =>
+      gateway.draining
+        ? { status: 'draining' }
+        : readinessOf(gateway.current.upstreams.status(), gateway.loadingRevocations),
+  }).catch(async (error: unknown) => {
+    await gateway.stop();
+    throw error;
+  });
+  opened.defer(() => admin.stop());
+  opened.defer(() => gateway.stop());
+  const watch = await watchConfig(config, sources, logger);
+  opened.defer(() => watch.stop());
+  const running = opened.move();
+  return {
+    name: 'gateway',
+    port: gateway.port,
+    adminPort: admin.port,
+    reload: async () => void (await Promise.allSettled([config.reload(), gateway.reloadFiles()])),
+    stop: () => running.disposeAsync(),
+  };
+}

@@ -1,0 +1,136 @@
+import type { NamedUpstream } from '@grapevine/shared/config/all-upstreams.ts';
+import {
+  type InstancesConfig,
+  type UpstreamOptions,
+  upstreamOptions,
+} from '@grapevine/shared/config/upstream-schema.ts';
+import { forbiddenTarget } from '@grapevine/shared/http/forbidden-target.ts';
+import { DnsRegistry } from '@grapevine/shared/registry/dns-registry.ts';
+import { FileRegistry } from '@grapevine/shared/registry/file-registry.ts';
+import type { PeerAddress } from '@grapevine/shared/registry/peer-address.ts';
+import type { PeerRegistry } from '@grapevine/shared/registry/peer-registry.ts';
+import type { Logger } from 'pino';
+import { RefCountedMap, type Reference } from '../../collections/ref-counted.ts';
+import { type Rank, unranked } from './ranked-choice.ts';
+
+/** The current instances of an upstream. */
+export interface InstanceSource {
+  /** Base URLs. */
+  urls(): readonly string[];
+  /** Returns the priority and weight of an instance. */
+  rankOf(url: string): Rank;
+  /** Calls `listener` after every change until the returned function is called. */
+  onChange(listener: () => void): () => void;
+}
+
+/** An upstream's options, with the source of its instances opened. */
+export type OpenUpstream = NamedUpstream & Omit<UpstreamOptions, 'instances'> & { readonly instances: InstanceSource };
+
+type Discovered = Exclude<InstancesConfig, readonly string[]>;
+
+/** Finds the instances of upstreams. Equal configurations share one registry. */
+export class Discovery {
+  readonly #logger: Logger;
+  readonly #registries = new RefCountedMap<Promise<DiscoveredInstances>>((found) => {
+    // If it could not be opened, there is nothing to stop.
+    found.then((one) => one.stop()).catch(() => {});
+  });
+
+  constructor(logger: Logger) {
+    this.#logger = logger;
+  }
+
+  /**
+   * Returns the upstreams with their sources, and adds the references to `resources`. All registries are opened
+   * in parallel, so that slow DNS names do not exceed the time for a reload together. Throws `CONFIG_INVALID` for a
+   * file that cannot be used.
+   */
+  async acquireAll(upstreams: readonly NamedUpstream[], resources: DisposableStack): Promise<readonly OpenUpstream[]> {
+    const pending = upstreams.map(async (upstream) => {
+      const options = upstreamOptions(upstream.config);
+      const { value: instances } = resources.use(await this.#acquire(options.instances));
+      return { ...upstream, ...options, instances };
+    });
+    // Waits for all of them, even if one fails: otherwise, later references would never be released.
+    await Promise.allSettled(pending);
+    return await Promise.all(pending);
+  }
+
+  async #acquire(config: InstancesConfig): Promise<Reference<InstanceSource>> {
+    if (Array.isArray(config)) return { value: staticSource(config), [Symbol.dispose]: () => {} };
+    const reference = this.#registries.acquire(JSON.stringify(config), () => discover(config, this.#logger));
+    try {
+      return { value: await reference.value, [Symbol.dispose]: () => reference[Symbol.dispose]() };
+    } catch (error) {
+      reference[Symbol.dispose]();
+      throw error;
+    }
+  }
+}
+
+function staticSource(urls: readonly string[]): InstanceSource {
+  return { urls: () => urls, rankOf: () => unranked, onChange: () => () => {} };
+}
+
+async function discover(config: Discovered, logger: Logger): Promise<DiscoveredInstances> {
+  const registry =
+    config.kind === 'file' ? FileRegistry.open({ path: config.path, logger }) : DnsRegistry.open({ ...config, logger });
+  return new DiscoveredInstances(await registry, config.scheme, logger);
+}
+
+/**
+ * Instances from a registry. A list that contains a forbidden address is ignored as a whole, and the previous one
+ * stays.
+ */
+class DiscoveredInstances implements InstanceSource {
+  readonly #registry: PeerRegistry;
+  readonly #scheme: string;
+  readonly #logger: Logger;
+  readonly #listeners = new Set<() => void>();
+  #ranks: ReadonlyMap<string, Rank> = new Map();
+
+  constructor(registry: PeerRegistry, scheme: string, logger: Logger) {
+    this.#registry = registry;
+    this.#scheme = scheme;
+    this.#logger = logger;
+    this.#update(registry.peers());
+    registry.onChange((peers) => this.#update(peers));
+  }
+
+  urls(): readonly string[] {
+    return [...this.#ranks.keys()];
+  }
+
+  rankOf(url: string): Rank {
+    return this.#ranks.get(url) ?? unranked;
+  }
+
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  stop(): Promise<void> {
+    this.#listeners.clear();
+    return this.#registry.stop();
+  }
+
+  #update(peers: readonly PeerAddress[]): void {
+    const reason = peers.map(({ host }) => forbiddenTarget(host)).find((one) => one !== undefined);
+    if (reason !== undefined) {
+      this.#logger.error({ reason }, 'cannot use the instances that were found; the previous ones remain in use');
+      return;
+    }
+    this.#ranks = new Map(
+      peers.map((peer) => {
+        const { priority, weight } = { ...unranked, ...peer };
+        return [urlOf(peer, this.#scheme), { priority, weight }];
+      }),
+    );
+    for (const listener of this.#listeners) listener();
+  }
+}
+
+function urlOf({ host, port }: PeerAddress, scheme: string): string {
+  return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`;
+}

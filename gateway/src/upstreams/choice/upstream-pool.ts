@@ -1,0 +1,93 @@
+import type { NamedUpstream } from '@grapevine/shared/config/all-upstreams.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { HealthCheckOptions } from '../health/health-check.ts';
+import type { InstanceStatus } from '../health/upstream-instance.ts';
+import type { InstanceSource, OpenUpstream } from './discovery.ts';
+import type { FleetOptions, GatewayIdentity, UpstreamFleet } from './upstream-fleet.ts';
+import { type RetryCounts, type RetryOptions, UpstreamGroup } from './upstream-group.ts';
+
+export interface PoolOptions extends Omit<FleetOptions, 'speaksHttp2' | 'probe' | 'hasMutualTls' | 'identity'> {
+  /** `path` is for upstreams without a health check of their own. */
+  readonly healthCheck: HealthCheckOptions & { readonly path: string };
+  readonly retry: RetryOptions;
+  /** The upstreams that get requests by HTTP/2, and those that use mutual TLS, by their names in routes. */
+  readonly http2Upstreams: readonly string[];
+  readonly tlsUpstreams: readonly string[];
+}
+
+export interface PoolPorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly identityFor: (cell: string | undefined) => GatewayIdentity;
+}
+
+export interface UpstreamStatus {
+  readonly name: string;
+  readonly cell: string | undefined;
+  readonly isBff: boolean;
+  readonly attempts: RetryCounts;
+  readonly instances: readonly InstanceStatus[];
+}
+
+/** The upstreams of one configuration, by name. Disposing it releases their instances. */
+export class UpstreamPool implements Disposable {
+  readonly #upstreams: readonly NamedUpstream[];
+  readonly #groups: ReadonlyMap<string, UpstreamGroup>;
+  readonly #resources = new DisposableStack();
+
+  constructor(
+    upstreams: readonly OpenUpstream[],
+    { retry, http2Upstreams, tlsUpstreams, ...common }: PoolOptions,
+    fleet: UpstreamFleet,
+    ports: PoolPorts,
+  ) {
+    this.#upstreams = upstreams;
+    this.#groups = new Map(
+      upstreams.map(({ name, nameInRoutes, cell, isBff, instances, healthCheck, sticky }) => {
+        const probe = healthCheck ?? { path: common.healthCheck.path };
+        const group = new UpstreamGroup(name, retry, common.breaker.resetMs, ports, sticky);
+        const speaksHttp2 = http2Upstreams.includes(nameInRoutes) || (probe !== 'none' && 'grpc' in probe);
+        const hasMutualTls = tlsUpstreams.includes(nameInRoutes);
+        const identity = isBff ? ports.identityFor(cell) : undefined;
+        this.#trackSource(instances, group, { ...common, probe, speaksHttp2, hasMutualTls, identity }, fleet);
+        return [name, group];
+      }),
+    );
+  }
+
+  /** Uses new instances immediately. Removed ones get no new requests and finish the open ones. */
+  #trackSource(source: InstanceSource, group: UpstreamGroup, options: FleetOptions, fleet: UpstreamFleet): void {
+    let acquired = new DisposableStack();
+    const update = (): void => {
+      const previous = acquired;
+      acquired = new DisposableStack();
+      const urls = source.urls();
+      const instances = urls.map((url) => acquired.use(fleet.acquire(group.name, url, options)).value);
+      group.setInstances(instances, new Map(instances.map((instance, i) => [instance, source.rankOf(urls[i] ?? '')])));
+      // Released after the new references were acquired, so that instances in both lists stay open.
+      previous.dispose();
+    };
+    update();
+    this.#resources.defer(() => acquired.dispose());
+    this.#resources.defer(source.onChange(update));
+  }
+
+  /** Returns the upstream with this name. The configuration was already checked for it. */
+  group(name: string): UpstreamGroup {
+    const group = this.#groups.get(name);
+    if (group === undefined) throw new Error(`there is no upstream ${name}`);
+    return group;
+  }
+
+  status(): readonly UpstreamStatus[] {
+    return this.#upstreams.map(({ name, cell, isBff }) => {
+      const { counts, instances } = this.group(name);
+      return { name, cell, isBff, attempts: counts, instances: instances.map((instance) => instance.status()) };
+    });
+  }
+
+  [Symbol.dispose](): void {
+    this.#resources.dispose();
+  }
+}

@@ -1,0 +1,58 @@
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { WebSocketServer } from 'ws';
+import { withoutBearer } from '../../identify/bearer-subprotocol.ts';
+import { Http1Request } from '../../listen/http1-exchange.ts';
+import type { EdgeRequest, EdgeResponse } from '../../request/request-context.ts';
+import type { LinkedSocket } from '../engines/links/linked-socket.ts';
+
+/** Clients reconnect after this close code (RFC 6455 section 7.4.1). */
+const goingAway = 1001;
+/** Milliseconds for a client to confirm a close frame, before its connection is closed. */
+const closeMs = 2_000;
+/** What the client has sent after its request is still in its connection. */
+const noBytes = Buffer.alloc(0);
+
+/**
+ * Completes the handshake of a client whose socket a BFF has accepted, or throws `BAD_REQUEST` for an invalid one.
+ * `headers` are added to the response, as alternating names and values.
+ */
+export function acceptClient(
+  socket: LinkedSocket,
+  headers: readonly string[],
+  request: EdgeRequest,
+  response: EdgeResponse,
+): void {
+  if (!(request instanceof Http1Request)) throw new Error('only HTTP/1.1 has WebSockets');
+  const options = {
+    noServer: true,
+    clientTracking: false,
+    perMessageDeflate: false,
+    autoPong: false,
+    closeTimeout: closeMs,
+    maxPayload: socket.maxMessageBytes,
+    handleProtocols: () => socket.protocol || false,
+  };
+  const server = new WebSocketServer(options);
+  server.on('headers', (lines) => {
+    for (let at = 0; at < headers.length; at += 2) lines.push(`${headers[at]}: ${headers[at + 1]}`);
+  });
+  // `ws` would respond without the gateway's headers. It reports this before `handleUpgrade` returns.
+  server.on('wsClientError', ({ message }) => {
+    request.context.setResponseHeader('sec-websocket-version', '13, 8');
+    throw new GrapevineError('BAD_REQUEST', `${message}.`);
+  });
+  // `ws` would reject a token with characters that the name of a subprotocol may not have, such as `=`.
+  request.headers['sec-websocket-protocol'] = withoutBearer(request.headers['sec-websocket-protocol']);
+  // The function is not called if the client has disconnected.
+  server.handleUpgrade(request, request.socket, noBytes, (webSocket) => {
+    socket.attach(webSocket, request.socket);
+    // For the access log and the metrics. `ws` has written the response, and this one is never sent.
+    response.writeHead(101, []);
+    request.context.beginStream(endOf(socket));
+  });
+}
+
+/** Apart from `acceptClient`, so that the function does not keep the server and the headers in memory. */
+function endOf(socket: LinkedSocket): () => void {
+  return () => socket.end(goingAway);
+}

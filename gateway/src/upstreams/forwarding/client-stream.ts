@@ -1,0 +1,45 @@
+import type { IncomingHttpHeaders } from 'node:http';
+import type { EdgeResponse } from '../../request/request-context.ts';
+import type { ResponseReader, ResponseStream } from '../engines/upstream-response.ts';
+import { returnedHeaders } from './forwarded-headers.ts';
+
+/** The two ways to end an event that HTML allows and servers use. */
+const eventEnds = ['\n\n', '\r\n\r\n'];
+const longestEventEnd = 4;
+/** A comment, which clients ignore. When the stream ends, they reconnect to another gateway. */
+const goingAwayMessage = ': the server goes away\n\n';
+
+/** Forwards a response body to the client, as fast as the client reads. */
+export class ClientStream implements ResponseReader {
+  readonly #response: EdgeResponse;
+  #lastChunk: Buffer | undefined = undefined;
+
+  constructor(body: ResponseStream, response: EdgeResponse) {
+    this.#response = response;
+    response.on('drain', () => body.resume());
+    body.pipeTo(this);
+    // The head of a stream must not wait for the first chunk.
+    if (this.#lastChunk === undefined) response.flushHeaders();
+  }
+
+  write(chunk: Buffer): boolean {
+    this.#lastChunk = chunk;
+    return this.#response.write(chunk);
+  }
+
+  end(trailers?: IncomingHttpHeaders): void {
+    if (trailers === undefined) this.#response.end();
+    else this.#response.endWithTrailers(returnedHeaders(trailers, []));
+  }
+
+  abort(): void {
+    this.#response.destroy();
+  }
+
+  /** Ends an event stream early. Clients discard an incomplete event; a comment inside it would complete it. */
+  endEvents(): void {
+    const tail = this.#lastChunk?.subarray(-longestEventEnd).toString('latin1');
+    const isBetweenEvents = tail === undefined || eventEnds.some((end) => tail.endsWith(end));
+    this.#response.end(isBetweenEvents ? goingAwayMessage : undefined);
+  }
+}

@@ -1,0 +1,116 @@
+import type { IncomingHttpHeaders } from 'node:http';
+import { Duplex } from 'node:stream';
+import { asPrivate } from '../../identify/sign-in/private-response.ts';
+import type { EdgeRequest, EdgeResponse } from '../../request/request-context.ts';
+import { isGrpcWebText, rpcProtocolOf } from '../../rpc/rpc-protocol.ts';
+import { isEventStream } from '../engines/attempt.ts';
+import { explainFailure } from '../engines/failures.ts';
+import { grpcStatusOf } from '../engines/grpc-status.ts';
+import { LinkedSocket } from '../engines/links/linked-socket.ts';
+import type { ResponseStream, UpstreamResponse } from '../engines/upstream-response.ts';
+import { acceptClient } from './accept-client.ts';
+import { CallStream } from './call-stream.ts';
+import { ClientStream } from './client-stream.ts';
+import { returnedHeaders } from './forwarded-headers.ts';
+import { returnedTrailers } from './returned-trailers.ts';
+import { Tunnel } from './tunnel.ts';
+
+/** Sends an upstream's response to the client. Throws before writing anything if HTTP does not allow its head. */
+export function deliverResponse(received: UpstreamResponse, request: EdgeRequest, response: EdgeResponse): void {
+  const upstreamResponse = request.context.hasSession
+    ? { ...received, headers: asPrivate(received.headers) }
+    : received;
+  const { body } = upstreamResponse;
+  if (Buffer.isBuffer(body)) deliverWhole(upstreamResponse, body, request, response);
+  else if (body instanceof Duplex) openTunnel(upstreamResponse, body, request, response);
+  else if (body instanceof LinkedSocket) {
+    const { responseHeaders, route } = request.context;
+    acceptClient(
+      body,
+      returnedHeaders(upstreamResponse.headers, responseHeaders, route?.responseRules),
+      request,
+      response,
+    );
+  } else deliverStream(upstreamResponse, body, request, response);
+}
+
+/** Forwards an interim response. HTTP/1.0 has none (RFC 9110 section 15.2). */
+export function deliverInterim(
+  status: number,
+  headers: IncomingHttpHeaders,
+  request: EdgeRequest,
+  response: EdgeResponse,
+): void {
+  if (request.httpVersion !== '1.0' && !response.headersSent) {
+    response.writeInformation(status, returnedHeaders(headers, []));
+  }
+}
+
+function deliverWhole(
+  upstreamResponse: UpstreamResponse,
+  body: Buffer,
+  { context, method }: EdgeRequest,
+  response: EdgeResponse,
+): void {
+  const { status, trailers } = upstreamResponse;
+  context.grpcStatus = grpcStatusOf(upstreamResponse.headers, trailers);
+  // A response without a body must not have a length (RFC 9110 section 8.6).
+  const received =
+    status === 204 ? { ...upstreamResponse.headers, 'content-length': undefined } : upstreamResponse.headers;
+  const headers = returnedHeaders(received, context.responseHeaders, context.route?.responseRules);
+  if (trailers !== undefined) {
+    writeHead(response, status, headers);
+    if (body.length > 0) response.write(body);
+    response.endWithTrailers(returnedTrailers(trailers));
+    return;
+  }
+  if (status !== 204 && status !== 304 && method !== 'HEAD' && received['content-length'] === undefined) {
+    headers.push('content-length', String(body.length));
+  }
+  writeHead(response, status, headers);
+  response.end(body.length === 0 ? undefined : body);
+}
+
+function deliverStream(
+  upstreamResponse: UpstreamResponse,
+  body: ResponseStream,
+  { context }: EdgeRequest,
+  response: EdgeResponse,
+): void {
+  writeHead(
+    response,
+    upstreamResponse.status,
+    returnedHeaders(upstreamResponse.headers, context.responseHeaders, context.route?.responseRules),
+  );
+  const protocol = rpcProtocolOf(upstreamResponse.headers);
+  if (protocol !== undefined) {
+    const call = new CallStream(body, response, protocol, context);
+    context.beginStream(() => call.endSoon());
+    return;
+  }
+  const stream = new ClientStream(body, response);
+  if (isEventStream(upstreamResponse.headers)) context.beginStream(() => stream.endEvents());
+  else if (isGrpcWebText(upstreamResponse.headers)) context.beginStream(() => stream.abort());
+}
+
+function openTunnel(
+  upstreamResponse: UpstreamResponse,
+  upstream: Duplex,
+  request: EdgeRequest,
+  response: EdgeResponse,
+): void {
+  const { context } = request;
+  const headers = returnedHeaders(upstreamResponse.headers, context.responseHeaders, context.route?.responseRules);
+  writeHead(response, upstreamResponse.status, [...headers, 'connection', 'upgrade', 'upgrade', 'websocket']);
+  response.flushHeaders();
+  const tunnel = new Tunnel(request.socket, upstream);
+  context.beginStream(() => tunnel.close());
+}
+
+function writeHead(response: EdgeResponse, status: number, headers: string[]): void {
+  try {
+    response.writeHead(status, headers);
+  } catch (error) {
+    throw explainFailure(error as Error, true);
+  }
+}

@@ -1,0 +1,186 @@
+import type { IncomingHttpHeaders } from 'node:http';
+import { linkHeader } from '@grapevine/shared/contracts/edge/link.ts';
+import {
+  costHeader,
+  gatewayCacheHeader,
+  identityHeader,
+  partialFailureHeader,
+  sessionHeader,
+  timeLeftHeader,
+} from '@grapevine/shared/contracts/headers.ts';
+import { requestIdHeader } from '@grapevine/shared/http/problem-handler.ts';
+import { traceparentHeader, tracestateHeader } from '@grapevine/shared/telemetry/tracing/traceparent.ts';
+import { withoutBearer } from '../../identify/bearer-subprotocol.ts';
+import { claimAt } from '../../identify/claims.ts';
+import { withoutOwnCookies, withoutOwnSetCookies } from '../../identify/sign-in/cookies.ts';
+import type { Caller } from '../../request/caller.ts';
+import type { RequestContext } from '../../request/request-context.ts';
+import type { HeaderRules } from '../../routes/route.ts';
+
+/** What a header cannot contain, what parsers trim, the separator of lists, and the escape character itself. */
+const unsafeInClaims = /[^\x21-\x7e]|[,%]/gu;
+
+/**
+ * Headers that belong to one connection (RFC 9110 section 7.6.1), that the engines set themselves, or that only the
+ * gateway uses.
+ */
+const notForwarded = new Set([
+  'authorization',
+  'connection',
+  'content-length',
+  'expect',
+  'forwarded',
+  'host',
+  'http2-settings',
+  'keep-alive',
+  'sec-websocket-protocol',
+  'te',
+  'trailer',
+  'transfer-encoding',
+  'upgrade',
+  'via',
+  'x-api-key',
+  'x-real-ip',
+  'x-client-ip',
+  'x-request-id',
+  traceparentHeader,
+  tracestateHeader,
+  identityHeader,
+  sessionHeader,
+  timeLeftHeader,
+  // Some frameworks use these instead of the request's own address or method, by which the gateway chose route, scope
+  // and cache key.
+  'x-host',
+  'x-original-host',
+  'x-original-url',
+  'x-rewrite-url',
+  'x-http-method',
+  'x-http-method-override',
+  'x-method-override',
+]);
+/** Names that a client could forge. Some servers treat `grapevine_identity` as `grapevine-identity`. */
+const forgeable = /^proxy-|^x-forwarded-|_/;
+
+/**
+ * Headers that belong to the connection between gateway and upstream, reveal the upstream's software, or contain CORS
+ * rules, which the gateway sets itself.
+ */
+const notReturned = new Set([
+  'access-control-allow-credentials',
+  'access-control-allow-headers',
+  'access-control-allow-methods',
+  'access-control-allow-origin',
+  'access-control-expose-headers',
+  'access-control-max-age',
+  'connection',
+  gatewayCacheHeader,
+  costHeader,
+  linkHeader,
+  partialFailureHeader,
+  'http2-settings',
+  'keep-alive',
+  'proxy-authenticate',
+  'proxy-connection',
+  'server',
+  'te',
+  'trailer',
+  'transfer-encoding',
+  'upgrade',
+  'x-powered-by',
+]);
+
+/**
+ * Returns the headers for an upstream, as alternating names and values. They are the client's headers, without those of
+ * its connection, those that it named in `Connection`, and those that state identity or address. The gateway adds its
+ * own values and the route's rules. `identity` is the signed identity header; without it, the upstream treats the
+ * caller as anonymous.
+ */
+export function forwardedHeaders(
+  headers: IncomingHttpHeaders,
+  context: RequestContext,
+  identity: string | undefined,
+): string[] {
+  const forwarded: string[] = [];
+  const { route, identity: caller } = context;
+  const rules = route?.requestRules;
+  const named = namedByConnection(headers.connection);
+  for (const name in headers) {
+    if (isForwarded(name) && !named.includes(name) && rules?.dropped.has(name) !== true) {
+      append(forwarded, name, name === 'cookie' ? withoutOwnCookies(headers.cookie) : headers[name]);
+    }
+  }
+  if (rules !== undefined) forwarded.push(...rules.set);
+  for (const name of route?.config.keepHeaders ?? []) append(forwarded, name, headers[name]);
+  if (route?.claimHeaders !== undefined && caller !== undefined)
+    forwarded.push(...claimHeaders(route.claimHeaders, caller));
+  append(forwarded, 'sec-websocket-protocol', withoutBearer(headers['sec-websocket-protocol']));
+  // Always sent, even if `Connection` named it: without a length, the upstream would read the body as another request.
+  append(forwarded, 'content-length', headers['content-length']);
+  append(forwarded, traceparentHeader, headers[traceparentHeader]);
+  append(forwarded, tracestateHeader, headers[tracestateHeader]);
+  forwarded.push(requestIdHeader, context.requestId, 'x-forwarded-for', context.address);
+  forwarded.push('x-forwarded-proto', context.scheme);
+  append(forwarded, 'x-forwarded-host', headers.host);
+  append(forwarded, identityHeader, identity);
+  return forwarded;
+}
+
+/**
+ * Returns the headers of an upstream's response for the client, as alternating names and values. `gatewayHeaders` are
+ * added where the upstream does not set them, and the route's rules are applied.
+ */
+export function returnedHeaders(
+  headers: IncomingHttpHeaders,
+  gatewayHeaders: readonly string[],
+  rules?: HeaderRules,
+): string[] {
+  const returned: string[] = [];
+  let length: string | undefined;
+  const named = namedByConnection(headers.connection);
+  for (const name in headers) {
+    if (notReturned.has(name) || named.includes(name) || rules?.dropped.has(name) === true) continue;
+    if (name === 'content-length') length = headers[name];
+    else append(returned, name, name === 'set-cookie' ? withoutOwnSetCookies(headers[name]) : headers[name]);
+  }
+  for (let index = 0; index < gatewayHeaders.length; index += 2) {
+    const [name = '', value] = [gatewayHeaders[index], gatewayHeaders[index + 1]];
+    // `Vary` may have several lines, which are combined.
+    const isMissing = headers[name] === undefined || notReturned.has(name) || name === 'vary';
+    if (isMissing && rules?.dropped.has(name) !== true) append(returned, name, value);
+  }
+  if (rules !== undefined) returned.push(...rules.set);
+  // Last, because Node decodes a `Content-Disposition` that follows it as UTF-8.
+  append(returned, 'content-length', length);
+  return returned;
+}
+
+function append(list: string[], name: string, value: string | readonly string[] | undefined): void {
+  if (typeof value === 'string') list.push(name, value);
+  else if (value !== undefined) for (const one of value) list.push(name, one);
+}
+
+function isForwarded(name: string): boolean {
+  return !notForwarded.has(name) && !forgeable.test(name);
+}
+
+function namedByConnection(connection: string | undefined): readonly string[] {
+  if (connection === undefined || connection === 'keep-alive') return [];
+  return connection.split(',').map((name) => name.trim().toLowerCase());
+}
+
+/**
+ * Returns headers with claims of the caller, as alternating names and values. `claimsByHeader` names them; `sub` is the
+ * principal, because the claim itself is unique only within one issuer. Values are percent-encoded, and the members of
+ * a list are separated by commas.
+ */
+function claimHeaders(claimsByHeader: Readonly<Record<string, string>>, caller: Caller): string[] {
+  return Object.entries(claimsByHeader).flatMap(([header, claim]) => {
+    const value = claim === 'sub' ? caller.subject : claimAt(caller.claims, claim);
+    return value === undefined || value === null ? [] : [header, [value].flat().map(encodeClaim).join(',')];
+  });
+}
+
+function encodeClaim(value: unknown): string {
+  const text = typeof value === 'string' ? value : JSON.stringify(value);
+  return text.toWellFormed().replace(unsafeInClaims, encodeURIComponent);
+}

@@ -1,0 +1,106 @@
+import type { IncomingHttpHeaders } from 'node:http';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { SignIdentity } from '../../identify/upstream-identities.ts';
+import { rateKeyOf } from '../../limit/address-key.ts';
+import type { EdgeRequest } from '../../request/request-context.ts';
+import { withSeparateLines } from '../../rpc/metadata.ts';
+import { callTimeoutMs, hasRpcMessages } from '../../rpc/rpc-protocol.ts';
+import { affinityOf, withInstanceCookie } from '../choice/sticky.ts';
+import type { UpstreamPool } from '../choice/upstream-pool.ts';
+import { Exchange, type ExchangeOptions } from '../engines/exchange.ts';
+import type { UpstreamResponse } from '../engines/upstream-response.ts';
+import { forwardedHeaders } from './forwarded-headers.ts';
+
+export interface ForwardTimes {
+  /** Longest time without any data before and during a response, in milliseconds. Routes can override it. */
+  readonly upstreamTimeoutMs: number;
+  /** Time for all attempts together until the response starts. Routes can override it. */
+  readonly deadlineMs: number;
+}
+
+/**
+ * Time until the response to a call must begin, if its client has not set a timeout. A subscription responds with its
+ * first message, which can take any time.
+ */
+const longestCallMs = 3_600_000;
+
+/** A request on its way to the upstream of its route. */
+export interface Forwarding {
+  readonly exchange: Exchange;
+  /** Rejects with `ClientDisconnected` when the client no longer waits, or with the error for the client. */
+  readonly response: Promise<UpstreamResponse>;
+}
+
+export interface ForwardOptions {
+  /** Replaces the client's conditions, as alternating names and values. */
+  readonly conditions?: readonly string[] | undefined;
+}
+
+/** Sends requests to the upstreams of their routes, with the callers' signed identities. */
+export class Forwarder {
+  readonly #upstreams: UpstreamPool;
+  readonly #signIdentity: SignIdentity;
+  readonly #times: ForwardTimes;
+  readonly #clock: Clock;
+
+  constructor(upstreams: UpstreamPool, signIdentity: SignIdentity, times: ForwardTimes, clock: Clock) {
+    this.#upstreams = upstreams;
+    this.#signIdentity = signIdentity;
+    this.#times = times;
+    this.#clock = clock;
+  }
+
+  forward(
+    request: EdgeRequest,
+    body: ExchangeOptions['body'],
+    onInterim: ExchangeOptions['onInterim'],
+    { conditions }: ForwardOptions = {},
+  ): Forwarding {
+    const { context, method, url } = request;
+    const { route, identity, cell } = context;
+    if (route?.upstream === undefined) throw new Error('the request has no route with an upstream');
+    const upstream = cell?.upstreams.get(route.upstream) ?? route.upstream;
+    const signedIdentity = identity === undefined ? undefined : this.#signIdentity(identity, upstream);
+    const isRpc = hasRpcMessages(request.headers);
+    const isCall = isRpc && method === 'POST';
+    const headers = isCall ? withSeparateLines(request) : request.headers;
+    const clientMs = callTimeoutMs(request.headers);
+    const callMs = isRpc ? (clientMs ?? longestCallMs) : undefined;
+    const { timeoutMs, deadlineMs } = route.config;
+    const ownMs = Math.min(timeoutMs ?? Infinity, deadlineMs ?? Infinity);
+    const group = this.#upstreams.group(upstream);
+    const exchange = new Exchange({
+      engine: route.engine,
+      route: route.config.name,
+      caller: identity?.subject ?? rateKeyOf(context.address),
+      method,
+      path: route.targetFor(url),
+      headers:
+        conditions === undefined
+          ? forwardedHeaders(headers, context, signedIdentity)
+          : [...forwardedHeaders(withoutConditions(headers), context, signedIdentity), ...conditions],
+      body,
+      upgrade: context.upgrade !== undefined,
+      idleTimeoutMs: timeoutMs ?? callMs ?? this.#times.upstreamTimeoutMs,
+      deadlineMs:
+        this.#clock.monotonicMs() + Math.min(callMs ?? Infinity, deadlineMs ?? callMs ?? this.#times.deadlineMs),
+      hedgeAfterMs: group.sticky === undefined ? route.config.hedgeAfterMs : undefined,
+      affinity: affinityOf(request, group),
+      hasClientDeadline: clientMs !== undefined && clientMs <= ownMs,
+      isCall,
+      isLongPoll: route.config.longPoll,
+      onInterim,
+    });
+    const response = group.send(exchange);
+    if (group.sticky !== 'cookie') return { exchange, response };
+    return {
+      exchange,
+      response: response.then((one) => withInstanceCookie(one, exchange, group.name, context.scheme)),
+    };
+  }
+}
+
+function withoutConditions(headers: IncomingHttpHeaders): IncomingHttpHeaders {
+  const { 'if-none-match': _tags, 'if-modified-since': _since, ...others } = headers;
+  return others;
+}

@@ -1,0 +1,15 @@
+import type { IncomingHttpHeaders } from 'node:http';
+import { returnedHeaders } from './forwarded-headers.ts';
+
+/**
+ * `# $ & + , / : ; = ? @`. gRPC does not require escaping them. Connect does it, and the gRPC library for Node does not
+ * undo it.
+ */
+const needlessEscapes = /%(?:2[346BCF]|3[ABDF]|40)/g;
+
+/** Returns the trailers of an upstream for the client, as alternating names and values. */
+export function returnedTrailers(trailers: IncomingHttpHeaders): string[] {
+  const message = trailers['grpc-message'];
+  if (typeof message !== 'string') return returnedHeaders(trailers, []);
+  return returnedHeaders({ ...trailers, 'grpc-message': message.replace(needlessEscapes, decodeURIComponent) }, []);
+}

@@ -1,0 +1,52 @@
+import type { Duplex } from 'node:stream';
+import { lingeringClose } from '../../http/linger.ts';
+import { FrameBoundary } from './frame-boundary.ts';
+
+/** A complete close frame with status 1001, "going away" (RFC 6455 sections 5.5.1 and 7.4.1). */
+const goingAwayMessage = Uint8Array.of(0x88, 2, 0x03, 0xe9);
+
+/** Forwards data between two connections in both directions until one of them ends, as fast as each side reads. */
+export class Tunnel {
+  readonly #client: Duplex;
+  readonly #upstream: Duplex;
+  readonly #toClient = new FrameBoundary();
+  #isClosing = false;
+
+  constructor(client: Duplex, upstream: Duplex) {
+    this.#client = client;
+    this.#upstream = upstream;
+    client.pipe(upstream, { end: false });
+    upstream.on('data', (chunk: Buffer) => this.#forward(chunk));
+    // A WebSocket is never half open. If one side ends and the other does not respond, the connection would otherwise
+    // stay open for ever.
+    client.once('end', () => lingeringClose(upstream));
+    upstream.once('end', () => lingeringClose(client));
+    client.on('drain', () => upstream.resume());
+    client.once('close', () => upstream.destroy());
+    upstream.once('close', () => client.destroy());
+    client.on('error', () => upstream.destroy());
+    upstream.on('error', () => client.destroy());
+    client.resume();
+    upstream.resume();
+  }
+
+  /** Tells the client that the server is going away, as soon as the current frame has ended. */
+  close(): void {
+    this.#isClosing = true;
+    // A client could otherwise go on sending after a revocation, by not reading the rest of a frame.
+    this.#client.unpipe(this.#upstream).resume();
+    if (this.#toClient.reached) this.#sendClose();
+  }
+
+  #forward(chunk: Buffer): void {
+    const length = this.#toClient.read(chunk, this.#isClosing);
+    if (!this.#client.write(length === chunk.length ? chunk : chunk.subarray(0, length))) this.#upstream.pause();
+    if (this.#isClosing && this.#toClient.reached) this.#sendClose();
+  }
+
+  #sendClose(): void {
+    this.#upstream.removeAllListeners('data');
+    this.#upstream.resume();
+    lingeringClose(this.#client, goingAwayMessage);
+  }
+}

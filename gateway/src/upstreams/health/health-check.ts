@@ -1,0 +1,257 @@
+import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
+import { errorFromProblem } from '@grapevine/shared/contracts/problem.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { Release } from '@grapevine/shared/process/release.ts';
+import { z } from 'zod';
+import { Attempt, type AttemptedRequest } from '../engines/attempt.ts';
+import { IdleTimeouts } from '../engines/idle-timeouts.ts';
+import type { UpstreamResponse } from '../engines/upstream-response.ts';
+import type { Verdict } from './failure-evidence.ts';
+import { grpcHealthRequest, isServing } from './grpc-health.ts';
+import type { UpstreamInstance } from './upstream-instance.ts';
+
+const probeRequest: AttemptedRequest = {
+  body: undefined,
+  isCall: false,
+  isLongPoll: false,
+  deadlineMs: Number.POSITIVE_INFINITY,
+  hasClientDeadline: false,
+  onInterim: () => {},
+};
+
+/** What a check asks for: a path, or the status of a service by gRPC. */
+export type Probe = { readonly path: string } | { readonly grpc: string };
+
+export interface HealthCheckOptions {
+  readonly intervalMs: number;
+  readonly timeoutMs: number;
+  /** Consecutive failed checks after which an instance is unhealthy. */
+  readonly unhealthyAfter: number;
+  /** Consecutive passed checks after which it is healthy again. */
+  readonly healthyAfter: number;
+}
+
+const unknownRelease: Release = { version: 'unknown', commit: 'unknown' };
+const releaseSchema = z.object({ version: z.string().max(64), commit: z.string().max(64) });
+
+/** Random spread of the checks, so that several gateways do not send them at the same moment. */
+const jitter = 0.2;
+
+/** Dependencies that all health checks share. */
+export interface HealthCheckPorts {
+  readonly random: Random;
+  /** Whether another instance of the same upstream is healthy. */
+  readonly hasSubstitute: () => boolean;
+  /**
+   * Returns a signed identity of the gateway itself. A BFF that rejects it would reject every caller. Other services
+   * get none.
+   */
+  readonly signIdentity?: () => string;
+}
+
+/** Share of the interval before the first check: a gateway with a wrong key must not appear ready for long. */
+const firstCheckShare = 0.1;
+
+/**
+ * Consecutive checks without a single byte from an instance after which it counts as hung. With the default times, less
+ * than a job's lease.
+ */
+const hungAfter = 3;
+
+/** Shortest time between two checks that stalled requests cause. */
+const earlyCheckTicks = IdleTimeouts.timeoutTicks(1_000);
+
+/** `rejected`: a status of 4xx, as from a service that lacks the path. */
+type ProbeResult = 'passed' | 'rejected' | 'failed' | 'timeout';
+
+/** Regularly checks the health of an instance, whether or not it gets requests. */
+export class HealthCheck {
+  readonly #instance: UpstreamInstance;
+  readonly #target: Probe;
+  readonly #options: HealthCheckOptions;
+  readonly #ports: HealthCheckPorts;
+  readonly #idleTimeouts = new IdleTimeouts();
+  #timer: NodeJS.Timeout | undefined;
+  #attempt: Attempt | undefined;
+  #contraryResults = 0;
+  #probing: Promise<ProbeResult> | undefined;
+  #isChecking = false;
+  #nextEarlyTick = 0;
+  /** Consecutive checks that timed out, while the instance sent nothing else either. */
+  #silentChecks = 0;
+  #http2Bytes = 0;
+
+  constructor(instance: UpstreamInstance, target: Probe, options: HealthCheckOptions, ports: HealthCheckPorts) {
+    this.#instance = instance;
+    this.#target = target;
+    this.#options = options;
+    this.#ports = ports;
+    instance.evidence.check = () => this.#verdict();
+    instance.onStalled = () => this.#onStalled();
+    this.#schedule(firstCheckShare);
+  }
+
+  stop(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    this.#attempt?.cancel();
+  }
+
+  #schedule(share = 1): void {
+    const spread = 1 + jitter * (2 * this.#ports.random.float() - 1);
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => void this.#check(), this.#options.intervalMs * share * spread);
+    this.#timer.unref();
+  }
+
+  async #check(): Promise<void> {
+    this.#isChecking = true;
+    if (this.#hasNews()) this.#silentChecks = 0;
+    const result = await this.#sharedProbe();
+    this.#isChecking = false;
+    // Stopped during the check.
+    if (this.#timer === undefined) return;
+    this.#record(result === 'passed');
+    this.#silentChecks = this.#hasNews() || result !== 'timeout' ? 0 : this.#silentChecks + 1;
+    if (result === 'timeout') this.#leaveIfFrozen();
+    const isUndecided = this.#silentChecks > 0 && this.#silentChecks < hungAfter;
+    this.#schedule(isUndecided && this.#mayHurry() ? 0 : 1);
+  }
+
+  /**
+   * Whether checks may come before their time. A BFF never blocks for seconds; other services may, for one slow
+   * request.
+   */
+  #mayHurry(): boolean {
+    return this.#ports.signIdentity !== undefined && this.#ports.hasSubstitute();
+  }
+
+  #onStalled(): void {
+    const { tick } = this.#instance.idleTimeouts;
+    if (this.#timer === undefined || this.#isChecking || tick < this.#nextEarlyTick) return;
+    this.#nextEarlyTick = tick + earlyCheckTicks;
+    if (this.#mayHurry()) this.#schedule(0);
+  }
+
+  /**
+   * Does not count for the instance's health: callers cause these checks, and could otherwise make one bad moment count
+   * several times.
+   */
+  async #verdict(): Promise<Verdict> {
+    if (this.#timer === undefined) return 'unknown';
+    const result = await this.#sharedProbe();
+    if (result === 'rejected') return 'unknown';
+    return result === 'passed' ? 'works' : 'broken';
+  }
+
+  /** Starts a probe, or returns the one in progress, so that only one runs at a time. */
+  #sharedProbe(): Promise<ProbeResult> {
+    this.#probing ??= this.#probe().finally(() => {
+      this.#probing = undefined;
+    });
+    return this.#probing;
+  }
+
+  async #probe(): Promise<ProbeResult> {
+    const target = this.#target;
+    const { timeoutMs } = this.#options;
+    const owner = {
+      idleTimeouts: this.#idleTimeouts,
+      host: this.#instance.host,
+      life: this.#instance.life,
+      onStalled: () => {},
+      onStream: () => {},
+      onFinished: () => {},
+    };
+    const attempt = new Attempt(owner, probeRequest, timeoutMs);
+    this.#attempt = attempt;
+    const identity = this.#ports.signIdentity?.();
+    const headers = ['user-agent', 'grapevine-gateway', ...(identity === undefined ? [] : [identityHeader, identity])];
+    const request =
+      'grpc' in target
+        ? grpcHealthRequest(target.grpc, headers)
+        : { method: 'GET', path: target.path, headers, body: undefined, upgrade: false };
+    attempt.outgoing = this.#instance.probe(request, attempt);
+    try {
+      const response = await attempt.response;
+      if ('grpc' in target) {
+        this.#instance.distrust = undefined;
+        return (await isServing(response, timeoutMs)) ? 'passed' : 'failed';
+      }
+      if ('cancel' in response.body) response.body.cancel();
+      this.#instance.distrust = response.status < 500 ? undefined : distrustIn(response);
+      if (response.status < 400) this.#learnFrom(response);
+      if (response.status >= 500) return 'failed';
+      return response.status < 400 ? 'passed' : 'rejected';
+    } catch (error) {
+      // The gateway does not accept the certificate of the instance.
+      const isDistrust = error instanceof GrapevineError && error.code === 'INTERNAL_AUTH_FAILED';
+      this.#instance.distrust = isDistrust ? error.message : undefined;
+      return error instanceof GrapevineError && error.code === 'UPSTREAM_TIMEOUT' ? 'timeout' : 'failed';
+    }
+  }
+
+  #learnFrom(response: UpstreamResponse): void {
+    this.#instance.release = releaseIn(response);
+    this.#instance.links?.learnFrom(response.headers);
+  }
+
+  /** Whether the instance has sent anything since the last call. */
+  #hasNews(): boolean {
+    const { http2, life } = this.#instance;
+    if (http2.bytesRead > this.#http2Bytes) life.heard();
+    this.#http2Bytes = http2.bytesRead;
+    return life.takeNews();
+  }
+
+  /**
+   * Streams have no timeout, and that of requests is long, so their clients would stay with a frozen instance. A live
+   * one may miss checks too, but responds to a PING. Without a substitute, requests have nothing better to do than to
+   * wait.
+   */
+  #leaveIfFrozen(): void {
+    const { http2, life, healthy } = this.#instance;
+    if (this.#silentChecks < hungAfter) {
+      http2.ping();
+      return;
+    }
+    http2.destroy();
+    if (!healthy && this.#ports.hasSubstitute()) life.declareFrozen();
+    else life.isFrozen = false;
+  }
+
+  /** `#contraryResults` counts consecutive results that contradict the current state. */
+  #record(passed: boolean): void {
+    const { healthyAfter, unhealthyAfter } = this.#options;
+    this.#contraryResults = passed === this.#instance.healthy ? 0 : this.#contraryResults + 1;
+    if (this.#contraryResults < (passed ? healthyAfter : unhealthyAfter) || passed === this.#instance.healthy) return;
+    this.#instance.healthy = passed;
+    this.#contraryResults = 0;
+  }
+}
+
+/** Returns what a BFF reports about its code. Other services report nothing. */
+function releaseIn({ body }: UpstreamResponse): Release {
+  if (!Buffer.isBuffer(body)) return unknownRelease;
+  try {
+    return releaseSchema.safeParse(JSON.parse(body.toString('utf8'))).data ?? unknownRelease;
+  } catch {
+    return unknownRelease;
+  }
+}
+
+/**
+ * Returns the error of a BFF that rejects the gateway, because its clock, keys or certificates do not fit the
+ * gateway's, or those of its nodes.
+ */
+function distrustIn({ body }: UpstreamResponse): string | undefined {
+  if (!Buffer.isBuffer(body)) return undefined;
+  try {
+    const problem = errorFromProblem(JSON.parse(body.toString('utf8')));
+    return problem?.code === 'INTERNAL_AUTH_FAILED' ? problem.message : undefined;
+  } catch {
+    // Other services may return anything.
+    return undefined;
+  }
+}

@@ -1,0 +1,12 @@
+import { backpressure, partialFailureHeader } from '@grapevine/shared/contracts/headers.ts';
+import type { UpstreamResponse } from '../engines/upstream-response.ts';
+
+/** Whether an error affects only a part of an API, and says nothing about the instance. */
+export function isPartialFailure({ headers, trailers }: UpstreamResponse): boolean {
+  return (headers[partialFailureHeader] ?? trailers?.[partialFailureHeader]) !== undefined;
+}
+
+/** Whether a 503 only asks its caller to slow down. */
+export function isBackpressure({ status, headers }: UpstreamResponse): boolean {
+  return status === 503 && headers[partialFailureHeader] === backpressure;
+}
