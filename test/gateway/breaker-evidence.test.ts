@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { timeBreakersBy } from '../fixtures/breaker-timers.ts';
 import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
 import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { until } from '../fixtures/until.ts';
@@ -10,7 +11,7 @@ const routes = [
 ];
 
 /** Starts a gateway with an instance for each function, which returns the status for a path, or responds by itself. */
-async function start(t, statuses, options = {}) {
+async function start(t, statuses, options = {}, settings = {}) {
   const instances = await Promise.all(statuses.map(() => startRecordingUpstream()));
   for (const [index, instance] of instances.entries()) {
     instance.respondWith((request, response) => {
@@ -23,7 +24,9 @@ async function start(t, statuses, options = {}) {
     extraRoutes: routes,
     breaker: { volume: 4 },
     retry: { attempts: 1 },
+    ...settings,
   });
+  timeBreakersBy(gateway.clock, t);
   t.after(() => Promise.all([gateway, ...instances].map((one) => one.stop())));
   const ask = async (path, subject) => {
     const headers = subject === undefined ? {} : { authorization: `Bearer ${await gateway.token({ subject })}` };
@@ -68,14 +71,10 @@ test('many callers do not open the breaker of an instance that passes its health
   assert.deepEqual([await states(), await ask('/good')], [['closed 0'], 200]);
 });
 
-test('without a health check, several callers open the breaker, unless something succeeds in between', async (t) => {
+test('without a health check, failed requests of several callers do not close the last instance', async (t) => {
   const { ask, states } = await start(t, [(path) => (path === '/orders' ? 500 : 200)], { healthCheck: 'none' });
-  for (let count = 0; count < 6; count++) {
-    for (const subject of [`first-${count}`, `second-${count}`]) assert.equal(await ask('/orders', subject), 500);
-    assert.equal(await ask('/good'), 200);
-  }
-  for (let count = 0; count < 8; count++) await ask('/orders', `user-${count}`);
-  assert.match((await states())[0], /^open/);
+  for (let count = 0; count < 12; count++) assert.equal(await ask('/orders', `user-${count}`), 500);
+  assert.deepEqual([await states(), await ask('/good')], [['closed 0'], 200]);
 });
 
 test('a caller cannot keep the breaker of a recovered instance open by failing its trials', async (t) => {
@@ -88,10 +87,87 @@ test('a caller cannot keep the breaker of a recovered instance open by failing i
   await until('the breaker closes', async () => (await states())[0].startsWith('closed'));
 });
 
-test('a route avoids an instance that passes its health check but fails all its requests; other routes do not', async (t) => {
-  const { ask } = await start(t, [(path) => (path === '/orders' ? 500 : 201), () => 200]);
-  const statuses = [];
-  for (let count = 0; count < 80; count++) statuses.push(await ask('/orders', 'ada'));
-  assert.equal(statuses.filter((status) => status === 500).length, 5);
-  await until('another route uses it', async () => (await ask('/good')) === 201);
+const hiddenFailures = {
+  'its status': () => 500,
+  'a header': (response) => void response.writeHead(202, { 'grapevine-failure': '1' }).end(),
+};
+for (const [name, fail] of Object.entries(hiddenFailures)) {
+  test(`an instance that passes its health check but reports failures by ${name} gets only trials`, async (t) => {
+    let isBad = true;
+    const statusOf = (path, response) => (isBad && path === '/orders' ? fail(response) : 201);
+    const { gateway, ask, states } = await start(t, [statusOf, () => 200]);
+    const failuresIn = async (count) => {
+      let failures = 0;
+      for (let sent = 0; sent < count; sent++) if ((await ask('/orders', 'ada')) !== 200) failures++;
+      return failures;
+    };
+    let failures = 0;
+    while (failures < 3) failures += await failuresIn(1);
+    assert.deepEqual([await failuresIn(30), await states()], [0, ['open 1', 'closed 0']]);
+    gateway.clock.advance(10_000);
+    assert.deepEqual([await failuresIn(30), await states()], [1, ['open 2', 'closed 0']]);
+    isBad = false;
+    gateway.clock.advance(19_999);
+    assert.equal(await ask('/orders', 'ada'), 200);
+    gateway.clock.advance(1);
+    assert.deepEqual([await ask('/orders', 'ada'), await states()], [201, ['closed 2', 'closed 0']]);
+  });
+}
+
+test('failures inside responses never make the gateway refuse, and clients do not see their header', async (t) => {
+  const { gateway, states } = await start(t, [
+    (path, response) => (path === '/readyz' ? 503 : hiddenFailures['a header'](response)),
+  ]);
+  for (let count = 0; count < 12; count++) {
+    const { status, headers } = await fetch(`${gateway.url}/page`);
+    assert.deepEqual([status, headers.get('grapevine-failure')], [202, null]);
+  }
+  assert.deepEqual(await states(), ['closed 0']);
+});
+
+/** Opens event streams until the first instance has some. Returns for each stream its instance, and if it has ended. */
+async function openStreams(t, gateway) {
+  const streams = [];
+  while (streams.filter(({ instance }) => instance === '0').length < 2 || streams.length < 6) {
+    const stop = new AbortController();
+    t.after(() => stop.abort());
+    const response = await fetch(`${gateway.url}/events`, { signal: stop.signal });
+    const stream = { instance: response.headers.get('instance'), end: undefined };
+    response.text().then(
+      (text) => Object.assign(stream, { end: text }),
+      () => {},
+    );
+    streams.push(stream);
+  }
+  return () => streams.every(({ instance, end }) => end === (instance === '0' ? ': the server goes away\n\n' : undefined));
+}
+
+const withEvents = (instance, statusOf) => (path, response) =>
+  path === '/events'
+    ? response.writeHead(200, { 'content-type': 'text/event-stream', instance }).flushHeaders()
+    : statusOf(path);
+
+test('streams leave an instance that fails its health checks, and stay at the last one', async (t) => {
+  const failedChecks = [0, 0];
+  let unhealthy = 0;
+  const checked = (index) => withEvents(index, () => (index < unhealthy && ++failedChecks[index] ? 503 : 200));
+  const { gateway } = await start(t, [checked(0), checked(1)], {}, { healthCheck: { intervalMs: 100, timeoutMs: 60_000 } });
+  const haveOnlyFirstLeft = await openStreams(t, gateway);
+  unhealthy = 1;
+  await until('the streams of the first instance have ended', haveOnlyFirstLeft);
+  unhealthy = 2;
+  await until('the other has failed many checks', () => failedChecks[1] > 5);
+  assert.ok(haveOnlyFirstLeft());
+});
+
+test('streams leave an ejected instance when it has failed a trial', async (t) => {
+  const failing = withEvents(0, (path) => (path === '/orders' ? 500 : 200));
+  const { gateway, ask, states } = await start(t, [failing, withEvents(1, () => 200)]);
+  const haveOnlyFirstLeft = await openStreams(t, gateway);
+  while ((await states())[0] !== 'open 1') await ask('/orders', 'ada');
+  assert.equal(await ask('/orders', 'ada'), 200);
+  assert.ok(!haveOnlyFirstLeft());
+  gateway.clock.advance(10_000);
+  assert.equal(await ask('/orders', 'ada'), 500);
+  await until('its streams have ended', haveOnlyFirstLeft);
 });

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
+import { timeBreakersBy } from '../fixtures/breaker-timers.ts';
 import {
   type RecordingUpstream,
   type RequestHandler,
@@ -215,14 +216,16 @@ describe('choosing among instances', () => {
     allSent.resolve();
     await Promise.all(responses);
     const [slow = 0, ...fast] = upstreams.map((upstream) => upstream.started());
-    // It gets a request only if both random choices are it: about 27, instead of 80.
-    assert.ok(slow < 60, `${slow} requests`);
+    // Each open request lowers its chance: it gets about 8, instead of 80.
+    assert.ok(slow < 20, `${slow} requests`);
     for (const count of fast) assert.ok(count > slow, `${count} against ${slow}`);
   });
 
-  test('one that fails repeatedly is ejected, and the others get its share', async () => {
+  test('one that fails repeatedly is ejected, and the others get its share', async (t) => {
     await start(3, { ejection: { failures: 2 }, retry: { attempts: 1 } });
+    timeBreakersBy(gateway.clock, t);
     upstreams[0]?.respondWith(status(500));
+    await until('it has failed twice', async () => (await gateway.fetch('/web/x')) && begunAt(upstreams[0]) > 1);
     for (let count = 0; count < 60; count++) await gateway.fetch('/web/x');
     assert.equal(begunAt(upstreams[0]), 2);
     assert.deepEqual(

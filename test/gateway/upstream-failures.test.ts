@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, test } from 'node:test';
+import { timeBreakersBy } from '../fixtures/breaker-timers.ts';
 import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
 import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { lastingPort } from '../fixtures/lasting-port.ts';
@@ -31,7 +32,8 @@ async function waitLongForUpstreams(): Promise<void> {
   gateway = await startRunningGateway({ breaker });
 }
 
-async function openBreaker(): Promise<void> {
+async function openBreaker(t): Promise<void> {
+  timeBreakersBy(gateway.clock, t);
   gateway.web.respondWith((_request, response) => response.writeHead(500).end());
   for (let count = 0; count < breaker.volume; count++) assert.equal((await gateway.fetch('/web/x')).status, 500);
   await until('a health check has confirmed the failures', async () => (await breakerState()) === 'open');
@@ -117,8 +119,8 @@ describe('an upstream', () => {
 });
 
 describe('the breaker', () => {
-  test('opens after enough failures, rejects immediately with Retry-After, and does not affect the other upstream', async () => {
-    await openBreaker();
+  test('opens after enough failures, rejects immediately with Retry-After, and does not affect the other upstream', async (t) => {
+    await openBreaker(t);
     const begun = gateway.web.started();
     const response = await gateway.fetch('/web/x');
     assert.equal(response.headers.get('retry-after'), '1');
@@ -127,8 +129,8 @@ describe('the breaker', () => {
     assert.equal((await gateway.fetch('/mobile/v1/topics')).status, 200);
   });
 
-  test('admits one request after the reset time, and closes when it succeeds', async () => {
-    await openBreaker();
+  test('admits one request after the reset time, and closes when it succeeds', async (t) => {
+    await openBreaker(t);
     gateway.web.respondWith((_request, response) => void response.end('well'));
     const begun = gateway.web.started();
     gateway.clock.advance(breaker.resetMs);
@@ -138,8 +140,8 @@ describe('the breaker', () => {
     assert.equal(gateway.web.started(), begun + 1);
   });
 
-  test('when half open, admits one request until its result is known, and opens again when it fails', async () => {
-    await openBreaker();
+  test('when half open, admits one request until its result is known, and opens again when it fails', async (t) => {
+    await openBreaker(t);
     const { promise: decided, resolve: decide } = Promise.withResolvers<void>();
     gateway.web.respondWith((_request, response) => void decided.then(() => response.writeHead(500).end()));
     gateway.clock.advance(breaker.resetMs);
@@ -153,9 +155,9 @@ describe('the breaker', () => {
     assert.equal(await breakerState(), 'open');
   });
 
-  test('when half open, is neither closed nor opened by a client that disconnects', async () => {
+  test('when half open, is neither closed nor opened by a client that disconnects', async (t) => {
     await waitLongForUpstreams();
-    await openBreaker();
+    await openBreaker(t);
     gateway.web.respondWith(() => {});
     gateway.clock.advance(breaker.resetMs);
     assert.equal(await breakerState(), 'half-open');

@@ -1,3 +1,5 @@
+import { failureHeader, partialFailureHeader } from '@grapevine/shared/contracts/headers.ts';
+import { errorHeaders } from '@grapevine/shared/contracts/problem.ts';
 import { catalogue, type ErrorCode, isErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type ExecutionResult, GraphQLError } from 'graphql';
@@ -54,8 +56,18 @@ export function presentResult(result: ExecutionResult, type: ResultType, report:
   const status = statusOf(code, result, type);
   const { headers } = result.errors?.[0]?.extensions.http ?? {};
   const retry = status === 200 || retryAfter === undefined ? {} : { 'retry-after': String(retryAfter) };
-  first.extensions['http'] = { status, headers: { ...headers, ...retry } } satisfies GraphQLHTTPExtensions;
+  const failure = isServersFault(result) ? { [failureHeader]: '1' } : {};
+  first.extensions['http'] = { status, headers: { ...headers, ...retry, ...failure } } satisfies GraphQLHTTPExtensions;
   return presented;
+}
+
+/** Whether REST would report one of the errors with a status that counts against this instance. */
+function isServersFault({ errors = [] }: ExecutionResult): boolean {
+  return errors.some((error) => {
+    const cause = error.originalError;
+    if (!(cause instanceof GrapevineError)) return codeOf(error) === 'INTERNAL';
+    return cause.status >= 500 && errorHeaders(cause)[partialFailureHeader] === undefined;
+  });
 }
 
 /**

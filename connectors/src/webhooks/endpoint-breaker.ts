@@ -29,7 +29,7 @@ export class EndpointBreaker {
     this.#clock = clock;
     // A request that was open when the receiver asked for a pause says nothing new.
     const resetMs = (): number => (this.waitMs > 0 ? 0 : this.#pause(backoffMs(pauses, this.#doublings++)));
-    this.#breaker = new Breaker({ threshold: { failuresInARow }, resetMs, clock });
+    this.#breaker = new Breaker({ threshold: { failuresInARow }, resetMs });
   }
 
   /** Whether only one request may be open: the endpoint has not worked since the last pause. */

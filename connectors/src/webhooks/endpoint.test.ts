@@ -4,10 +4,11 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
-import { after, test } from 'node:test';
+import { mock, after, test } from 'node:test';
 import { GrapevineError } from '@grapevine/client/connect.ts';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import { TargetRules } from '@grapevine/shared/http/target-rules.ts';
+import { timeBreakersBy } from '@grapevine/test/fixtures/breaker-timers.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
@@ -45,6 +46,8 @@ function startEndpoint(
   const config = loadConfig({ environment }).webhooks.endpoints['test'];
   assert.ok(config !== undefined);
   const { clock } = queue;
+  mock.restoreAll();
+  timeBreakersBy(clock, { mock });
   const { log, lines } = recordingLog();
   const registry = new Registry();
   const started = new Endpoint('test', config, {

@@ -35,7 +35,15 @@ test('metrics count requests by route and status class, and errors by code', asy
 
 test('upstreams show breakers and load', async () => {
   const window = { requests: 1, failures: 0, refused: 0 };
-  const state = { breaker: 'closed', healthy: true, ejected: false, ejections: 0, inFlight: 0, latencyMs: 0 };
+  const state = {
+    state: 'sound',
+    breaker: 'closed',
+    healthy: true,
+    ejected: false,
+    ejections: 0,
+    inFlight: 0,
+    latencyMs: 0,
+  };
   const attempts = { retries: 0, hedges: 0, withheld: 0 };
   const web = { url: gateway.web.url, ...state, window };
   const mobile = { ...web, url: gateway.mobile.url, window: { ...window, requests: 0 } };

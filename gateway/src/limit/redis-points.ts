@@ -1,7 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { RedisLimitsConfig } from '@grapevine/shared/config/schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { redisFailure } from '@grapevine/shared/redis/redis-failure.ts';
 import { Breaker } from '@grapevine/shared/resilience/breaker.ts';
 import type { Logger } from 'pino';
@@ -25,7 +24,7 @@ const restMs = 1_000;
 const firstConnectMs = 1_000;
 
 /** Any failure opens the breaker: counting in memory for a second costs nothing. */
-const threshold = { failureRatio: 0, volume: 0, windowMs: restMs };
+const threshold = { failureRatio: 0, windowMs: 10_000 };
 
 /**
  * Counts points in Redis, for all gateways that use it, and in this gateway's memory while Redis is unavailable.
@@ -52,7 +51,7 @@ export class RedisPoints implements PointSource {
     this.#config = config;
     this.#connection = connection;
     this.#logger = logger;
-    this.#breaker = new Breaker({ threshold, resetMs: () => restMs, timeoutMs: config.timeoutMs, clock: systemClock });
+    this.#breaker = new Breaker({ threshold, resetMs: () => restMs, timeoutMs: config.timeoutMs });
   }
 
   /**
@@ -82,6 +81,7 @@ export class RedisPoints implements PointSource {
   };
 
   stop(): void {
+    this.#breaker[Symbol.dispose]();
     this.#connection.close();
   }
 

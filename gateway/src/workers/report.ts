@@ -4,6 +4,7 @@ import type { LoadStatus } from '../limit/load-limits.ts';
 import type { RateStatus } from '../limit/rate-limiter.ts';
 import type { ClusterName } from '../request/cell.ts';
 import type { UpstreamStatus } from '../upstreams/choice/upstream-pool.ts';
+import { healthStates } from '../upstreams/health/instance-health.ts';
 
 export type MetricsAsJson = MetricObjectWithValues<MetricValue<string>>[];
 
@@ -18,6 +19,8 @@ export interface WorkerReport {
 }
 
 const breakerOrder = ['closed', 'half-open', 'open'] as const;
+const worst = <State>(order: readonly State[], a: State, b: State): State =>
+  order.indexOf(b) > order.indexOf(a) ? b : a;
 
 /** Merges the upstreams of all workers: adds loads and counts, and uses the worst state. */
 export function mergeUpstreams(reports: readonly (readonly UpstreamStatus[])[]): readonly UpstreamStatus[] {
@@ -35,10 +38,10 @@ function mergeUpstream(a: UpstreamStatus, b: UpstreamStatus | undefined): Upstre
     },
     instances: a.instances.map((one, index) => {
       const other = b.instances[index] ?? one;
-      const worse = breakerOrder.indexOf(other.breaker) > breakerOrder.indexOf(one.breaker) ? other : one;
       return {
         url: one.url,
-        breaker: worse.breaker,
+        state: worst(healthStates, one.state, other.state),
+        breaker: worst(breakerOrder, one.breaker, other.breaker),
         healthy: one.healthy && other.healthy,
         distrust: one.distrust ?? other.distrust,
         release: one.release ?? other.release,

@@ -131,7 +131,7 @@ export const gateway = z
           .min(0.01)
           .max(1)
           .default(0.5)
-          .describe('Share of failed requests that opens the breaker.'),
+          .describe('Share of failed requests at which an instance is checked at once. A failed check opens its breaker.'),
         volume: z
           .int()
           .min(1)
@@ -149,7 +149,7 @@ export const gateway = z
           .min(100)
           .max(600_000)
           .default(2_000)
-          .describe('Time that the breaker stays open before it lets one request through as a test.'),
+          .describe('Time until a trial request after a failed check or connection has opened the breaker.'),
       })
       .prefault({})
       .describe('Circuit breaker of each upstream instance.'),
@@ -159,9 +159,9 @@ export const gateway = z
           .int()
           .min(1)
           .max(1_000)
-          .default(5)
+          .default(3)
           .describe(
-            'Consecutive failures after which an instance gets no requests for a while. Higher: more requests go to a failing instance.',
+            'Failed or late requests, beyond what another instance would have had, after which an instance gets only trial requests. Higher: more requests go to a failing instance.',
           ),
         baseMs: z
           .int()
@@ -169,11 +169,11 @@ export const gateway = z
           .max(300_000)
           .default(10_000)
           .describe(
-            'Duration of the first ejection. If the instance fails again immediately, each further ejection is longer by this time.',
+            'Time until the first trial request. After each failed trial, it is longer by this time, up to 30 s unless this is more.',
           ),
       })
       .prefault({})
-      .describe('Takes an instance that keeps failing out of the balancing.'),
+      .describe('Takes an instance that is much worse than another out of the balancing.'),
     healthCheck: z
       .strictObject({
         path: healthCheckPath

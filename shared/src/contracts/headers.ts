@@ -37,8 +37,14 @@ export const timeLeftHeader = 'grapevine-time-left';
 export const costHeader = 'grapevine-cost';
 
 /**
+ * Marks a response whose status is below 500 although the server has failed, such as a GraphQL result with the error
+ * `UNAVAILABLE`. The gateway counts it against the instance, and removes the header.
+ */
+export const failureHeader = 'grapevine-failure';
+
+/**
  * Marks an error that affects only a part of an API and that every instance would return, such as those of one work
- * queue. The gateway's breaker does not count it, because it would reject all other requests too.
+ * queue. The gateway does not count it against the instance.
  */
 export const partialFailureHeader = 'grapevine-partial-failure';
 /**

@@ -7,7 +7,7 @@ import { HealthCheck, type HealthCheckOptions, type Probe } from '../health/heal
 import { type InstanceOptions, UpstreamInstance } from '../health/upstream-instance.ts';
 
 export interface FleetOptions extends InstanceOptions {
-  readonly healthCheck: HealthCheckOptions;
+  readonly healthCheck: HealthCheckOptions & InstanceOptions['healthCheck'];
   readonly probe: Probe | 'none';
   /** Whether it gets the certificates for upstreams. */
   readonly hasMutualTls: boolean;
@@ -84,7 +84,7 @@ export class UpstreamFleet {
 
   #hasSubstitute(name: string, url: string): boolean {
     return [...this.#members.values()].some(
-      ({ upstream, instance }) => upstream === name && instance.url !== url && instance.healthy && !instance.host.away,
+      ({ upstream, instance }) => upstream === name && instance.url !== url && instance.health.isInUse,
     );
   }
 }

@@ -1,13 +1,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { InstanceHealth } from '../health/instance-health.ts';
 import { UpstreamGroup } from './upstream-group.ts';
 
-function instance(name, { healthy = true, isTested = false }) {
-  const load = { acceptsRequests: true, hasCapacity: true, cost: 1 };
+const config = configSchema.parse({}).gateway;
+
+function instance(t, name, { healthy = true, isTested = false }) {
   const host = { away: false, doubtful: isTested };
-  return { ...load, healthy, ejected: false, isFailing: () => false, host, send: async () => ({ status: 200, name }) };
+  const health = new InstanceHealth(config, host);
+  t.after(() => health[Symbol.dispose]());
+  for (let count = 0; count < config.healthCheck.unhealthyAfter; count++) health.checked(healthy, false);
+  return { health, host, hasCapacity: true, loadFor: () => 0, send: async () => ({ status: 200, name }) };
 }
 
 /** Returns the names of the instances that get some of many requests. */
@@ -19,8 +25,13 @@ async function chosenOf(...instances) {
   return [...new Set(responses.map(({ name }) => name))];
 }
 
-test('an instance whose host is being tested yields to a healthy one, but not to an unhealthy one', async () => {
-  const tested = instance('tested', { isTested: true });
-  assert.deepEqual(await chosenOf(tested, instance('healthy', {})), ['healthy']);
-  assert.deepEqual(await chosenOf(tested, instance('unhealthy', { healthy: false })), ['tested']);
+test('an instance whose host is being tested yields to a healthy one, but not to an unhealthy one', async (t) => {
+  const tested = instance(t, 'tested', { isTested: true });
+  assert.deepEqual(await chosenOf(tested, instance(t, 'healthy', {})), ['healthy']);
+  assert.deepEqual(await chosenOf(tested, instance(t, 'unhealthy', { healthy: false })), ['tested']);
+});
+
+test('the healthy instance gets all requests even if most are unhealthy', async (t) => {
+  const unhealthy = ['a', 'b', 'c'].map((name) => instance(t, name, { healthy: false }));
+  assert.deepEqual(await chosenOf(...unhealthy, instance(t, 'healthy', {})), ['healthy']);
 });

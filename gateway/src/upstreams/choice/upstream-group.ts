@@ -1,5 +1,4 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
@@ -7,9 +6,11 @@ import type { Exchange } from '../engines/exchange.ts';
 import { ClientDisconnected, RequestNotSent } from '../engines/failures.ts';
 import { StreamedBody } from '../engines/request-body.ts';
 import type { UpstreamResponse } from '../engines/upstream-response.ts';
+import { FailedCallers } from '../health/failed-callers.ts';
 import { isBackpressure } from '../health/partial-failure.ts';
 import type { UpstreamInstance } from '../health/upstream-instance.ts';
-import { byPriority, chooseByWeight, type Rank, unranked } from './ranked-choice.ts';
+import { type ChoicePorts, chooseInstance, lowest, tierOf } from './choose-instance.ts';
+import { type Rank, unranked } from './ranked-choice.ts';
 import { RetryBudget } from './retry-budget.ts';
 import { isIdempotent, type RetryTarget, retryTargetAfter } from './retry-policy.ts';
 import { instanceFor, type Sticky } from './sticky.ts';
@@ -36,23 +37,16 @@ export interface RetryCounts {
   readonly withheld: number;
 }
 
-/**
- * Largest share of instances that may be avoided because they look unhealthy. Above it, the health checks are more
- * likely to be wrong.
- */
-const maxUnhealthyShare = 0.5;
-
 /** The instances of one upstream. Selects an instance for each request, and another one for each retry. */
 export class UpstreamGroup {
   readonly name: string;
   readonly sticky: Sticky | undefined;
   #instances: readonly UpstreamInstance[] = [];
-  /** Instances by priority, the lowest first. */
-  #levels: readonly (readonly UpstreamInstance[])[] = [];
   #ranks: ReadonlyMap<UpstreamInstance, Rank> = new Map();
   readonly #retry: RetryOptions;
   readonly #breakerResetMs: number;
   readonly #ports: GroupPorts;
+  readonly #choice: ChoicePorts<UpstreamInstance>;
   readonly #budget: RetryBudget;
   readonly counts = { retries: 0, hedges: 0, withheld: 0 } satisfies RetryCounts;
 
@@ -63,6 +57,11 @@ export class UpstreamGroup {
     this.#retry = retry;
     this.#breakerResetMs = breakerResetMs;
     this.#ports = ports;
+    this.#choice = {
+      peers: { all: [], failedCallers: new FailedCallers() },
+      rankOf: (instance) => this.#ranks.get(instance) ?? unranked,
+      random: ports.random,
+    };
     this.#budget = new RetryBudget(retry.budgetRatio, ports.clock.monotonicMs());
   }
 
@@ -74,7 +73,7 @@ export class UpstreamGroup {
   setInstances(instances: readonly UpstreamInstance[], ranks: ReadonlyMap<UpstreamInstance, Rank>): void {
     this.#instances = instances;
     this.#ranks = ranks;
-    this.#levels = byPriority(instances, this.#rankOf);
+    this.#choice.peers.all = instances.map(({ health }) => health);
   }
 
   /**
@@ -104,15 +103,15 @@ export class UpstreamGroup {
 
   /** Throws, or rejects, like `UpstreamInstance.send`. */
   #attempt(exchange: Exchange): Promise<UpstreamResponse> {
-    const instance = this.#pick(exchange);
+    const response = this.#pick(exchange).send(exchange, this.#choice.peers);
     const { hedgeAfterMs } = exchange.options;
-    return hedgeAfterMs === undefined ? instance.send(exchange) : this.#hedged(exchange, instance, hedgeAfterMs);
+    return hedgeAfterMs === undefined ? response : this.#hedged(exchange, response, hedgeAfterMs);
   }
 
   #retryTarget(exchange: Exchange, outcome: { readonly status: number } | { readonly error: unknown }): RetryTarget {
     if (exchange.cancelled || exchange.tried.length >= this.#retry.attempts) return 'none';
     const retryTarget = retryTargetAfter(outcome, exchange.options);
-    const others = this.#candidates(exchange).length > 0;
+    const others = this.#untried(exchange).length > 0;
     if (retryTarget === 'none' || (retryTarget === 'other-instance' && !others)) return 'none';
     const nowMs = this.#ports.clock.monotonicMs();
     if (nowMs >= exchange.options.deadlineMs) return 'none';
@@ -128,9 +127,8 @@ export class UpstreamGroup {
    * Starts a second attempt at another instance when the first is slow and the request is idempotent. The first good
    * response is used, and the other attempt is cancelled.
    */
-  async #hedged(exchange: Exchange, first: UpstreamInstance, afterMs: number): Promise<UpstreamResponse> {
-    const response = first.send(exchange);
-    const { options, tried } = exchange;
+  async #hedged(exchange: Exchange, response: Promise<UpstreamResponse>, afterMs: number): Promise<UpstreamResponse> {
+    const { options } = exchange;
     if (!isIdempotent(options) || options.body !== undefined) return response;
     const hedgeDelay = new AbortController();
     const late = delay(afterMs, undefined, { signal: hedgeDelay.signal }).then(
@@ -142,13 +140,11 @@ export class UpstreamGroup {
       () => hedgeDelay.abort(),
     );
     if ((await Promise.race([late, settled])) !== 'late' || exchange.cancelled) return response;
-    const [second] = this.#preferred(
-      this.instances.filter((instance) => !tried.includes(instance)),
-      exchange,
-    );
+    const others = this.#untried(exchange).filter(({ health }) => health.isInUse);
+    const second = this.#choose(others, exchange);
     if (second === undefined || !this.#budget.withdraw(this.#ports.clock.monotonicMs())) return response;
     this.counts.hedges++;
-    const winner = await firstSuccess([response, second.send(exchange)]);
+    const winner = await firstSuccess([response, second.send(exchange, this.#choice.peers)]);
     exchange.cancelOthers(winner);
     return winner;
   }
@@ -162,96 +158,46 @@ export class UpstreamGroup {
     await delay(Math.min(left, longest * random.float()));
   }
 
-  /**
-   * Returns the instance for the next attempt: the better of two random candidates by load and latency ("the power of
-   * two choices"). If weights differ, only they decide. A sticky request gets its own instance, however busy.
-   */
+  /** Returns the instance for the next attempt. A sticky request gets its own instance, however busy. */
   #pick(exchange: Exchange): UpstreamInstance {
     const own = this.#stickyInstance(exchange);
     if (own?.hasCapacity === false) throw overloaded();
-    if (own !== undefined) return own;
-    const untried = this.#candidates(exchange);
-    const candidates = untried.length > 0 ? untried : this.#preferred(this.instances, exchange);
-    const [only] = candidates;
-    if (only !== undefined && candidates.length === 1) return only;
-    const byWeight = chooseByWeight(candidates, this.#rankOf, this.#ports.random);
-    if (byWeight !== undefined) return byWeight;
-    const [first, second] = [this.#randomOf(candidates), this.#randomOf(candidates)];
-    if (first !== undefined && second !== undefined) return second.cost < first.cost ? second : first;
-    for (const instance of this.instances) instance.countRefusal();
-    throw this.#unavailableError();
+    const chosen =
+      own ??
+      (exchange.tried.length > 0 ? this.#choose(this.#untried(exchange), exchange) : undefined) ??
+      this.#choose(this.instances.filter(accepts), exchange);
+    if (chosen !== undefined) return chosen;
+    if (this.instances.length === 0) throw noInstances(this.name);
+    for (const { health } of this.instances) health.breaker.refuse();
+    throw this.instances.every(({ health }) => health.refuses) ? breakerOpen(this.#breakerResetMs) : overloaded();
   }
 
-  /** Returns the instance to which the request is tied, among those that have not failed. */
+  #choose(instances: readonly UpstreamInstance[], { options }: Exchange): UpstreamInstance | undefined {
+    return chooseInstance(instances, options, this.#choice, this.#ports.clock.monotonicMs());
+  }
+
+  /** Returns the instance to which the request is tied, among the best that can be reached. */
   #stickyInstance({ options: { affinity } }: Exchange): UpstreamInstance | undefined {
     if (affinity === undefined) return undefined;
-    // Unlike balancing, this ignores checks only if all fail: otherwise a second failure would send clients back to the
-    // first.
-    const reachable = this.instances.filter(({ host, isBroken }) => !host.away && !isBroken);
-    const healthy = reachable.filter((instance) => instance.healthy && !instance.ejected);
-    return instanceFor(affinity, healthy.length > 0 ? healthy : reachable, this.#rankOf);
+    const reachable = this.instances.filter(({ host, health }) => !host.away && !health.refuses);
+    // A test of its host moves no client.
+    const best = lowest(reachable, (instance) => Math.max(1, tierOf(instance)));
+    return instanceFor(affinity, best, this.#choice.rankOf);
   }
-
-  /** Returns the error for a request that no instance accepts. */
-  #unavailableError(): GrapevineError {
-    if (this.instances.length === 0) return noInstances(this.name);
-    return this.instances.some(({ state }) => state === 'closed') ? overloaded() : breakerOpen(this.#breakerResetMs);
-  }
-
-  #randomOf(instances: readonly UpstreamInstance[]): UpstreamInstance | undefined {
-    return instances[instances.length === 1 ? 0 : this.#ports.random.below(instances.length)];
-  }
-
-  readonly #rankOf = (instance: UpstreamInstance): Rank => this.#ranks.get(instance) ?? unranked;
 
   /**
-   * Returns the untried instances: healthy ones first, then ejected ones. After a failed attempt it also returns those
-   * with open breakers, because they may have recovered and the client would otherwise get an error. A sticky request
-   * has only its own instance.
+   * Returns the instances for a further attempt. They include broken ones, because these may have recovered and the
+   * client would otherwise get an error. A sticky request has only its own instance.
    */
-  #candidates(exchange: Exchange): readonly UpstreamInstance[] {
-    const { tried } = exchange;
+  #untried(exchange: Exchange): readonly UpstreamInstance[] {
     const own = this.#stickyInstance(exchange);
-    if (own !== undefined) return tried.includes(own) ? [] : [own];
-    const untried = this.instances.filter((instance) => !tried.includes(instance));
-    const preferred = this.#preferred(untried, exchange);
-    if (preferred.length > 0) return preferred;
-    const ejected = untried.filter((instance) => instance.acceptsRequests);
-    return ejected.length > 0 || tried.length === 0 ? ejected : untried.filter((instance) => instance.hasCapacity);
-  }
-
-  /** Returns the instances that accept requests and look healthy, from the lowest priority that has any. */
-  #preferred(instances: readonly UpstreamInstance[], { options: { route } }: Exchange): readonly UpstreamInstance[] {
-    const accepting = instances.filter((instance) => instance.acceptsRequests);
-    if (this.instances.length === 1) return accepting;
-    const levels = this.#levels;
-    const availableLevels =
-      levels.length === 1 ? [] : levels.filter((level) => level.some((one) => looksHealthy(one, route)));
-    for (const level of [...availableLevels, ...levels]) {
-      const usable = healthyOrAll(level, route);
-      const preferred = accepting.filter((instance) => usable.includes(instance));
-      if (preferred.length > 0) return preferred;
-    }
-    return [];
+    const instances = own === undefined ? this.instances.filter(({ hasCapacity }) => hasCapacity) : [own];
+    return instances.filter((instance) => !exchange.tried.includes(instance));
   }
 }
 
-function looksHealthy(instance: UpstreamInstance, route: string): boolean {
-  return instance.healthy && !instance.isFailing(route) && !instance.host.doubtful;
-}
-
-/**
- * Returns the healthy instances of one priority, or all reachable ones if too many look unhealthy. Among these, it
- * avoids those whose host is being tested, which also happens for every quiet long poll.
- */
-function healthyOrAll(level: readonly UpstreamInstance[], route: string): readonly UpstreamInstance[] {
-  const reachable = level.filter(({ host }) => !host.away);
-  const healthy = reachable.filter((instance) => instance.healthy && !instance.ejected);
-  const fewest = reachable.length * maxUnhealthyShare;
-  const working = healthy.filter((instance) => !instance.isFailing(route));
-  // A caller who makes a route fail everywhere must not send it back to unhealthy instances.
-  const usable = working.length >= fewest ? working : healthy.length >= fewest ? healthy : reachable;
-  return usable.every(({ host }) => host.doubtful) ? usable : usable.filter(({ host }) => !host.doubtful);
+function accepts({ hasCapacity, health }: UpstreamInstance): boolean {
+  return hasCapacity && !health.refuses;
 }
 
 /** Returns the error for a request while a breaker is open. Clients may retry when it closes. */

@@ -1,7 +1,6 @@
 import type { NamedUpstream } from '@grapevine/shared/config/all-upstreams.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
-import type { HealthCheckOptions } from '../health/health-check.ts';
 import type { InstanceStatus } from '../health/upstream-instance.ts';
 import type { InstanceSource, OpenUpstream } from './discovery.ts';
 import type { FleetOptions, GatewayIdentity, UpstreamFleet } from './upstream-fleet.ts';
@@ -9,7 +8,7 @@ import { type RetryCounts, type RetryOptions, UpstreamGroup } from './upstream-g
 
 export interface PoolOptions extends Omit<FleetOptions, 'speaksHttp2' | 'probe' | 'hasMutualTls' | 'identity'> {
   /** `path` is for upstreams without a health check of their own. */
-  readonly healthCheck: HealthCheckOptions & { readonly path: string };
+  readonly healthCheck: FleetOptions['healthCheck'] & { readonly path: string };
   readonly retry: RetryOptions;
   /** The upstreams that get requests by HTTP/2, and those that use mutual TLS, by their names in routes. */
   readonly http2Upstreams: readonly string[];

@@ -31,9 +31,9 @@ export interface AttemptOwner {
   /** A request that should be quick has waited for a second. */
   onStalled(): void;
   /** The attempt has become a stream, which may stay open for any time. */
-  onStream(): void;
+  onStream(request: AttemptedRequest): void;
   /** The connection is free again, or closed. */
-  onFinished(wasStream: boolean): void;
+  onFinished(request: AttemptedRequest): void;
 }
 
 /** The parts of a request that its attempts need. */
@@ -49,6 +49,8 @@ export interface AttemptedRequest {
   readonly hasClientDeadline: boolean;
   /** Called for interim responses. */
   readonly onInterim: (status: number, headers: IncomingHttpHeaders) => void;
+  /** `endStream` asks the client of a stream to reconnect. */
+  readonly client?: { readonly endStream: (() => void) | undefined };
 }
 
 const noBytes = Buffer.alloc(0);
@@ -71,6 +73,8 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   #outgoing: OutgoingRequest | undefined = undefined;
   /** The response with which `response` settled. */
   settledResponse: UpstreamResponse | undefined = undefined;
+  /** Called regularly while the response is overdue. */
+  onWaiting: (() => void) | undefined = undefined;
   #status = 0;
   #headers: IncomingHttpHeaders = {};
   #trailers: IncomingHttpHeaders | undefined = undefined;
@@ -216,6 +220,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     const { host, life, idleTimeouts } = this.#owner;
     if (!host.vanished && !life.isFrozen) {
       host.suspect();
+      if (!this.#isStreaming) this.onWaiting?.();
       if (!this.#countsAsStream && idleTimeouts.tick - this.lastActiveTick === stalledTicks) this.#owner.onStalled();
       return;
     }
@@ -251,7 +256,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   #countAsStream(): void {
     if (this.#countsAsStream || this.#isFinished) return;
     this.#countsAsStream = true;
-    this.#owner.onStream();
+    this.#owner.onStream(this.#request);
   }
 
   /** The upstream has sent something. */
@@ -297,7 +302,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     this.#isFinished = true;
     this.#owner.idleTimeouts.delete(this);
     this.#unwatchStream?.();
-    this.#owner.onFinished(this.#countsAsStream);
+    this.#owner.onFinished(this.#request);
   }
 }
 

@@ -20,6 +20,9 @@ export interface ExchangeOptions extends AttemptedRequest {
   readonly route: string;
   /** The caller's principal, or without one its address. */
   readonly caller: string;
+  readonly isSticky: boolean;
+  /** Whether the upstream decides how long the response takes, unlike for a long poll or an upload. */
+  readonly isTimed: boolean;
   readonly method: string;
   readonly path: string;
   /** The exchange adds headers of its own. */

@@ -30,7 +30,7 @@ export function httpStatusOf(grpcStatus: string): number {
   return httpStatuses[grpcStatus] ?? 500;
 }
 
-/** Returns the status of a response for breakers and ejection; that of gRPC is considered if it has arrived already. */
+/** Returns the status of a response for the instance's health; that of gRPC is considered if it has arrived already. */
 export function outcomeOf({ status, headers, trailers }: UpstreamResponse): number {
   const grpcStatus = grpcStatusOf(headers, trailers);
   return grpcStatus === undefined ? status : httpStatusOf(grpcStatus);

@@ -2,6 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { linkHeader } from '@grapevine/shared/contracts/edge/link.ts';
 import {
   costHeader,
+  failureHeader,
   gatewayCacheHeader,
   identityHeader,
   partialFailureHeader,
@@ -75,6 +76,7 @@ const notReturned = new Set([
   'connection',
   gatewayCacheHeader,
   costHeader,
+  failureHeader,
   linkHeader,
   partialFailureHeader,
   'http2-settings',

@@ -8,6 +8,7 @@ import { callTimeoutMs, hasRpcMessages } from '../../rpc/rpc-protocol.ts';
 import { affinityOf, withInstanceCookie } from '../choice/sticky.ts';
 import type { UpstreamPool } from '../choice/upstream-pool.ts';
 import { Exchange, type ExchangeOptions } from '../engines/exchange.ts';
+import { StreamedBody } from '../engines/request-body.ts';
 import type { UpstreamResponse } from '../engines/upstream-response.ts';
 import { forwardedHeaders } from './forwarded-headers.ts';
 
@@ -69,6 +70,7 @@ export class Forwarder {
     const { timeoutMs, deadlineMs } = route.config;
     const ownMs = Math.min(timeoutMs ?? Infinity, deadlineMs ?? Infinity);
     const group = this.#upstreams.group(upstream);
+    const affinity = affinityOf(request, group);
     const exchange = new Exchange({
       engine: route.engine,
       route: route.config.name,
@@ -85,7 +87,10 @@ export class Forwarder {
       deadlineMs:
         this.#clock.monotonicMs() + Math.min(callMs ?? Infinity, deadlineMs ?? callMs ?? this.#times.deadlineMs),
       hedgeAfterMs: group.sticky === undefined ? route.config.hedgeAfterMs : undefined,
-      affinity: affinityOf(request, group),
+      affinity,
+      isSticky: affinity !== undefined,
+      isTimed: !route.config.longPoll && !(body instanceof StreamedBody),
+      client: context,
       hasClientDeadline: clientMs !== undefined && clientMs <= ownMs,
       isCall,
       isLongPoll: route.config.longPoll,

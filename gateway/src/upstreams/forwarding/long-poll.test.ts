@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { test } from 'node:test';
+import { timeBreakersBy } from '@grapevine/test/fixtures/breaker-timers.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { startRunningGateway } from '../../testing/running-gateway.ts';
 
@@ -64,6 +65,7 @@ test('a client that resets its connection during a long poll is not logged as a 
 
 test('a half-open breaker does not wait for the result of a long poll', async (t) => {
   const { gateway, ask, poll } = await gatewayWithPolls(t, { breaker: { volume: 2, resetMs: 2_000 } });
+  timeBreakersBy(gateway.clock, t);
   await until('the breaker is open', async () => (await ask('/fail')).status === 503);
   gateway.clock.advance(2_000);
   const { response } = await poll();

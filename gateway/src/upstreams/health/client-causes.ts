@@ -3,13 +3,8 @@ import type { AttemptedRequest } from '../engines/attempt.ts';
 import { ClientDisconnected, RequestNotSent } from '../engines/failures.ts';
 import { StreamedBody } from '../engines/request-body.ts';
 
-// These outcomes say nothing about an instance. No such list is complete, so it protects no breaker: `FailureEvidence`
-// does.
-
-/** Whether the client decides how long the response takes, by waiting for news or by the speed of its upload. */
-export function isPacedByClient({ isLongPoll, body }: AttemptedRequest): boolean {
-  return isLongPoll || body instanceof StreamedBody;
-}
+// These outcomes say nothing about an instance. No such list is complete: it is the comparison of instances that keeps
+// a caller from closing one.
 
 /**
  * Whether the client may have caused a server error: with a method that does not exist, or by leaving too little time.

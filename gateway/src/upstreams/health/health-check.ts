@@ -7,7 +7,6 @@ import { z } from 'zod';
 import { Attempt, type AttemptedRequest } from '../engines/attempt.ts';
 import { IdleTimeouts } from '../engines/idle-timeouts.ts';
 import type { UpstreamResponse } from '../engines/upstream-response.ts';
-import type { Verdict } from './failure-evidence.ts';
 import { grpcHealthRequest, isServing } from './grpc-health.ts';
 import type { UpstreamInstance } from './upstream-instance.ts';
 
@@ -26,10 +25,6 @@ export type Probe = { readonly path: string } | { readonly grpc: string };
 export interface HealthCheckOptions {
   readonly intervalMs: number;
   readonly timeoutMs: number;
-  /** Consecutive failed checks after which an instance is unhealthy. */
-  readonly unhealthyAfter: number;
-  /** Consecutive passed checks after which it is healthy again. */
-  readonly healthyAfter: number;
 }
 
 const unknownRelease: Release = { version: 'unknown', commit: 'unknown' };
@@ -41,7 +36,7 @@ const jitter = 0.2;
 /** Dependencies that all health checks share. */
 export interface HealthCheckPorts {
   readonly random: Random;
-  /** Whether another instance of the same upstream is healthy. */
+  /** Whether another instance of the same upstream is in use. */
   readonly hasSubstitute: () => boolean;
   /**
    * Returns a signed identity of the gateway itself. A BFF that rejects it would reject every caller. Other services
@@ -74,7 +69,6 @@ export class HealthCheck {
   readonly #idleTimeouts = new IdleTimeouts();
   #timer: NodeJS.Timeout | undefined;
   #attempt: Attempt | undefined;
-  #contraryResults = 0;
   #probing: Promise<ProbeResult> | undefined;
   #isChecking = false;
   #nextEarlyTick = 0;
@@ -87,7 +81,7 @@ export class HealthCheck {
     this.#target = target;
     this.#options = options;
     this.#ports = ports;
-    instance.evidence.check = () => this.#verdict();
+    instance.isBroken = () => this.#isBroken();
     instance.onStalled = () => this.#onStalled();
     this.#schedule(firstCheckShare);
   }
@@ -112,7 +106,11 @@ export class HealthCheck {
     this.#isChecking = false;
     // Stopped during the check.
     if (this.#timer === undefined) return;
-    this.#record(result === 'passed');
+    const { health } = this.#instance;
+    const hasSubstitute = result !== 'passed' && this.#ports.hasSubstitute();
+    health.checked(result === 'passed', hasSubstitute);
+    // An instance that is only busy misses checks too, and its clients would make the others as busy.
+    if (result === 'failed' && !health.passesChecks && hasSubstitute) this.#instance.streams.dismiss();
     this.#silentChecks = this.#hasNews() || result !== 'timeout' ? 0 : this.#silentChecks + 1;
     if (result === 'timeout') this.#leaveIfFrozen();
     const isUndecided = this.#silentChecks > 0 && this.#silentChecks < hungAfter;
@@ -138,11 +136,8 @@ export class HealthCheck {
    * Does not count for the instance's health: callers cause these checks, and could otherwise make one bad moment count
    * several times.
    */
-  async #verdict(): Promise<Verdict> {
-    if (this.#timer === undefined) return 'unknown';
-    const result = await this.#sharedProbe();
-    if (result === 'rejected') return 'unknown';
-    return result === 'passed' ? 'works' : 'broken';
+  async #isBroken(): Promise<boolean> {
+    return this.#timer !== undefined && ['failed', 'timeout'].includes(await this.#sharedProbe());
   }
 
   /** Starts a probe, or returns the one in progress, so that only one runs at a time. */
@@ -211,23 +206,14 @@ export class HealthCheck {
    * wait.
    */
   #leaveIfFrozen(): void {
-    const { http2, life, healthy } = this.#instance;
+    const { http2, life, health } = this.#instance;
     if (this.#silentChecks < hungAfter) {
       http2.ping();
       return;
     }
     http2.destroy();
-    if (!healthy && this.#ports.hasSubstitute()) life.declareFrozen();
+    if (!health.passesChecks && this.#ports.hasSubstitute()) life.declareFrozen();
     else life.isFrozen = false;
-  }
-
-  /** `#contraryResults` counts consecutive results that contradict the current state. */
-  #record(passed: boolean): void {
-    const { healthyAfter, unhealthyAfter } = this.#options;
-    this.#contraryResults = passed === this.#instance.healthy ? 0 : this.#contraryResults + 1;
-    if (this.#contraryResults < (passed ? healthyAfter : unhealthyAfter) || passed === this.#instance.healthy) return;
-    this.#instance.healthy = passed;
-    this.#contraryResults = 0;
   }
 }
 

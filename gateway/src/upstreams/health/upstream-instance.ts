@@ -8,15 +8,8 @@ import type { HttpRequestOptions, OutgoingRequest, ResponseSink } from '@grapevi
 import { HttpClient } from '@grapevine/shared/http-client/http-client.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Release } from '@grapevine/shared/process/release.ts';
-import {
-  Breaker,
-  type BreakerState,
-  type BreakerWindow,
-  type CallOutcome,
-  type FailureRatio,
-} from '@grapevine/shared/resilience/breaker.ts';
-import { PartBreakers } from '@grapevine/shared/resilience/part-breakers.ts';
-import type { Attempt, AttemptOwner } from '../engines/attempt.ts';
+import type { Breaker, BreakerState } from '@grapevine/shared/resilience/breaker.ts';
+import type { Attempt, AttemptedRequest, AttemptOwner } from '../engines/attempt.ts';
 import { agentFor } from '../engines/connecting-agent.ts';
 import type { Exchange, ExchangeOptions } from '../engines/exchange.ts';
 import { RequestNotSent } from '../engines/failures.ts';
@@ -28,22 +21,25 @@ import { ProxyUpstream } from '../engines/proxy-upstream.ts';
 import { SignsOfLife } from '../engines/signs-of-life.ts';
 import type { Engine, Upstream } from '../engines/upstream.ts';
 import type { UpstreamResponse } from '../engines/upstream-response.ts';
-import { isErrorCausedByClient, isPacedByClient, isStatusCausedByClient } from './client-causes.ts';
-import { type EjectionOptions, ejectionBreaker } from './ejection.ts';
-import { FailureEvidence } from './failure-evidence.ts';
-import { Latency } from './latency.ts';
-import { isPartialFailure } from './partial-failure.ts';
+import { isErrorCausedByClient, isStatusCausedByClient } from './client-causes.ts';
+import {
+  type Call,
+  type HealthOptions,
+  type HealthState,
+  InstanceHealth,
+  type JudgedRequest,
+  type Peers,
+} from './instance-health.ts';
+import { OpenStreams } from './open-streams.ts';
+import { hasFailedInside, isPartialFailure } from './partial-failure.ts';
 
-export interface InstanceOptions {
+export interface InstanceOptions extends HealthOptions {
   /** Longest time to open a connection, in milliseconds. */
   readonly connectMs: number;
   /** Maximum number of open requests, not counting streams. Above it, clients get 503. */
   readonly maxInFlight: number;
   /** Whether health checks use HTTP/2, because requests do. */
   readonly speaksHttp2: boolean;
-  /** `resetMs`: how long it stays open before it admits a single request. */
-  readonly breaker: FailureRatio & { readonly resetMs: number };
-  readonly ejection: EjectionOptions;
 }
 
 /** Dependencies that all instances share. */
@@ -60,6 +56,7 @@ export interface InstancePorts {
 /** An instance as the admin listener shows it. */
 export interface InstanceStatus {
   readonly url: string;
+  readonly state: HealthState;
   readonly breaker: BreakerState;
   /** Whether it passed its last health checks and accepts connections. */
   readonly healthy: boolean;
@@ -75,10 +72,10 @@ export interface InstanceStatus {
   /** Moving average until the start of a response, in milliseconds. */
   readonly latencyMs: number;
   /** Counts within the breaker's window. */
-  readonly window: BreakerWindow;
+  readonly window: Breaker['window'];
 }
 
-/** One process of an upstream, with its connections, breaker, load and health. */
+/** One process of an upstream, with its connections and load. It tells its health what happens. */
 export class UpstreamInstance implements AttemptOwner {
   readonly url: string;
   /** Its name in cookies. */
@@ -86,16 +83,16 @@ export class UpstreamInstance implements AttemptOwner {
   /** Whether its host can be reached. */
   readonly host: HostWatch;
   readonly life = new SignsOfLife();
-  readonly evidence: FailureEvidence;
-  /** Its health check replaces this function. */
+  readonly health: InstanceHealth;
+  readonly streams = new OpenStreams();
+  /** Its health check replaces these two functions. */
   onStalled = (): void => {};
+  isBroken = async (): Promise<boolean> => false;
   readonly idleTimeouts: IdleTimeouts;
   /** Its connections for calls of gRPC and similar protocols. */
   readonly http2: Http2Upstream;
   /** Its connections for the WebSockets of clients, if it is a BFF. */
   readonly links: InstanceLinks | undefined;
-  /** Result of the last health checks; true without any. */
-  healthy = true;
   /** Why it rejected the gateway's identity in the last health check; undefined if it did not. */
   distrust: string | undefined = undefined;
   /** The code that it runs, according to the last health check that it passed. */
@@ -103,31 +100,19 @@ export class UpstreamInstance implements AttemptOwner {
   readonly #options: InstanceOptions;
   readonly #clock: Clock;
   readonly #engines: Readonly<Record<Engine, Upstream>>;
-  readonly #breaker: Breaker;
-  readonly #latency = new Latency();
-  readonly #ejection: Breaker;
-  /**
-   * Ejections from single routes. They need no evidence, and catch an instance that passes its health checks but fails
-   * requests.
-   */
-  readonly #routes: PartBreakers;
   #inFlight = 0;
-  /** How many of `#inFlight` are streams or long polls. */
-  #streams = 0;
   /** Undefined until it is retired. */
   #onUnused: (() => void) | undefined;
 
   constructor(url: string, options: InstanceOptions, { clock, idleTimeouts, tls, signIdentity }: InstancePorts) {
     this.url = url;
     this.id = hash('sha256', new URL(url).origin).slice(0, 16);
-    this.host = new HostWatch(url, { lookup: guardedLookup, onBack: () => this.#resetFailures() });
+    this.host = new HostWatch(url, { lookup: guardedLookup, onBack: () => this.health.restarted() });
     this.#options = options;
     this.#clock = clock;
     this.idleTimeouts = idleTimeouts;
-    this.evidence = new FailureEvidence(this.host);
-    const confirm = this.evidence.isBroken;
-    this.#ejection = ejectionBreaker(options.ejection, clock, confirm);
-    this.#routes = new PartBreakers(() => ejectionBreaker(options.ejection, clock));
+    this.health = new InstanceHealth(options, this.host);
+    this.health.onEjectedAgain = () => this.streams.dismiss();
     const certificates = url.startsWith('https:') ? tls : undefined;
     const connect = connector({ timeoutMs: options.connectMs, tls: certificates, lookup: guardedLookup });
     this.http2 = new Http2Upstream(url, { connectMs: options.connectMs, tls: certificates });
@@ -140,47 +125,21 @@ export class UpstreamInstance implements AttemptOwner {
       proxy: new ProxyUpstream(url, connect),
       http2: this.http2,
     };
-    this.#breaker = new Breaker({ threshold: options.breaker, resetMs: () => options.breaker.resetMs, confirm, clock });
   }
 
-  get state(): BreakerState {
-    return this.#breaker.state;
+  /** Whether it passed its last health checks and accepts connections. */
+  get healthy(): boolean {
+    return this.health.passesChecks && !this.host.away;
   }
 
-  get inFlight(): number {
-    return this.#inFlight;
-  }
-
-  /**
-   * Estimated time for one more request: it waits for the open ones, each of which takes the average latency. The extra
-   * millisecond makes the load count before any latency is known.
-   */
-  get cost(): number {
-    return (this.#inFlight + 1) * (this.#latency.ms + 1);
-  }
-
-  /** Whether the breaker would admit a request now. A half-open breaker admits one and waits for its result. */
-  get acceptsRequests(): boolean {
-    return this.hasCapacity && this.#breaker.admits;
-  }
-
-  /** Whether its breaker rejects requests. */
-  get isBroken(): boolean {
-    return !this.#breaker.admits;
-  }
-
-  get ejected(): boolean {
-    return this.#ejection.state === 'open';
-  }
-
-  /** Whether requests of this route should prefer other instances. */
-  isFailing(route: string): boolean {
-    return this.ejected || this.#routes.of(route)?.state === 'open';
-  }
-
-  /** Whether it may get another request, regardless of its breaker. */
+  /** Whether it may get another request, regardless of its health. */
   get hasCapacity(): boolean {
-    return this.#inFlight - this.#streams < this.#options.maxInFlight;
+    return this.#inFlight - this.streams.size < this.#options.maxInFlight;
+  }
+
+  /** Streams are spread by their number. Other requests ignore them: a thousand would hide a few that hang. */
+  loadFor({ upgrade, isTimed }: JudgedRequest): number {
+    return upgrade || !isTimed ? this.#inFlight : this.#inFlight - this.streams.size;
   }
 
   /**
@@ -188,16 +147,17 @@ export class UpstreamInstance implements AttemptOwner {
    * `Attempt.response`. The exchange counts as load until its connection is free again; for a stream, this is long
    * after the response started.
    */
-  send(exchange: Exchange): Promise<UpstreamResponse> {
+  send(exchange: Exchange, peers: Peers): Promise<UpstreamResponse> {
     const { options } = exchange;
     const nowMs = this.#clock.monotonicMs();
     this.#inFlight++;
     const attempt = exchange.startAttempt(this, nowMs);
-    const outcome = attempt.response.then(
-      (response) => this.#onResponse(response, options, nowMs),
-      (error: Error) => this.#onError(error, options),
+    const call = this.health.begin(options, peers, nowMs);
+    attempt.onWaiting = () => this.health.waiting(call, this.#clock.monotonicMs());
+    attempt.response.then(
+      (response) => this.#onResponse(response, options, call),
+      (error: Error) => this.#onError(error, options, call),
     );
-    this.#breaker.follow(outcome, isPacedByClient(options));
     const request = exchange.requestAt(nowMs);
     const engine = this.#engines[exchange.engine];
     attempt.outgoing = (request.upgrade && this.#link(request, attempt, engine)) || engine.send(request, attempt);
@@ -217,17 +177,12 @@ export class UpstreamInstance implements AttemptOwner {
     });
   }
 
-  /** Counts a request that no instance accepted, if this one's breaker is the reason. */
-  countRefusal(): void {
-    if (!this.#breaker.admits) this.#breaker.refuse();
+  onStream(request: AttemptedRequest): void {
+    this.streams.add(request);
   }
 
-  onStream(): void {
-    this.#streams++;
-  }
-
-  onFinished(wasStream: boolean): void {
-    if (wasStream) this.#streams--;
+  onFinished(request: AttemptedRequest): void {
+    this.streams.delete(request);
     this.#inFlight--;
     this.#closeWhenUnused();
   }
@@ -238,17 +193,20 @@ export class UpstreamInstance implements AttemptOwner {
   }
 
   status(): InstanceStatus {
+    const { url, healthy, distrust, release, health } = this;
+    const state = health.stateAt(this.#clock.monotonicMs());
     return {
-      url: this.url,
-      breaker: this.state,
-      healthy: this.healthy && !this.host.away,
-      distrust: this.distrust,
-      release: this.release,
-      ejected: this.ejected,
-      ejections: this.#ejection.openings,
+      url,
+      state,
+      breaker: health.breaker.state,
+      healthy,
+      distrust,
+      release,
+      ejected: state === 'ejected',
+      ejections: health.ejections,
       inFlight: this.#inFlight,
-      latencyMs: Math.round(this.#latency.ms * 1_000) / 1_000,
-      window: this.#breaker.window,
+      latencyMs: Math.round(health.waitMs * 1_000) / 1_000,
+      window: health.breaker.window,
     };
   }
 
@@ -264,15 +222,9 @@ export class UpstreamInstance implements AttemptOwner {
   /** Closes all connections, including those in use. */
   close(): void {
     this.host.stop();
+    this.health[Symbol.dispose]();
     this.links?.destroy();
     for (const engine of Object.values(this.#engines)) engine.destroy();
-  }
-
-  /** Forgets earlier failures when the instance accepts connections again, because it is probably a new process. */
-  #resetFailures(): void {
-    this.#breaker.close();
-    this.#ejection.close();
-    this.#routes.clear();
   }
 
   #closeWhenUnused(): void {
@@ -281,34 +233,30 @@ export class UpstreamInstance implements AttemptOwner {
     this.close();
   }
 
-  #onResponse(response: UpstreamResponse, request: ExchangeOptions, startedMs: number): CallOutcome {
+  #onResponse(response: UpstreamResponse, request: ExchangeOptions, call: Call): void {
     const nowMs = this.#clock.monotonicMs();
     // After a start, thousands of clients may connect before the next health check.
     if (response.body instanceof Duplex) this.links?.learnFrom(response.headers);
     const status = outcomeOf(response);
-    if (status >= 500 && !isPartialFailure(response)) {
-      return isStatusCausedByClient(status, request, nowMs) ? 'abandoned' : this.#failed(request);
-    }
-    if (!isPacedByClient(request)) this.#latency.observe(nowMs - startedMs, nowMs);
-    return this.#succeeded(request);
+    if (status < 500 && hasFailedInside(response)) this.#failed(call, false);
+    else if (status < 500 || isPartialFailure(response)) this.health.succeeded(call, nowMs);
+    else if (isStatusCausedByClient(status, request, nowMs)) this.health.abandoned(call, nowMs);
+    else this.#failed(call, true);
   }
 
-  #onError(error: Error, request: ExchangeOptions): CallOutcome {
+  #onError(error: Error, request: ExchangeOptions, call: Call): void {
     if (error instanceof RequestNotSent) this.host.refused();
-    return isErrorCausedByClient(error, request) ? 'abandoned' : this.#failed(request);
+    if (isErrorCausedByClient(error, request)) this.health.abandoned(call, this.#clock.monotonicMs());
+    else this.#failed(call, true);
   }
 
-  #succeeded({ route }: ExchangeOptions): CallOutcome {
-    this.evidence.succeeded();
-    this.#routes.succeeded(route);
-    this.#ejection.record('succeeded');
-    return 'succeeded';
-  }
-
-  #failed({ route, caller }: ExchangeOptions): CallOutcome {
-    this.evidence.failed(caller);
-    this.#routes.failed(route);
-    this.#ejection.record('failed');
-    return 'failed';
+  /**
+   * `mayBreak` is false for errors inside a response. An instance that still explains its errors is better than a
+   * refusal: while the nodes are down, bff-web also serves the console.
+   */
+  #failed(call: Call, mayBreak: boolean): void {
+    if (!this.health.failed(call, this.#clock.monotonicMs())) return;
+    if (this.host.away || !mayBreak) this.health.confirm(mayBreak);
+    else void this.isBroken().then((isBroken) => this.health.confirm(isBroken));
   }
 }

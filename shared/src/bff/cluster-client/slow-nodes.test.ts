@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { timeBreakersBy } from '@grapevine/test/fixtures/breaker-timers.ts';
 import { problemHeaders, problemOf } from '../../contracts/problem.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 import { ManualClock } from '../../ports/clock.ts';
@@ -26,6 +27,7 @@ const published = JSON.stringify({
  */
 async function start(t) {
   const clock = new ManualClock();
+  timeBreakersBy(clock, t);
   const writeMs = [0, 0, 0];
   let last = -1;
   const handler = (index) => (request, response) => {

@@ -23,10 +23,7 @@ export function chooseCell(cells: readonly Cell[], upstreams: UpstreamPool): Ste
   const anyServing = (upstream = ''): Cell =>
     cells.find((cell) => {
       const name = cell.upstreams.get(upstream);
-      return (
-        name !== undefined &&
-        upstreams.group(name).instances.some((one) => one.healthy && !one.ejected && one.acceptsRequests)
-      );
+      return name !== undefined && upstreams.group(name).instances.some((one) => one.health.isInUse && one.hasCapacity);
     }) ?? first;
 
   return (request, _response, next) => {

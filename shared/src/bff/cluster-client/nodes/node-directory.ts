@@ -58,6 +58,14 @@ export interface DirectoryOptions {
   readonly fetchMembers: (channel: NodeChannel) => Promise<MembersResponse>;
 }
 
+/** Failures, beyond what another node would have had, after which a node is left out until they are forgotten. */
+const maxSuspicion = 3;
+
+function withoutMuchWorse(nodes: readonly NodeChannel[], nowMs: number): readonly NodeChannel[] {
+  const sound = nodes.filter(({ health }) => health.record.suspicionAt(nowMs) < maxSuspicion);
+  return sound.length > 0 ? sound : nodes;
+}
+
 /** All known nodes: at first the seeds, then the members that the seeds report. Also chooses the node for each call. */
 export class NodeDirectory {
   readonly #options: DirectoryOptions;
@@ -102,6 +110,13 @@ export class NodeDirectory {
     if (this.#ageMs() > refreshGapMs) void this.refresh();
   }
 
+  /** Counts a failed call against the other nodes. Only for calls whose callers could not choose the node. */
+  compare(failed: NodeChannel): void {
+    const others = [...this.#channels.values()].filter((other) => other !== failed && other.health.usable);
+    const records = others.map(({ health }) => health.record);
+    failed.health.record.failed(records, this.#options.clock.monotonicMs());
+  }
+
   /**
    * Returns the less loaded of two random nodes that are not in `avoid` ("power of two choices": Mitzenmacher, 2001);
    * `undefined` if all are in `avoid`. Prefers live nodes that did not fail recently, among these the ones that reach a
@@ -133,13 +148,14 @@ export class NodeDirectory {
     const preferred = prefers === undefined ? undefined : candidates.find(({ url }) => url === prefers);
     if (preferred !== undefined) return preferred;
     if (affinity !== undefined) return highestRanked(candidates, affinity);
-    if (group === undefined) return this.#lessLoaded(candidates);
     const nowMs = this.#options.clock.monotonicMs();
+    const sound = withoutMuchWorse(candidates, nowMs);
+    if (group === undefined) return this.#lessLoaded(sound);
     const sinceMs = nowMs - this.#chosenMs;
-    const last = sinceMs < togetherMs ? candidates.find((one) => one === this.#publishesTo) : undefined;
+    const last = sinceMs < togetherMs ? sound.find((one) => one === this.#publishesTo) : undefined;
     if (last !== undefined && (sinceMs < momentMs || last.publishes(group).isShared)) return last;
     this.#chosenMs = nowMs;
-    this.#publishesTo = this.#lessLoaded(candidates);
+    this.#publishesTo = this.#lessLoaded(sound);
     return this.#publishesTo;
   }
 

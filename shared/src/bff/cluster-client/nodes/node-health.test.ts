@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { timeBreakersBy } from '@grapevine/test/fixtures/breaker-timers.ts';
 import { ManualClock } from '../../../ports/clock.ts';
 import { NodeHealth } from './node-health.ts';
 
-test('a failing node gets no calls for a time that doubles up to a limit', () => {
+test('a failing node gets no calls for a time that doubles up to a limit', (t) => {
   const clock = new ManualClock();
+  timeBreakersBy(clock, t);
   const health = new NodeHealth(clock);
   const waits: number[] = [];
   for (let failure = 0; failure < 9; failure++) {
@@ -19,16 +21,18 @@ test('a failing node gets no calls for a time that doubles up to a limit', () =>
   assert.deepEqual(waits, [100, 200, 400, 800, 1_600, 3_200, 5_000, 5_000, 5_000]);
 });
 
-test('calls that fail at the same time count as one failure', () => {
+test('calls that fail at the same time count as one failure', (t) => {
   const clock = new ManualClock();
+  timeBreakersBy(clock, t);
   const health = new NodeHealth(clock);
   for (let call = 0; call < 64; call++) health.failed();
   clock.advance(100);
   assert.equal(health.usable, true);
 });
 
-test('after this time, a node gets one call at a time until one succeeds', () => {
+test('after this time, a node gets one call at a time until one succeeds', (t) => {
   const clock = new ManualClock();
+  timeBreakersBy(clock, t);
   const health = new NodeHealth(clock);
   health.failed();
   clock.advance(100);
@@ -40,8 +44,9 @@ test('after this time, a node gets one call at a time until one succeeds', () =>
   health.end('readPage');
 });
 
-test('one success resets the failures', () => {
+test('one success resets the failures', (t) => {
   const clock = new ManualClock();
+  timeBreakersBy(clock, t);
   const health = new NodeHealth(clock);
   for (let i = 0; i < 5; i++) health.failed();
   health.succeeded();

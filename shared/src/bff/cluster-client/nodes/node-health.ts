@@ -2,6 +2,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import { backoffMs } from '../../../resilience/backoff.ts';
 import { Breaker, type BreakerState } from '../../../resilience/breaker.ts';
 import { PartBreakers } from '../../../resilience/part-breakers.ts';
+import { TrackRecord } from '../../../resilience/track-record.ts';
 import { WritePace } from './write-pace.ts';
 
 /**
@@ -21,6 +22,8 @@ const latencyHalfLifeMs = 2_000;
 export class NodeHealth {
   readonly operations: PartBreakers;
   readonly writes: WritePace;
+  /** Its failures, compared with those of the other nodes. Unlike a breaker, it outlasts a success. */
+  readonly record = new TrackRecord();
   readonly #clock: Clock;
   readonly #breaker: Breaker;
   #inFlight = 0;
@@ -33,7 +36,7 @@ export class NodeHealth {
   constructor(clock: Clock) {
     this.#clock = clock;
     const resetMs = (failedTrials: number): number => backoffMs(skips, failedTrials);
-    const create = (): Breaker => new Breaker({ threshold: { failuresInARow: 1 }, resetMs, clock });
+    const create = (): Breaker => new Breaker({ threshold: { failuresInARow: 1 }, resetMs });
     this.#breaker = create();
     this.operations = new PartBreakers(create);
     this.writes = new WritePace(clock);
@@ -54,6 +57,7 @@ export class NodeHealth {
    * node.
    */
   succeeded(latencyMs?: number): void {
+    this.record.succeeded(this.#clock.monotonicMs());
     // A node with an open breaker still gets calls if no other is left.
     if (this.#breaker.state === 'open') this.#breaker.close();
     else this.#breaker.record('succeeded');

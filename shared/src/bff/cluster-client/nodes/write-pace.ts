@@ -25,7 +25,7 @@ export class WritePace {
   constructor(clock: Clock) {
     this.#clock = clock;
     const resetMs = (failedTrials: number): number => backoffMs(pauses, failedTrials);
-    this.#breaker = new Breaker({ threshold: { failuresInARow: 1 }, resetMs, clock });
+    this.#breaker = new Breaker({ threshold: { failuresInARow: 1 }, resetMs });
   }
 
   /** Open while the node is slow. */

@@ -1,0 +1,134 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { simulateUpstream } from './simulated-upstream.fixture.ts';
+
+const failure = { ms: 0, fails: true };
+const takes = (ms) => () => ({ ms });
+const good = takes(30);
+const fails = (share) => (random) => (random.float() < share ? failure : good());
+const load = { seconds: 40, perSecond: 12 };
+const seeds = [1, 2, 3];
+
+/** Calls `check` for several seeds, with instances that were sound until now. */
+function afterChange(t, behaviours, check) {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  for (const seed of seeds) {
+    const sound = behaviours.map(() => good);
+    using upstream = simulateUpstream(t, sound, seed);
+    upstream.run({ ...load, seconds: 5 });
+    upstream.behaviours.splice(0, Infinity, ...behaviours);
+    check(upstream);
+  }
+}
+
+function assertAtMost(actual, most) {
+  assert.ok(actual <= most, `${actual} is more than ${most}`);
+}
+
+const badInstances = {
+  'fails every call': [fails(1)],
+  'fails three calls in five': [fails(0.6)],
+  'fails one call in five': [fails(0.2)],
+  hangs: [takes(Infinity)],
+  'takes 1.5 s': [takes(1_500)],
+  'fails like two others': [fails(1), fails(1), fails(1)],
+};
+for (const [name, bad] of Object.entries(badInstances)) {
+  describe(`an instance that ${name}`, () => {
+    for (const callers of [1, 5, 1_000]) {
+      test(`is ejected and spoils few calls of ${callers} callers`, (t) =>
+        afterChange(t, [good, ...bad], (upstream) => {
+          assertAtMost(upstream.run({ ...load, callers }).bad, 1.7 * bad.length);
+          assert.ok(upstream.ejections() >= bad.length);
+        }));
+    }
+
+    test('has its share back a minute after it has recovered, however long it was bad', (t) =>
+      afterChange(t, [good, ...bad], (upstream) => {
+        upstream.run({ seconds: 200, perSecond: 2 });
+        upstream.behaviours.fill(good);
+        upstream.run({ seconds: 60, perSecond: 2 });
+        assert.deepEqual(new Set(upstream.states()), new Set(['sound']));
+        for (const share of upstream.run(load).shares) assertAtMost(70 / (bad.length + 1), share);
+      }));
+  });
+}
+
+test('an ejected instance returns gradually, and not for one success', (t) =>
+  afterChange(t, [good, fails(1)], (upstream) => {
+    upstream.run({ ...load, seconds: 5 });
+    assert.deepEqual(upstream.states(), ['sound', 'ejected']);
+    upstream.behaviours.fill(good);
+    while (upstream.states()[1] === 'ejected') upstream.run({ ...load, seconds: 0.5 });
+    assert.equal(upstream.states()[1], 'suspect');
+    assertAtMost(upstream.run({ ...load, seconds: 5 }).shares[1], 25);
+  }));
+
+/** From quick to ten times as slow, as real requests are. */
+const spread = (medianMs) => (random) => ({ ms: medianMs * 10 ** (random.float() - random.float()) });
+const soundInstances = {
+  'is twice as slow': [[good, takes(60)]],
+  'is twice as slow, with waits that vary': [[spread(100), spread(200)]],
+  'gets some slow requests': [[good, good], (index) => (index % 10 === 0 ? { outcome: { ms: 2_000 } } : undefined)],
+  'gets bursts of slow requests': [[good, good], (index) => (index % 100 < 6 ? { outcome: { ms: 3_000 } } : undefined)],
+  'gets requests of a slow route': [
+    [good, good],
+    (index) => (index % 25 === 0 ? { route: 'reports', outcome: { ms: 4_000 } } : undefined),
+  ],
+  'fails as often as the other': [[fails(0.05), fails(0.05)]],
+  'gets requests of one caller that always fail': [
+    [good, good],
+    (index) => (index % 7 < 4 ? { caller: 'mallory', outcome: failure } : undefined),
+  ],
+  'gets failing requests of callers that also succeed': [
+    [good, good],
+    (index) => (index % 50 < 5 ? { outcome: failure } : undefined),
+  ],
+  'is chosen by two sticky callers for requests that fail or not': [
+    [good, good],
+    (index) => (index % 3 > 0 ? undefined : { caller: `${index % 2}`, at: 1, outcome: index % 15 ? failure : good() }),
+  ],
+};
+for (const [name, [behaviours, shape]] of Object.entries(soundInstances)) {
+  test(`an instance that ${name} keeps its traffic`, (t) =>
+    afterChange(t, behaviours, (upstream) => {
+      const { shares } = upstream.run({ ...load, shape });
+      assert.equal(upstream.ejections(), 0);
+      assertAtMost(50 / shares.length, shares[1]);
+    }));
+}
+
+test('if all instances fail every call, all stay in use', (t) =>
+  afterChange(t, Array(3).fill(fails(1)), (upstream) => {
+    for (const share of upstream.run(load).shares) assertAtMost(10, share);
+    assert.equal(upstream.ejections(), 0);
+  }));
+
+// At first, some of them have not failed yet, and look like the few sound ones among many bad ones.
+test('if ten instances begin to fail alike, at most one is ejected, once', (t) =>
+  afterChange(t, Array(10).fill(fails(0.3)), (upstream) => {
+    upstream.run(load);
+    assertAtMost(upstream.ejections(), 1);
+    assert.ok(!upstream.states().includes('ejected'));
+  }));
+
+test('requests that fail everywhere do not hide a bad instance', (t) =>
+  afterChange(t, [good, fails(1)], (upstream) => {
+    const shape = (index) => (index % 2 === 0 ? { caller: 'mallory', outcome: failure } : undefined);
+    assertAtMost(upstream.run({ ...load, shape }).bad, 2);
+  }));
+
+test('several sticky callers eject their instance', (t) =>
+  afterChange(t, [good, fails(1)], (upstream) => {
+    upstream.run({ seconds: 1, perSecond: 10, callers: 10, shape: (index) => ({ at: index % 2 }) });
+    assert.deepEqual(upstream.states(), ['sound', 'ejected']);
+  }));
+
+test('a rare route avoids the instance at which it fails, and the other routes do not', (t) =>
+  afterChange(t, [good, (_random, { route }) => (route === 'rare' ? failure : good())], (upstream) => {
+    const shape = (index) => (index % 50 === 0 ? { route: 'rare' } : undefined);
+    const { bad, shares } = upstream.run({ seconds: 20, perSecond: 200, shape });
+    // Half of its requests would be 1 %.
+    assertAtMost(bad, 0.2);
+    assertAtMost(45, shares[1]);
+  }));

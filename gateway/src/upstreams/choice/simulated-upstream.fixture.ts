@@ -1,0 +1,90 @@
+/** The health of instances and the choice among them, on simulated time. The test must mock `setTimeout`. */
+import type { TestContext } from 'node:test';
+import { configSchema } from '@grapevine/shared/config/schema.ts';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { FailedCallers } from '../health/failed-callers.ts';
+import { type Call, InstanceHealth, type JudgedRequest } from '../health/instance-health.ts';
+import { chooseInstance } from './choose-instance.ts';
+import { unranked } from './ranked-choice.ts';
+
+interface Request extends Partial<JudgedRequest> {
+  /** What it does at every instance. */
+  readonly outcome?: Outcome;
+  /** The instance of a sticky request. */
+  readonly at?: number;
+}
+interface Outcome {
+  readonly ms: number;
+  readonly fails?: boolean;
+}
+export type Behaviour = (random: SeededRandom, request: Request) => Outcome;
+
+interface Load {
+  readonly seconds: number;
+  readonly perSecond: number;
+  readonly callers?: number;
+  /** Changes a request. */
+  readonly shape?: (index: number) => Request | undefined;
+}
+
+const defaults = configSchema.parse({}).gateway;
+const patienceMs = 5_000;
+
+export function simulateUpstream({ mock }: TestContext, behaviours: Behaviour[], seed: number) {
+  const random = new SeededRandom(seed);
+  const instances = behaviours.map(() => {
+    const host = { away: false, doubtful: false };
+    const open = new Map<Call, Outcome>();
+    return { host, open, health: new InstanceHealth(defaults, host), loadFor: () => open.size };
+  });
+  const peers = { all: instances.map(({ health }) => health), failedCallers: new FailedCallers<InstanceHealth>() };
+  let nowMs = 0;
+
+  function advance(ms: number): void {
+    const fromMs = nowMs;
+    nowMs += ms;
+    // The mock is slow, and pauses are long.
+    if (Math.floor(nowMs / 500) > Math.floor(fromMs / 500)) mock.timers.tick(500);
+    for (const { open, health } of instances) {
+      for (const [call, outcome] of open) {
+        const endMs = call.startedMs + Math.min(outcome.ms, patienceMs);
+        if (endMs <= nowMs) open.delete(call);
+        if (endMs > nowMs) health.waiting(call, nowMs);
+        else if (outcome.ms > patienceMs) health.abandoned(call, endMs);
+        else if (!outcome.fails) health.succeeded(call, endMs);
+        else if (health.failed(call, endMs)) health.confirm(false);
+      }
+    }
+  }
+
+  /** Sends at least two requests a second. Returns each instance's percentage of the requests, and the percentage that it has failed or delayed. */
+  function run({ seconds, perSecond, callers = 5, shape }: Load) {
+    const counts = instances.map(() => 0);
+    let [sent, bad] = [0, 0];
+    for (; sent < seconds * perSecond; sent++, advance(1_000 / perSecond)) {
+        const usual = { route: 'orders', caller: `user-${sent % callers}`, isTimed: true, upgrade: false };
+        const shaped = shape?.(sent);
+        const request = { ...usual, isSticky: shaped?.at !== undefined, ...shaped };
+        const instance =
+          instances[request.at ?? instances.length] ??
+          chooseInstance(instances, request, { peers, random, rankOf: () => unranked }, nowMs);
+        if (instance === undefined) throw new Error('no instance was chosen');
+        const index = instances.indexOf(instance);
+        const outcome = request.outcome ?? behaviours[index]?.(random, request) ?? { ms: 0 };
+        instance.open.set(instance.health.begin(request, peers, nowMs), outcome);
+        counts[index] = (counts[index] ?? 0) + 1;
+        if (request.outcome === undefined && (outcome.fails || outcome.ms > 1_000)) bad++;
+    }
+    return { shares: counts.map((count) => (100 * count) / sent), bad: (100 * bad) / sent };
+  }
+
+  return {
+    run,
+    behaviours,
+    states: () => peers.all.map((health) => health.stateAt(nowMs)),
+    ejections: () => peers.all.reduce((sum, { ejections }) => sum + ejections, 0),
+    [Symbol.dispose]() {
+      for (const health of peers.all) health[Symbol.dispose]();
+    },
+  };
+}

@@ -1,0 +1,18 @@
+import type { AttemptedRequest } from '../engines/attempt.ts';
+
+/** Time over which clients are sent away, in milliseconds: all at once, they would overwhelm the next instance. */
+const spreadMs = 3_000;
+
+/** The WebSockets, streams and long polls at one instance. */
+export class OpenStreams extends Set<AttemptedRequest> {
+  readonly #dismissed = new WeakSet<AttemptedRequest>();
+
+  /** Asks their clients to reconnect, as a gateway does that stops. Long polls end soon enough by themselves. */
+  dismiss(): void {
+    const streams = [...this].filter((stream) => !stream.isLongPoll && !this.#dismissed.has(stream));
+    for (const [index, stream] of streams.entries()) {
+      this.#dismissed.add(stream);
+      setTimeout(() => this.has(stream) && stream.client?.endStream?.(), (spreadMs * index) / streams.length).unref();
+    }
+  }
+}
