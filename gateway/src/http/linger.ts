@@ -13,23 +13,24 @@ const maxTicks = 60;
 /**
  * Writes the last bytes to a connection and closes it. Data that still arrives is discarded until the peer closes too,
  * pauses, or has sent for too long (RFC 9112 section 9.6). Unread bytes would reset the connection, and the client
- * could lose the response.
+ * could lose the response. If the peer `mayBeBehind` by megabytes, a pause does not show that it has read everything.
  */
-export function lingeringClose(socket: Duplex, lastBytes?: string | Uint8Array): void {
+export function lingeringClose(socket: Duplex, lastBytes?: string | Uint8Array, mayBeBehind = false): void {
+  if (socket.destroyed) return;
   // The peer may already have disconnected. Without a listener, its reset would end the process.
   socket.on('error', () => socket.destroy());
   let ticks = 0;
   let idleTicks = 0;
   const linger = setInterval(() => {
     ticks++;
-    idleTicks++;
+    if (!mayBeBehind) idleTicks++;
     if (idleTicks >= maxIdleTicks || ticks >= maxTicks) socket.destroy();
   }, tickMs);
   socket.on('data', () => {
     idleTicks = 0;
   });
   socket.once('close', () => clearInterval(linger));
-  if (lastBytes === undefined) socket.end();
+  if (lastBytes === undefined || socket.writableEnded) socket.end();
   else socket.end(lastBytes);
   socket.resume();
 }

@@ -17,15 +17,11 @@ export class Tunnel {
     this.#upstream = upstream;
     client.pipe(upstream, { end: false });
     upstream.on('data', (chunk: Buffer) => this.#forward(chunk));
-    // A WebSocket is never half open. If one side ends and the other does not respond, the connection would otherwise
-    // stay open for ever.
-    client.once('end', () => lingeringClose(upstream));
-    upstream.once('end', () => lingeringClose(client));
     client.on('drain', () => upstream.resume());
-    client.once('close', () => upstream.destroy());
-    upstream.once('close', () => client.destroy());
-    client.on('error', () => upstream.destroy());
-    upstream.on('error', () => client.destroy());
+    // Its end is noticed only if the upstream is read, although the client takes nothing more.
+    client.once('close', () => upstream.resume());
+    endTogether(client, upstream);
+    endTogether(upstream, client);
     client.resume();
     upstream.resume();
   }
@@ -40,13 +36,21 @@ export class Tunnel {
 
   #forward(chunk: Buffer): void {
     const length = this.#toClient.read(chunk, this.#isClosing);
+    if (!this.#client.writable) return;
     if (!this.#client.write(length === chunk.length ? chunk : chunk.subarray(0, length))) this.#upstream.pause();
     if (this.#isClosing && this.#toClient.reached) this.#sendClose();
   }
 
   #sendClose(): void {
-    this.#upstream.removeAllListeners('data');
     this.#upstream.resume();
     lingeringClose(this.#client, goingAwayMessage);
   }
+}
+
+/** A WebSocket is never half open: `other` ends with `side`. After a clean end, it may still read the last messages. */
+function endTogether(side: Duplex, other: Duplex): void {
+  side.once('end', () => lingeringClose(other.unpipe(side), undefined, true));
+  // `close` follows.
+  side.on('error', () => {});
+  side.once('close', () => side.readableEnded || other.destroy());
 }
