@@ -48,7 +48,8 @@ export async function pollDelta(
 /** Returns the next messages of the feed, without a request to a node. */
 async function fromFeed(feeds: Feeds, { identity }: Caller, wait: Wait, alarm: PollAlarm): Promise<SyncResponse> {
   let events: readonly MessageEvent[] = [];
-  const subscription = feeds.messages(identity, wait, {
+  const request = { ...wait, sent: { maxEvents: wait.limit } };
+  const subscription = feeds.messages(identity, request, {
     deliver(delivered) {
       events = delivered;
       alarm.ring();
@@ -79,9 +80,10 @@ async function withErasures(
     },
     fail: (error: GrapevineError) => alarm.fail(error),
   };
+  const request = { ...wait, sent: { bodies: 0, headers: 0 } };
   using subscriptions = new DisposableStack();
-  subscriptions.adopt(feeds.messages(identity, wait, sink), (one) => one.close());
-  subscriptions.adopt(feeds.erasures(identity, wait, sink), (one) => one.close());
+  subscriptions.adopt(feeds.messages(identity, request, sink), (one) => one.close());
+  subscriptions.adopt(feeds.erasures(identity, request, sink), (one) => one.close());
   for (let { since } = wait; ; ) {
     await alarm.next();
     const delta = await readOn(read, await readCovered(read, since, cause), alarm);

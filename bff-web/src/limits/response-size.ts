@@ -2,11 +2,12 @@ import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { isEndUser } from '@grapevine/shared/shares/end-user.ts';
-import { type ExecutionArgs, type ExecutionResult, getOperationAST, Kind, type SelectionSetNode } from 'graphql';
+import { type ExecutionArgs, type ExecutionResult, getOperationAST } from 'graphql';
 import { isAsyncIterable, type Plugin } from 'graphql-yoga';
 import type { GraphContext } from '../graphql/graph-context.ts';
 import { graphQLErrorOf } from '../graphql/graphql-errors.ts';
 import { fragmentsOf } from './document-limits.ts';
+import { selectedPlaces } from './selected-places.ts';
 
 /** Bytes of JSON for one character: `\u0000`. */
 const mostBytesPerCharacter = 6;
@@ -82,27 +83,8 @@ function sizeOf(data: unknown, most: number, sizeOfText: (text: string) => numbe
   return size;
 }
 
-/**
- * Returns a large field that events would contain too often. The cost limit has bounded what the fragments expand to.
- */
+/** Returns a large field that events would contain too often. */
 function repeatedField({ document, operationName }: ExecutionArgs): string | undefined {
-  const fragments = fragmentsOf(document);
-  const places = new Map<string, Set<string>>();
-  const spread = new Set<string>();
-  const collect = (set: SelectionSetNode | undefined, path: string): void => {
-    for (const selection of set?.selections ?? []) {
-      if (selection.kind === Kind.INLINE_FRAGMENT) collect(selection.selectionSet, path);
-      else if (selection.kind === Kind.FIELD) {
-        const { name, alias = name } = selection;
-        const place = `${path}.${alias.value}`;
-        if (largeFields.has(name.value)) places.getOrInsert(name.value, new Set()).add(place);
-        collect(selection.selectionSet, place);
-      } else if (!spread.has(`${path} ${selection.name.value}`)) {
-        spread.add(`${path} ${selection.name.value}`);
-        collect(fragments.get(selection.name.value)?.selectionSet, path);
-      }
-    }
-  };
-  collect(getOperationAST(document, operationName)?.selectionSet, '');
-  return places.entries().find(([, paths]) => paths.size > maxPlaces)?.[0];
+  const places = selectedPlaces(getOperationAST(document, operationName)?.selectionSet, fragmentsOf(document));
+  return places.entries().find(([name, count]) => largeFields.has(name) && count > maxPlaces)?.[0];
 }

@@ -1,6 +1,8 @@
 import type { MessageEvent } from '@grapevine/shared/bff/cluster-client/feeds/subscription.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { failIfExpiredText } from '@grapevine/shared/contracts/positions/expired-history.ts';
+import { isEndUser } from '@grapevine/shared/shares/end-user.ts';
+import { sentParts } from '../limits/sent-parts.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { MessageType } from './message.ts';
 import { readSelection, SelectionFilterInput, topicArguments } from './selection.ts';
@@ -35,12 +37,13 @@ builder.subscriptionField('messageAdded', (t) =>
       }),
     },
     extensions: { ...rules },
-    subscribe: async (_root, { filter, since, newestPerKey, failIfExpired, ...topics }, { cluster, caller }) =>
+    subscribe: async (_root, { filter, since, newestPerKey, failIfExpired, ...topics }, { cluster, caller }, info) =>
       cluster.stream(caller, {
         ...readSelection(topics, filter),
         since: await startToken(cluster, since),
         failIfExpired: failIfExpired ?? false,
         newestPerKey: newestPerKey ?? false,
+        sent: isEndUser(caller.identity) ? sentParts(info) : undefined,
       }),
     resolve: (event) => event,
   }),

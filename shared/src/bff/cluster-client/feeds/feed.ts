@@ -336,7 +336,7 @@ export class Feed<Event extends FeedEvent> {
     reader.token = token;
     reader.pageSize = nextSize;
     const selected = this.#selected(reader, events);
-    if (selected.length > 0 && !reader.sink.deliver(selected) && isBehind(reader)) reader.state = 'paused';
+    if (selected.length > 0 && !reader.sink.deliver(selected, true) && isBehind(reader)) reader.state = 'paused';
     return isBehind(reader);
   }
 }

@@ -101,7 +101,7 @@ export class Feeds {
     const subscribe = (to: Sink<Event>): Subscription => feed.subscribe(identity, request, to);
     if (this.#shares === undefined || !isEndUser(identity)) return subscribe(sink);
     const { subject: principal } = identity;
-    return subscribeWithinShares(this.#shares, { principal, since: request.since, sink, subscribe });
+    return subscribeWithinShares(this.#shares, { principal, request, sink, subscribe });
   }
 
   #feedOf({ newestPerKey }: MessagesRequest): Feed<MessageEvent> {

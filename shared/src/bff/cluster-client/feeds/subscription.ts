@@ -21,11 +21,21 @@ export interface ErasureEvent extends FeedEvent, ErasedMessage {
   readonly until: string;
 }
 
+/** What a subscriber sends to its client, if that is not each message once. It counts for an end user's share. */
+export interface SentParts {
+  /** How often the body and the headers of a message are sent. Default: once. */
+  readonly bodies?: number;
+  readonly headers?: number;
+  /** Events of one delivery that are sent. Default: all. */
+  readonly maxEvents?: number;
+}
+
 export interface SubscriptionRequest extends Selection {
   /** The consistency token to continue from. */
   readonly since: string;
   /** Fail with `HISTORY_EXPIRED` instead of skipping events that retention has removed. */
   readonly failIfExpired?: boolean | undefined;
+  readonly sent?: SentParts | undefined;
 }
 
 /**
@@ -35,9 +45,10 @@ export interface SubscriptionRequest extends Selection {
 export interface Sink<Event> {
   /**
    * Takes all of `events`, about 1 MiB at most. Returns false to get no more until `resume` is called. Subscribers that
-   * are up to date get the same objects, so an event can be encoded once for all of them.
+   * are up to date get the same objects, so an event can be encoded once for all of them. `wereRead`: they come from
+   * a read at a node for subscribers that were behind, not from the stream that all share.
    */
-  deliver(events: readonly Event[]): boolean;
+  deliver(events: readonly Event[], wereRead?: boolean): boolean;
   /** The subscription has ended with this error. */
   fail(error: GrapevineError): void;
 }

@@ -1,8 +1,9 @@
 import { type GrapevineError, toGrapevineError } from '../../../errors/grapevine-error.ts';
 import { isEndUser } from '../../../shares/end-user.ts';
 import type { Shares } from '../../shares/shares.ts';
+import { deliveryBytes } from './delivery-bytes.ts';
 import type { FeedSource } from './feed-source.ts';
-import type { FeedEvent, Sink, Subscription } from './subscription.ts';
+import type { FeedEvent, Sink, Subscription, SubscriptionRequest } from './subscription.ts';
 
 /**
  * A subscription's bytes are counted in steps of this size, because counting every small event would cost more than
@@ -15,14 +16,9 @@ const stepBytes = 16 * 1024;
  */
 const largeBytes = 64 * 1024;
 
-/** The size of each event, measured once: subscribers that are up to date all get the same objects. */
-const sizes = new WeakMap<FeedEvent, number>();
-const sizeOf = (event: FeedEvent): number => JSON.stringify(event).length;
-
 export interface SharedSubscription<Event> {
   readonly principal: string;
-  /** The token at which it starts. */
-  readonly since: string;
+  readonly request: SubscriptionRequest;
   readonly sink: Sink<Event>;
   readonly subscribe: (sink: Sink<Event>) => Subscription;
 }
@@ -33,7 +29,7 @@ export interface SharedSubscription<Event> {
  */
 export function subscribeWithinShares<Event extends FeedEvent>(
   shares: Shares,
-  { principal, since, sink, subscribe }: SharedSubscription<Event>,
+  { principal, request: { since, sent }, sink, subscribe }: SharedSubscription<Event>,
 ): Subscription {
   const release = shares.subscribe(principal);
   let isOpen = true;
@@ -42,6 +38,7 @@ export function subscribeWithinShares<Event extends FeedEvent>(
     if (!isOpen) return;
     isOpen = false;
     release();
+    if (uncounted > 0) void shares.responseBytes.add(principal, uncounted);
     subscription.close();
   };
   const fail = (error: GrapevineError): void => {
@@ -62,8 +59,8 @@ export function subscribeWithinShares<Event extends FeedEvent>(
   };
   const subscription = subscribe({
     fail,
-    deliver(events) {
-      const bytes = events.reduce((sum, event) => sum + sizes.getOrInsertComputed(event, sizeOf), 0);
+    deliver(events, wereRead) {
+      const bytes = deliveryBytes(events, sent, wereRead === true ? principal : undefined);
       uncounted += bytes;
       if (bytes < largeBytes) {
         if (uncounted >= stepBytes) count();

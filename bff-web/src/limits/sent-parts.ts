@@ -1,0 +1,21 @@
+import type { SentParts } from '@grapevine/shared/bff/cluster-client/feeds/subscription.ts';
+import {
+  GraphQLIncludeDirective,
+  type GraphQLResolveInfo,
+  GraphQLSkipDirective,
+  getDirectiveValues,
+  type SelectionNode,
+} from 'graphql';
+import { selectedPlaces } from './selected-places.ts';
+
+/**
+ * Returns what the results of a subscription contain of each message. Measuring them would be too late: one large
+ * message is encoded for all subscriptions of a user at the same moment.
+ */
+export function sentParts({ operation, fragments, variableValues }: GraphQLResolveInfo): SentParts {
+  const isIncluded = (selection: SelectionNode): boolean =>
+    getDirectiveValues(GraphQLSkipDirective, selection, variableValues)?.['if'] !== true &&
+    getDirectiveValues(GraphQLIncludeDirective, selection, variableValues)?.['if'] !== false;
+  const places = selectedPlaces(operation.selectionSet, new Map(Object.entries(fragments)), isIncluded);
+  return { bodies: places.get('body') ?? 0, headers: places.get('headers') ?? 0 };
+}

@@ -1,0 +1,82 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Registry } from 'prom-client';
+import { endUsersSchema } from '../../../config/end-users-schema.ts';
+import { ManualClock } from '../../../ports/clock.ts';
+import { SeededRandom } from '../../../ports/random.ts';
+import { LimitedPrincipals } from '../../../shares/limited-principals.ts';
+import { Shares } from '../../shares/shares.ts';
+import { Feeds } from './feeds.ts';
+import { ModelCluster } from './model-cluster.fixture.ts';
+
+const onlyIds = { bodies: 0, headers: 0 };
+
+/** Bob may receive 250,000 bytes, and the period of his share never ends. */
+function start(t) {
+  t.mock.timers.enable({ apis: ['Date', 'setTimeout'] });
+  const clock = new ManualClock();
+  const config = endUsersSchema.parse({ responseBytesPer10Seconds: 250_000 });
+  const shares = new Shares(config, new LimitedPrincipals(new Registry(), clock), clock);
+  const cluster = new ModelCluster(new SeededRandom(1), 1);
+  const feeds = new Feeds({ source: cluster, clock, shares });
+  t.after(() => feeds.stop());
+  const run = async () => {
+    for (let step = 0; step < 50; step++) {
+      await nextTurn();
+      cluster.transmit();
+    }
+  };
+  const subscribe = async (count, sent, since = cluster.tokenOfAnyNode()) => {
+    const tabs = Array.from({ length: count }, () => {
+      const [events, errors] = [[], []];
+      const sink = { deliver: (more) => events.push(...more) > 0, fail: ({ code }) => errors.push(code) };
+      const bob = { subject: 'bob', scopes: ['messages:read:a'] };
+      return { events, errors, subscription: feeds.messages(bob, { topics: ['a'], since, sent }, sink) };
+    });
+    await run();
+    return tabs;
+  };
+  const publish = async (count, size = 100_000) => {
+    for (let i = 0; i < count; i++) {
+      cluster.publish({ topic: 'a', body: 'x'.repeat(size) });
+      await run();
+    }
+  };
+  return { shares, since: cluster.tokenOfAnyNode(), subscribe, publish };
+}
+
+const outcomesOf = (tabs) => tabs.map(({ events, errors }) => [events.length, ...errors].join(' '));
+
+test('bodies that are not sent do not count, and those that are sent twice count twice', async (t) => {
+  const { subscribe, publish } = start(t);
+  const tabs = await subscribe(3, onlyIds);
+  await publish(5);
+  assert.deepEqual(outcomesOf(tabs), ['5', '5', '5']);
+  const twice = await subscribe(1, { bodies: 2 });
+  await publish(3);
+  assert.deepEqual(outcomesOf(twice), ['2 RATE_LIMITED']);
+});
+
+test('a read at a node counts in full, but once for the subscriptions that share it', async (t) => {
+  const { since, subscribe, publish } = start(t);
+  await publish(2);
+  assert.deepEqual(outcomesOf(await subscribe(3, onlyIds, since)), ['2', '2', '2']);
+  assert.deepEqual(outcomesOf(await subscribe(1, onlyIds, since)), ['2']);
+  assert.deepEqual(outcomesOf(await subscribe(1, onlyIds, since)), ['0 RATE_LIMITED']);
+});
+
+test('of the events of a delivery, only those count that are sent', async (t) => {
+  const { subscribe, publish } = start(t);
+  const tabs = await subscribe(1, { maxEvents: 0 });
+  await publish(5);
+  assert.deepEqual(outcomesOf(tabs), ['5']);
+});
+
+test('subscriptions that end after a small delivery count too', async (t) => {
+  const { shares, subscribe, publish } = start(t);
+  const polls = await subscribe(25);
+  await publish(1, 10_000);
+  for (const { subscription } of polls) subscription.close();
+  await assert.rejects(shares.responseBytes.take('bob', 0), { code: 'RATE_LIMITED' });
+});
