@@ -13,6 +13,7 @@ import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { WebSocket, WebSocketServer } from 'ws';
 import { DirectSocket } from '../../bff-web/src/subscriptions/direct-socket.ts';
 import { GatewayLink } from '../../bff-web/src/subscriptions/gateway-link.ts';
+import { SocketWriter } from '../../bff-web/src/subscriptions/socket-writer.ts';
 import { until } from '../fixtures/until.ts';
 
 const maxMessageBytes = 1_000_000;
@@ -24,10 +25,16 @@ async function start(t, { offersLinks = true, takesLinks = true } = {}) {
   const bff = { served: [], links: [], refuses: false, offersInTunnels: false, onServed: () => {} };
   const serve = (socket, headers) => {
     const { subject } = gateway.identities.verify(headers[identityHeader]);
-    const served = { socket, subject, messages: [], drains: 0, closes: 0 };
+    const writer = new SocketWriter(socket, 600_000);
+    t.after(() => writer.onClose());
+    const served = { socket, writer, subject, messages: [], drains: 0, progress: 0, closes: 0 };
     socket.listen({
       onMessage: (text) => served.messages.push(text),
-      onDrain: () => served.drains++,
+      onDrain: () => {
+        served.drains++;
+        writer.onDrain();
+      },
+      onProgress: () => served.progress++,
       onClose: () => served.closes++,
     });
     bff.served.push(served);
@@ -56,9 +63,9 @@ async function start(t, { offersLinks = true, takesLinks = true } = {}) {
   await until(() => gateway.web.checks() >= checks + 2);
 
   /** Returns a client, with the BFF's end as `served`. */
-  async function open(tokenOptions = {}) {
+  async function open(tokenOptions = {}, clientOptions = {}) {
     const protocols = ['chat', `bearer.${await gateway.token(tokenOptions)}`];
-    const client = new WebSocket(`${gateway.url}/web/graphql`, protocols);
+    const client = new WebSocket(`${gateway.url}/web/graphql`, protocols, clientOptions);
     t.after(() => client.terminate());
     const received = [];
     client.on('message', (data, isBinary) => received.push(isBinary ? data : String(data)));
@@ -174,6 +181,26 @@ for (const [way, offersLinks] of [
       await until(() => closed.served.closes === 1 && dropped.served.closes === 1);
     });
 
+    test('that is full shows progress by responding to a ping, but not by pongs of its own', async (t) => {
+      const { open } = await start(t, { offersLinks });
+      const [slow, other] = [await open({}, { autoPong: false }), await open()];
+      slow.served.socket.send('', 'x'.repeat(100_000), '');
+      const [ping] = await once(slow, 'ping');
+      slow.pause();
+      await fill(slow, other);
+      // The buffers of the system may still take a little.
+      slow.served.socket.send('', 'x'.repeat(6_000_000), '');
+      const progressBy = async (...pongs) => {
+        await roundTrip(other);
+        const [{ progress }, count] = [slow.served, slow.served.messages.length];
+        for (const pong of pongs) slow.pong(pong);
+        slow.send('after the pongs');
+        await until(() => slow.served.messages.length > count);
+        return slow.served.progress - progress;
+      };
+      assert.deepEqual([await progressBy('', '9999'), await progressBy(ping), await progressBy(ping)], [0, 1, 0]);
+    });
+
     test('gets pongs, and ends with its token', async (t) => {
       const { gateway, open } = await start(t, { offersLinks });
       const [brief, other] = [await open({ expiresIn: 60 }), await open()];
@@ -268,7 +295,8 @@ test('what is sent to a full socket stays in the BFF until the client reads', as
   const filled = await fill(slow, other);
   const [before, { drains }] = [connection.bytesWritten, slow.served];
   // Each subscription of a socket sends one result before it waits.
-  for (let i = 1; i <= 100; i++) slow.served.socket.send(`${filled + i} `, `${'x'.repeat(100_000)}${i}`, '');
+  for (let i = 1; i <= 100; i++)
+    slow.served.writer.sendResult(`${i}`, `${filled + i} `, `${'x'.repeat(100_000)}${i}`, '');
   await roundTrip(other);
   assert.ok(connection.bytesWritten - before < 10 * windowSize, `${connection.bytesWritten - before} bytes`);
   slow.resume();
@@ -279,8 +307,8 @@ test('what is sent to a full socket stays in the BFF until the client reads', as
 test('a close frame does not wait for messages beyond the window, and none is skipped before it', async (t) => {
   const { open } = await start(t);
   const client = await open();
-  for (let i = 0; i < 10; i++) client.served.socket.send(`${i}`, 'x'.repeat(windowSize / 2), '');
-  client.served.socket.send('', 'short', '');
+  for (let i = 0; i < 10; i++) client.served.writer.sendResult(`${i}`, `${i}`, 'x'.repeat(windowSize / 2), '');
+  client.served.writer.respond('other', 'short');
   client.served.socket.close(4400, 'Invalid');
   assert.deepEqual(
     [await client.closed, client.received.map((text) => text[0])],
@@ -389,6 +417,29 @@ test('a client that sends faster than the BFF reads fills no more than its windo
   connection.resume();
   await until(() => flooding.served.messages.length === 300);
   assert.ok(ahead >= 1 && ahead <= 4, `${ahead} messages were ahead`);
+});
+
+test('a client that is behind gets the last messages of the BFF, although the gateway would not wait', async (t) => {
+  const { gateway, open } = await start(t);
+  const [slow, expiring, other] = [await open(), await open({ subject: 'brief', expiresIn: 60 }), await open()];
+  for (const client of [slow, expiring]) client.pause();
+  slow.served.socket.send('', 'x'.repeat(6_000_000), '');
+  slow.served.socket.close(4400, 'Invalid');
+  await roundTrip(other);
+  gateway.clock.advance(600_000);
+  await until(() => gateway.logs.some(({ principal }) => principal === 'brief'));
+  slow.resume();
+  assert.deepEqual([await slow.closed, slow.received.length], [[4400, 'Invalid'], 1]);
+});
+
+test('the pongs of a client that reads fast are no flood', async (t) => {
+  const { open } = await start(t);
+  const client = await open();
+  for (let i = 0; i < 210; i++) {
+    client.served.socket.send('', 'x'.repeat(65_536), '');
+    await Promise.race([once(client, 'ping'), client.closed]);
+  }
+  assert.equal(client.readyState, WebSocket.OPEN);
 });
 
 test('a flood of pings closes only its own socket', async (t) => {

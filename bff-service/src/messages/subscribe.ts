@@ -29,6 +29,7 @@ export async function* subscribe(
   for await (const events of lists) {
     for (const { message, token: consistencyToken } of events) {
       yield { $typeName: 'grapevine.v1.SubscribeResponse', message: message && messageView(message), consistencyToken };
+      lists.onProgress();
     }
   }
 }

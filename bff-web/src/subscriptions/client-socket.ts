@@ -3,6 +3,8 @@ export interface SocketListener {
   onMessage(text: string): void;
   /** The client has read enough to get more, after `send` returned false. */
   onDrain(): void;
+  /** The client has read something, but not enough to get more. */
+  onProgress(): void;
   /** Called once, no matter which side closed the socket. Nothing is called afterwards. */
   onClose(): void;
 }
@@ -15,13 +17,11 @@ export interface ClientSocket {
   listen(listener: SocketListener): void;
   /**
    * Sends the text message `prefix + shared + suffix`. Pass what many sockets get as `shared`: a link carries that only
-   * once. Returns false if the client has to read before it gets more; the message is sent anyway.
+   * once. Returns false if the client has to read before it gets more; the message is sent anyway, so the
+   * caller has to wait for `onDrain` before the next one.
    */
   send(prefix: string, shared: string, suffix: string): boolean;
-  /**
-   * Sends a close frame after the earlier messages; those that were sent to a full socket may be left out, from one of
-   * them onwards. No further message arrives.
-   */
+  /** Sends a close frame after the earlier messages. No further message arrives. */
   close(code: number, reason: string): void;
   /** Closes the connection without waiting for the client. */
   terminate(): void;

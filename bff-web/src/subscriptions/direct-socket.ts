@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { windowSize } from '@grapevine/shared/contracts/edge/link.ts';
+import { ReadProgress } from '@grapevine/shared/web-sockets/read-progress.ts';
 import type { WebSocket } from 'ws';
 import type { ClientSocket, SocketListener } from './client-socket.ts';
 
@@ -7,10 +8,12 @@ import type { ClientSocket, SocketListener } from './client-socket.ts';
 export class DirectSocket implements ClientSocket {
   readonly #webSocket: WebSocket;
   readonly #connection: Socket;
+  readonly #progress: ReadProgress;
 
   constructor(webSocket: WebSocket, connection: Socket) {
     this.#webSocket = webSocket;
     this.#connection = connection;
+    this.#progress = new ReadProgress(webSocket);
   }
 
   get protocol(): string {
@@ -20,6 +23,7 @@ export class DirectSocket implements ClientSocket {
   listen(listener: SocketListener): void {
     const socket = this.#webSocket;
     socket.on('message', (data) => socket.readyState === socket.OPEN && listener.onMessage(String(data)));
+    socket.on('pong', (data) => this.#progress.isShownBy(data) && listener.onProgress());
     socket.on('close', () => listener.onClose());
     this.#connection.on('drain', () => listener.onDrain());
   }
@@ -32,6 +36,7 @@ export class DirectSocket implements ClientSocket {
       setImmediate(uncork, connection);
     }
     this.#webSocket.send(prefix + shared + suffix);
+    this.#progress.sent(prefix.length + shared.length + suffix.length);
     return connection.writableLength < windowSize || !connection.writableNeedDrain;
   }
 

@@ -122,11 +122,6 @@ class LinkedSocket implements ClientSocket {
   #listener: SocketListener | undefined;
   /** The number of the command with its latest message. */
   #previous = 0;
-  /**
-   * Messages that wait for room in the window: each operation sends one before it waits. In the gateway, they would
-   * take the link's time, and memory that all routes need.
-   */
-  readonly #held: Parameters<ClientSocket['send']>[] = [];
   /** What the gateway has not confirmed yet, and what this side has not. */
   #sentSize = 0;
   #receivedSize = 0;
@@ -143,8 +138,8 @@ class LinkedSocket implements ClientSocket {
 
   send(prefix: string, shared: string, suffix: string): boolean {
     if (this.#listener === undefined) return true;
-    if (this.#sentSize < windowSize) this.#pass(prefix, shared, suffix);
-    else this.#held.push([prefix, shared, suffix]);
+    this.#previous = this.#link.send(this.#id, this.#previous, prefix, shared, suffix);
+    this.#sentSize += sizeInWindow(prefix.length + shared.length + suffix.length);
     return this.#sentSize < windowSize;
   }
 
@@ -169,12 +164,8 @@ class LinkedSocket implements ClientSocket {
 
   confirm(size: number): void {
     this.#sentSize -= size;
-    while (this.#sentSize < windowSize) {
-      const message = this.#held.shift();
-      if (message === undefined) break;
-      this.#pass(...message);
-    }
     if (this.#sentSize < windowSize) this.#listener?.onDrain();
+    else this.#listener?.onProgress();
   }
 
   end(): void {
@@ -182,10 +173,5 @@ class LinkedSocket implements ClientSocket {
     this.#listener = undefined;
     this.#link.forget(this.#id);
     listener?.onClose();
-  }
-
-  #pass(prefix: string, shared: string, suffix: string): void {
-    this.#previous = this.#link.send(this.#id, this.#previous, prefix, shared, suffix);
-    this.#sentSize += sizeInWindow(prefix.length + shared.length + suffix.length);
   }
 }

@@ -115,3 +115,25 @@ test('a message is executed once for each selection, whatever the other variable
     assert.deepEqual(Object.keys(eventsOf('short').at(-1).message), ['body', 'createdAt']);
   }
 });
+
+test('results that wait for a client are dropped when it ends their subscriptions', async (context) => {
+  const since = await publish('unread', 'before');
+  await publish('unread', 'x'.repeat(200_000));
+  const query = `subscription { messageAdded(topic: "unread", since: "${since}") { message { body createdAt } } }`;
+  const resolve = context.mock.method(assertObjectType(schema.getType('Message')).getFields()['createdAt'], 'resolve');
+  const { socket, send, received } = await connect(context);
+  socket.pause();
+  send(init);
+  // 12 MB are more than the buffers of the system take.
+  const count = 60;
+  for (let i = 1; i <= count; i++) {
+    send(subscribe(`${i}`, query));
+    await until(() => resolve.mock.callCount() === i);
+    send({ id: `${i}`, type: 'complete' });
+  }
+  send(subscribe('last', query));
+  await until(() => resolve.mock.callCount() > count);
+  socket.resume();
+  await until(() => received.at(-1)?.id === 'last');
+  assert.ok(!received.some(({ id }) => id === `${count}`), `${received.length} messages`);
+});

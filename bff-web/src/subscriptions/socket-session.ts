@@ -94,13 +94,17 @@ export class SocketSession implements SocketListener {
   }
 
   onDrain(): void {
-    this.#writer.endWait();
+    this.#writer.onDrain();
+  }
+
+  onProgress(): void {
+    this.#writer.onProgress();
   }
 
   onClose(): void {
     clearTimeout(this.#initTimer);
     for (const id of this.#operations.keys()) this.#end(id);
-    this.#writer.endWait();
+    this.#writer.onClose();
     this.#onClosed();
   }
 
@@ -126,6 +130,7 @@ export class SocketSession implements SocketListener {
         return undefined;
       case MessageType.Complete:
         this.#end(message.id);
+        this.#writer.drop(message.id);
         return undefined;
       case MessageType.Ping:
         if (isDeeperThan(maxPingDepth, message)) return 'invalidMessage';
@@ -160,7 +165,7 @@ export class SocketSession implements SocketListener {
   }
 
   #respond(operation: Operation, result: ExecutionResult): void {
-    if (this.#isOpen(operation)) void this.#sendResult(operation, result);
+    if (this.#isOpen(operation)) this.#writer.respond(operation.id, `${operation.prefix}${this.#encode(result)}}`);
     this.#complete(operation);
   }
 
@@ -170,7 +175,7 @@ export class SocketSession implements SocketListener {
     if (!this.#isOpen(operation)) return stop(operation);
     try {
       for (let step = await results.next(); !step.done && this.#isOpen(operation); step = await results.next()) {
-        const drained = this.#sendResult(operation, step.value);
+        const drained = this.#writer.sendResult(operation.id, operation.prefix, this.#encode(step.value), '}');
         if (drained === undefined || (await drained)) continue;
         return this.#respond(operation, { errors: [graphQLErrorOf(slowReader(this.#parts.slowReaderMs))] });
       }
@@ -180,9 +185,8 @@ export class SocketSession implements SocketListener {
     }
   }
 
-  #sendResult({ prefix }: Operation, result: EncodedResult): Promise<boolean> | undefined {
-    const payload = result.stringify?.() ?? JSON.stringify(this.#present(result));
-    return this.#writer.send(prefix, payload, '}');
+  #encode(result: EncodedResult): string {
+    return result.stringify?.() ?? JSON.stringify(this.#present(result));
   }
 
   #present(result: ExecutionResult): ExecutionResult {
@@ -217,7 +221,7 @@ export class SocketSession implements SocketListener {
   }
 
   #send(message: Message): void {
-    void this.#writer.send('', JSON.stringify(message), '');
+    this.#writer.respond('id' in message ? message.id : '', JSON.stringify(message));
   }
 }
 

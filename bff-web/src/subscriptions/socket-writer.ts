@@ -1,15 +1,36 @@
+import { sizeInWindow } from '@grapevine/shared/contracts/edge/link.ts';
+import { tryAgainLater } from '@grapevine/shared/web-sockets/message-budget.ts';
 import type { ClientSocket } from './client-socket.ts';
 
-interface Wait {
-  readonly drained: Promise<boolean>;
-  readonly end: () => void;
+/**
+ * Characters of responses that may wait for one client. Unlike results of subscriptions, they are not limited by the
+ * number of open operations. Responses to 20 signals a second take minutes to reach this.
+ */
+const maxHeldResponses = 1024 * 1024;
+
+/** What an operation has for a full socket. */
+interface Held {
+  readonly messages: Parameters<ClientSocket['send']>[];
+  /** The part of the messages that counts towards `maxHeldResponses`. */
+  responseSize: number;
 }
 
-/** Sends text to a client, and limits how long it may take to read it. */
+/**
+ * Sends the messages of operations to a client, and limits how long it may read nothing. Messages for a full socket
+ * wait here, where they can still be dropped. In the gateway, they would take memory that all routes need.
+ */
 export class SocketWriter {
   readonly #socket: ClientSocket;
   readonly #readTimeoutMs: number;
-  #wait: Wait | undefined;
+  /** By the ids of operations, in the order of their turns. */
+  readonly #held = new Map<string, Held>();
+  /** Settles the promise of each subscription that waits, by its id. */
+  readonly #waiting = new Map<string, (isInTime: boolean) => void>();
+  #heldResponses = 0;
+  /** Whether results wait whose subscriptions have timed out. Those of new subscriptions would add to them. */
+  #isLate = false;
+  /** Empty unless the socket is full. */
+  #timers: readonly NodeJS.Timeout[] = [];
 
   constructor(socket: ClientSocket, readTimeoutMs: number) {
     this.#socket = socket;
@@ -18,34 +39,94 @@ export class SocketWriter {
 
   /** Whether the client has to read before it gets more. */
   get isFull(): boolean {
-    return this.#wait !== undefined;
+    return this.#timers.length > 0;
   }
 
   /**
-   * Returns a promise if the client has to read first. It resolves with true when the client has read or disconnected,
-   * and with false after the read timeout. After twice that time, the connection is closed.
+   * Sends a result of a subscription. Returns a promise if the next one has to wait. It resolves with false if the
+   * client reads nothing within the read timeout, and otherwise with true. After twice that time, the connection is
+   * closed.
    */
-  send(prefix: string, shared: string, suffix: string): Promise<boolean> | undefined {
-    if (this.#socket.send(prefix, shared, suffix)) return undefined;
-    this.#wait ??= this.#startWaiting();
-    return this.#wait.drained;
+  sendResult(id: string, prefix: string, shared: string, suffix: string): Promise<boolean> | undefined {
+    if (this.#isLate) return Promise.resolve(false);
+    if (this.isFull) this.#heldFor(id).messages.push([prefix, shared, suffix]);
+    else this.#pass(prefix, shared, suffix);
+    return this.isFull ? new Promise((resolve) => this.#waiting.set(id, resolve)) : undefined;
   }
 
-  /** Call it when the client has read or disconnected. */
-  endWait(): void {
-    this.#wait?.end();
-    this.#wait = undefined;
+  /** Sends any other message. Closes the socket if too many of these wait. */
+  respond(id: string, text: string): void {
+    if (!this.isFull) {
+      this.#pass('', text, '');
+    } else if (this.#heldResponses >= maxHeldResponses) {
+      this.#socket.close(tryAgainLater, 'Expected the client to read its responses.');
+    } else {
+      const held = this.#heldFor(id);
+      held.messages.push(['', text, '']);
+      held.responseSize += sizeInWindow(text.length);
+      this.#heldResponses += sizeInWindow(text.length);
+    }
   }
 
-  #startWaiting(): Wait {
-    const { promise, resolve } = Promise.withResolvers<boolean>();
-    const late = setTimeout(resolve, this.#readTimeoutMs, false);
-    const cut = setTimeout(() => this.#socket.terminate(), 2 * this.#readTimeoutMs);
-    const end = (): void => {
-      clearTimeout(late);
-      clearTimeout(cut);
-      resolve(true);
-    };
-    return { drained: promise, end };
+  /** Drops the messages of an operation that still wait, and ends its wait. */
+  drop(id: string): void {
+    this.#take(id);
+    this.#waiting.get(id)?.(true);
+    this.#waiting.delete(id);
+  }
+
+  /** The client has read something, so its time begins again. */
+  onProgress(): void {
+    if (!this.isFull) return;
+    this.#stopTimers();
+    this.#startTimers();
+  }
+
+  onDrain(): void {
+    this.#stopTimers();
+    for (const id of this.#held.keys()) {
+      for (const message of this.#take(id)) this.#pass(...message);
+      if (this.isFull) return;
+    }
+    this.#endWaits(true);
+  }
+
+  onClose(): void {
+    this.#stopTimers();
+    this.#held.clear();
+    this.#endWaits(true);
+  }
+
+  #pass(prefix: string, shared: string, suffix: string): void {
+    if (!this.#socket.send(prefix, shared, suffix) && !this.isFull) this.#startTimers();
+  }
+
+  #heldFor(id: string): Held {
+    return this.#held.getOrInsertComputed(id, () => ({ messages: [], responseSize: 0 }));
+  }
+
+  #take(id: string): Held['messages'] {
+    const held = this.#held.get(id);
+    this.#held.delete(id);
+    this.#heldResponses -= held?.responseSize ?? 0;
+    return held?.messages ?? [];
+  }
+
+  #endWaits(isInTime: boolean): void {
+    this.#isLate = !isInTime;
+    for (const resolve of this.#waiting.values()) resolve(isInTime);
+    this.#waiting.clear();
+  }
+
+  #startTimers(): void {
+    this.#timers = [
+      setTimeout(() => this.#endWaits(false), this.#readTimeoutMs),
+      setTimeout(() => this.#socket.terminate(), 2 * this.#readTimeoutMs),
+    ];
+  }
+
+  #stopTimers(): void {
+    for (const timer of this.#timers) clearTimeout(timer);
+    this.#timers = [];
   }
 }

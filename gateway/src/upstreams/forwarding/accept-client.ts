@@ -7,8 +7,8 @@ import type { LinkedSocket } from '../engines/links/linked-socket.ts';
 
 /** Clients reconnect after this close code (RFC 6455 section 7.4.1). */
 const goingAway = 1001;
-/** Milliseconds for a client to confirm a close frame, before its connection is closed. */
-const closeMs = 2_000;
+/** Milliseconds for a client to read the last messages and confirm a close frame, before its connection is closed. */
+const closeMs = 30_000;
 /** What the client has sent after its request is still in its connection. */
 const noBytes = Buffer.alloc(0);
 

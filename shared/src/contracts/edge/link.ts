@@ -3,7 +3,8 @@
  * Each of its messages is a JSON list of commands. The gateway numbers the sockets.
  *
  * Neither side sends a socket more than a *window* of text that the other has not confirmed with `read`. So a client
- * that reads nothing, or sends too much, holds up only itself, and the link is always read at once.
+ * that reads nothing, or sends too much, holds up only itself, and the link is always read at once. A `read`
+ * of 0 from the gateway says that a client reads, although its connection is still full.
  */
 import { z } from 'zod';
 

@@ -4,6 +4,7 @@ import type { OutgoingRequest } from '@grapevine/shared/http-client/exchange.ts'
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Heartbeat } from '@grapevine/shared/web-sockets/heartbeat.ts';
 import { MessageBudget, messagesPerSecond, tryAgainLater } from '@grapevine/shared/web-sockets/message-budget.ts';
+import { ReadProgress } from '@grapevine/shared/web-sockets/read-progress.ts';
 import type { WebSocket } from 'ws';
 
 /** The link of a socket. */
@@ -30,8 +31,11 @@ export interface SocketRequest {
 interface Client {
   readonly webSocket: WebSocket;
   readonly connection: Duplex;
+  readonly progress: ReadProgress;
 }
 
+/** Milliseconds for a client to confirm the gateway's own close frame. A shutdown or a revocation must not wait long. */
+const endMs = 2_000;
 const lastFragment = { binary: false, fin: true };
 const earlierFragment = { binary: false, fin: false };
 
@@ -67,7 +71,8 @@ export class LinkedSocket implements OutgoingRequest {
 
   /** Connects the client, after the handshake. Its WebSocket must not respond to pings by itself. */
   attach(webSocket: WebSocket, connection: Duplex): void {
-    this.#client = { webSocket, connection };
+    this.#client = { webSocket, connection, progress: new ReadProgress(webSocket) };
+    const { progress } = this.#client;
     webSocket.on('error', ignore);
     for (const fragments of this.#early ?? []) write(webSocket, fragments);
     this.#early = undefined;
@@ -82,7 +87,11 @@ export class LinkedSocket implements OutgoingRequest {
       if (!budget.take()) this.end(tryAgainLater, `Expected ${messagesPerSecond} messages a second.`);
     };
     let unanswered: Buffer | undefined;
-    webSocket.on('pong', countFrame).on('ping', (data) => {
+    webSocket.on('pong', (data) => {
+      if (!progress.isShownBy(data)) countFrame();
+      else if (connection.writableNeedDrain) this.#link.command(['read', this.#id, 0]);
+    });
+    webSocket.on('ping', (data) => {
       countFrame();
       // Responses to a client that reads nothing would pile up. The latest is enough (RFC 6455 section 5.5.3).
       if (connection.writableNeedDrain) unanswered = data;
@@ -108,6 +117,7 @@ export class LinkedSocket implements OutgoingRequest {
   end(code: number, reason = ''): void {
     this.#tellBff();
     this.close(code, reason);
+    setTimeout(() => this.#client?.webSocket.terminate(), endMs).unref();
   }
 
   accept(protocol: string): void {
@@ -154,6 +164,7 @@ export class LinkedSocket implements OutgoingRequest {
   send(fragments: readonly Buffer[], characters: number): void {
     if (this.#client === undefined) this.#early = [...(this.#early ?? []), fragments];
     else write(this.#client.webSocket, fragments);
+    this.#client?.progress.sent(characters);
     this.#receivedSize += sizeInWindow(characters);
   }
 

@@ -12,6 +12,12 @@ export interface TimedItems<Item> extends AsyncIterableIterator<Item, undefined>
   return(): Promise<IteratorResult<Item, undefined>>;
 }
 
+/** For items that are sent in several parts. */
+interface Progress {
+  /** The client has read a part of the current item, so its time begins again. */
+  onProgress(): void;
+}
+
 /**
  * Returns items one by one, as fast as the client reads them. Further ones stay in the cluster's logs, so a slow client
  * takes little memory. If the client takes longer than `readTimeoutMs` for one item, the source is closed, and the next
@@ -21,7 +27,7 @@ export interface TimedItems<Item> extends AsyncIterableIterator<Item, undefined>
 export function withReadTimeout<Item>(
   items: AsyncIterable<Item>,
   { readTimeoutMs, cut }: ReadTimeout,
-): TimedItems<Item> {
+): TimedItems<Item> & Progress {
   const source = items[Symbol.asyncIterator]();
   const end = { done: true, value: undefined } as const;
   let state: 'open' | 'stalled' | 'ended' = 'open';
@@ -50,6 +56,11 @@ export function withReadTimeout<Item>(
       if (step.done === true) return end;
       timer = setTimeout(stall, readTimeoutMs);
       return { done: false, value: step.value };
+    },
+    onProgress() {
+      if (state !== 'open') return;
+      clearTimeout(timer);
+      timer = setTimeout(stall, readTimeoutMs);
     },
     async return() {
       clearTimeout(timer);

@@ -1,0 +1,36 @@
+import type { WebSocket } from 'ws';
+
+/** Characters between two pings. A client that reads 4 KB a second responds to one within 20 s. */
+const stepCharacters = 64 * 1024;
+
+/**
+ * Shows that a client reads, by numbered pings between its messages. Its connection does not show that: the buffers of
+ * the system and of proxies take megabytes, and report room only after much of that was read. `Heartbeat` takes the
+ * pongs as signs of life too.
+ */
+export class ReadProgress {
+  readonly #webSocket: WebSocket;
+  #charactersSincePing = 0;
+  #lastPing = 0;
+  #lastPong = 0;
+
+  constructor(webSocket: WebSocket) {
+    this.#webSocket = webSocket;
+  }
+
+  /** Call it after each complete message. */
+  sent(characters: number): void {
+    this.#charactersSincePing += characters;
+    if (this.#charactersSincePing < stepCharacters) return;
+    this.#charactersSincePing = 0;
+    this.#webSocket.ping(String(++this.#lastPing));
+  }
+
+  /** Call it for each pong. A client may skip pings, and send pongs without one (RFC 6455 section 5.5.3). */
+  isShownBy(pong: Buffer): boolean {
+    const number = Number(String(pong));
+    if (!Number.isInteger(number) || number <= this.#lastPong || number > this.#lastPing) return false;
+    this.#lastPong = number;
+    return true;
+  }
+}
