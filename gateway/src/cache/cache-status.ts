@@ -9,21 +9,17 @@ export function hitStatus(leftSeconds: number): string {
   return `${cacheName}; hit; ttl=${Math.trunc(leftSeconds)}`;
 }
 
-export function forwardedStatus(
-  reason: ForwardReason,
-  more: {
-    readonly status?: number;
-    readonly leftSeconds?: number;
-    readonly stored?: boolean;
-    readonly collapsed?: boolean;
-  } = {},
-): string {
-  const { status, leftSeconds, stored, collapsed } = more;
-  return [
-    `${cacheName}; fwd=${reason}`,
-    ...(status === undefined ? [] : [`fwd-status=${status}`]),
-    ...(leftSeconds === undefined ? [] : [`ttl=${Math.trunc(leftSeconds)}`]),
-    ...(stored === true ? ['stored'] : []),
-    ...(collapsed === true ? ['collapsed'] : []),
-  ].join('; ');
+interface ForwardDetails {
+  readonly status?: number | undefined;
+  readonly leftSeconds?: number;
+  readonly stored?: boolean;
+  readonly collapsed?: boolean;
+}
+
+export function forwardedStatus(reason: ForwardReason, details: ForwardDetails = {}): string {
+  let member = `${cacheName}; fwd=${reason}`;
+  if (details.status !== undefined) member += `; fwd-status=${details.status}`;
+  if (details.leftSeconds !== undefined) member += `; ttl=${Math.trunc(details.leftSeconds)}`;
+  if (details.stored === true) member += '; stored';
+  return details.collapsed === true ? `${member}; collapsed` : member;
 }

@@ -17,30 +17,21 @@ export class Flight {
    * Whether the resource has changed since the request was sent. The response was correct then, but must not be stored.
    */
   invalidated = false;
-  readonly outcome: Promise<FlightOutcome>;
+  readonly #outcome = Promise.withResolvers<FlightOutcome>();
+  readonly outcome = this.#outcome.promise;
   readonly #timeoutMs: number;
-  #settle: (outcome: FlightOutcome) => void = () => {};
   #timeout: Promise<'late'> | undefined = undefined;
   #timer: NodeJS.Timeout | undefined = undefined;
   #waiting = 0;
   #onAbandoned: (() => void) | undefined = undefined;
 
-  constructor(parts: {
-    readonly uri: string;
-    readonly route: string;
-    readonly selection: Selection;
-    readonly order: number;
-    /** Longest time that another request waits for it. */
-    readonly timeoutMs: number;
-  }) {
+  /** `timeoutMs`: longest time that another request waits for it. */
+  constructor(parts: Pick<Flight, 'uri' | 'route' | 'selection' | 'order'>, timeoutMs: number) {
     this.uri = parts.uri;
     this.route = parts.route;
     this.selection = parts.selection;
     this.order = parts.order;
-    this.#timeoutMs = parts.timeoutMs;
-    this.outcome = new Promise((resolve) => {
-      this.#settle = resolve;
-    });
+    this.#timeoutMs = timeoutMs;
   }
 
   /** Number of requests that wait. */
@@ -76,7 +67,7 @@ export class Flight {
 
   settle(outcome: FlightOutcome): void {
     clearTimeout(this.#timer);
-    this.#settle(outcome);
+    this.#outcome.resolve(outcome);
   }
 }
 
@@ -89,9 +80,7 @@ export class Flights {
   }
 
   add(flight: Flight): void {
-    const others = this.#byUri.get(flight.uri);
-    if (others === undefined) this.#byUri.set(flight.uri, [flight]);
-    else others.push(flight);
+    this.#byUri.getOrInsert(flight.uri, []).push(flight);
   }
 
   /** Further requests cannot join it. */
@@ -106,12 +95,11 @@ export class Flights {
    * them.
    */
   invalidate(matches: (uri: string) => boolean): void {
-    for (const [uri, flights] of this.#byUri) if (matches(uri)) this.invalidateAt(uri, flights);
+    for (const uri of this.#byUri.keys()) if (matches(uri)) this.invalidateAt(uri);
   }
 
-  invalidateAt(uri: string, flights = this.#byUri.get(uri)): void {
-    if (flights === undefined) return;
-    for (const flight of flights) flight.invalidated = true;
+  invalidateAt(uri: string): void {
+    for (const flight of this.#byUri.get(uri) ?? []) flight.invalidated = true;
     this.#byUri.delete(uri);
   }
 }

@@ -10,8 +10,8 @@ import { CopiedStream } from './copied-stream.ts';
 import type { Flight } from './flight.ts';
 import type { Replication } from './replication.ts';
 import type { ResponseStore } from './response-store.ts';
-import { isStaleIfErrorStatus, type Reuse, reuseOf } from './reuse.ts';
-import { staleIfError } from './stale-if-error.ts';
+import { type Reuse, reuseOf } from './reuse.ts';
+import { staleIfError, staleIfErrorStatuses } from './stale-if-error.ts';
 import { storagePolicyOf } from './storage-policy.ts';
 import { type StoragePolicy, StoredResponse } from './stored-response.ts';
 import { selectionOf, variedNames } from './vary.ts';
@@ -74,15 +74,11 @@ export class LeadingRead {
         this.#parts.store.delete(stored);
         return await new LeadingRead(this.#parts, read, flight, undefined).fetch();
       }
-      if (isStaleIfErrorStatus(response.status)) {
-        const stale = this.#staleIfError(response.status);
-        if (stale !== undefined) {
-          if ('cancel' in response.body) response.body.cancel();
-          flight.settle('failed');
-          return stale;
-        }
-      }
-      return this.#fetched(response);
+      const stale = staleIfErrorStatuses.has(response.status) ? this.#staleIfError(response.status) : undefined;
+      if (stale === undefined) return this.#fetched(response);
+      if ('cancel' in response.body) response.body.cancel();
+      flight.settle('failed');
+      return stale;
     } catch (error) {
       flight.settle('failed');
       const stale = error instanceof ClientDisconnected ? undefined : this.#staleIfError(undefined);

@@ -1,19 +1,15 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { RecentChanges } from './recent-changes.ts';
 import type { ResponseStore } from './response-store.ts';
-import { type ResponseKey, type StoragePolicy, StoredResponse } from './stored-response.ts';
+import { StoredResponse } from './stored-response.ts';
 
 /** A response that another worker has stored. Times are wall-clock milliseconds, since all workers share a machine. */
-interface StoredMessage {
+interface StoredMessage extends Pick<StoredResponse, 'key' | 'status' | 'headers' | 'policy'> {
   readonly kind: 'stored';
   /** Identifies the configuration that the cache belongs to. */
   readonly cache: string;
-  readonly key: ResponseKey;
-  readonly status: number;
-  readonly headers: StoredResponse['headers'];
   /** In base64. */
   readonly body: string;
-  readonly policy: StoragePolicy;
   /** When the response was requested from the upstream, and when it was stored. */
   readonly requestedMs: number;
   readonly storedMs: number;

@@ -13,7 +13,7 @@ import { type CacheMessage, type NotifyWorkers, Replication } from './replicatio
 import { type CacheQuery, ResponseStore, type StoreBounds } from './response-store.ts';
 import { reuseOf } from './reuse.ts';
 import { staleIfError } from './stale-if-error.ts';
-import { StoredResponse } from './stored-response.ts';
+import type { StoredResponse } from './stored-response.ts';
 import { selectionOf, selects } from './vary.ts';
 
 export interface CacheOptions extends StoreBounds {
@@ -163,23 +163,18 @@ export class ResponseCache {
 
   /** Removes the responses of a resource that has changed. */
   #removeChanged(uri: string): void {
-    this.#invalidations += this.#store.invalidate(uri).length;
+    this.#invalidations += this.#store.invalidate(uri);
     this.#flights.invalidateAt(uri);
   }
 
   /** Sends this request to the upstream, and shares the response with identical requests. */
   #lead(read: CacheableRead, stored: StoredResponse | undefined): Promise<ReadResult> {
-    const flight = this.#newFlight(read);
+    const { uri, route } = read;
+    const selection = selectionOf(this.#store.variedNames(uri, route) ?? [], read.read);
+    const flight = new Flight({ uri, route, selection, order: ++this.#order }, this.#joinMs);
+    this.#flights.add(flight);
     void flight.outcome.then(() => this.#flights.delete(flight));
     return new LeadingRead(this.#parts, read, flight, stored).fetch();
-  }
-
-  #newFlight({ uri, route, read }: CacheableRead): Flight {
-    const names = this.#store.variedNames(uri, route) ?? [];
-    const selection = selectionOf(names, read);
-    const flight = new Flight({ uri, route, selection, order: ++this.#order, timeoutMs: this.#joinMs });
-    this.#flights.add(flight);
-    return flight;
   }
 
   /** Whether a request that waited for a flight may get its response. */
@@ -204,11 +199,10 @@ export class ResponseCache {
   #refresh(read: CacheableRead, stored: StoredResponse): void {
     if (this.#flights.find(read.uri, read.route, read.read) !== undefined) return;
     this.#lead({ ...read, client: noClient }, stored).then(
-      ({ response }) => {
+      ({ response: { body } }) => {
         // The rest of the body is only needed for the copy.
-        if (!(response instanceof StoredResponse) && response.body instanceof CopiedStream)
-          response.body.continueWithoutClient();
-        else if (!(response instanceof StoredResponse) && 'cancel' in response.body) response.body.cancel();
+        if (body instanceof CopiedStream) body.continueWithoutClient();
+        else if ('cancel' in body) body.cancel();
       },
       // The next request that needs it will fail in the same way and report the error.
       () => {},
@@ -218,18 +212,10 @@ export class ResponseCache {
 
 /** Returns the URIs on the same host that a response names as changed (RFC 9111 section 4.4). */
 function namedAddresses(uri: string, { location, 'content-location': contentLocation }: IncomingHttpHeaders): string[] {
-  const addresses: string[] = [];
-  for (const reference of [location, contentLocation]) {
-    const address = typeof reference === 'string' ? addressOf(reference, uri) : undefined;
-    if (address !== undefined) addresses.push(address);
-  }
-  return addresses;
-}
-
-/** Returns undefined for another host. */
-function addressOf(reference: string, uri: string): string | undefined {
-  const url = URL.parse(reference, uri);
-  if (url === null || url.origin !== new URL(uri).origin) return undefined;
-  // Keys have the host as the client wrote it, which a URL parser may change.
-  return uri.slice(0, uri.indexOf('/', uri.indexOf('//') + 2)) + url.pathname + url.search;
+  return [location, contentLocation].flatMap((reference) => {
+    const url = typeof reference === 'string' ? URL.parse(reference, uri) : null;
+    if (url === null || url.origin !== new URL(uri).origin) return [];
+    // Keys have the host as the client wrote it, which a URL parser may change.
+    return uri.slice(0, uri.indexOf('/', uri.indexOf('//') + 2)) + url.pathname + url.search;
+  });
 }

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { LinkedList } from '../collections/linked-list.ts';
 import type { ResponseKey, StoredResponse } from './stored-response.ts';
 import { type HeaderReader, selects } from './vary.ts';
@@ -21,8 +22,6 @@ export interface CacheQuery {
  * header.
  */
 const maxVariants = 32;
-/** One empty list for all calls of `invalidate`, because most writes change nothing that is stored. */
-const none: readonly StoredResponse[] = [];
 
 /** Stored responses in memory, up to a maximum size. */
 export class ResponseStore {
@@ -82,13 +81,12 @@ export class ResponseStore {
     const { uri } = stored.key;
     const before = this.get(stored.key);
     if (before !== undefined) this.delete(before);
-    const variants = this.#byUri.get(uri);
-    if (variants === undefined) this.#byUri.set(uri, [stored]);
-    else variants.push(stored);
+    const variants = this.#byUri.getOrInsert(uri, []);
+    variants.push(stored);
     this.#byUse.add(stored);
     this.#bytes += stored.bytes;
-    const [oldest] = variants ?? [];
-    if (variants !== undefined && variants.length > maxVariants && oldest !== undefined) this.#evict(oldest);
+    const [oldest] = variants;
+    if (variants.length > maxVariants && oldest !== undefined) this.#evict(oldest);
     for (const least of this.#byUse) {
       if (this.#bytes <= this.#bounds.maxBytes && this.entries <= this.#bounds.maxEntries) break;
       this.#evict(least);
@@ -107,19 +105,17 @@ export class ResponseStore {
     this.#bytes -= stored.bytes;
   }
 
-  /** Deletes and returns all responses of a URI. */
-  invalidate(uri: string): readonly StoredResponse[] {
-    const variants = this.#byUri.get(uri);
-    if (variants === undefined) return none;
-    const removed = [...variants];
+  /** Deletes all responses of a URI. Returns how many. */
+  invalidate(uri: string): number {
+    const removed = [...(this.#byUri.get(uri) ?? [])];
     for (const stored of removed) this.delete(stored);
-    return removed;
+    return removed.length;
   }
 
   /** Deletes the responses of all URIs that `matches`. Returns how many. */
   purge(matches: (uri: string) => boolean): number {
     const addresses = [...this.#byUri.keys()].filter(matches);
-    return addresses.reduce((sum, uri) => sum + this.invalidate(uri).length, 0);
+    return addresses.reduce((sum, uri) => sum + this.invalidate(uri), 0);
   }
 
   #evict(stored: StoredResponse): void {
@@ -129,13 +125,5 @@ export class ResponseStore {
 }
 
 function isSameKey(a: ResponseKey, b: ResponseKey): boolean {
-  return (
-    a.route === b.route &&
-    a.principal === b.principal &&
-    a.selection.length === b.selection.length &&
-    a.selection.every(([name, value], index) => {
-      const [otherName, otherValue] = b.selection[index] ?? [];
-      return name === otherName && value === otherValue;
-    })
-  );
+  return a.route === b.route && a.principal === b.principal && isDeepStrictEqual(a.selection, b.selection);
 }

@@ -27,17 +27,3 @@ export function reuseOf(stored: StoredResponse, request: CacheDirectives, nowMs:
   }
   return -left < policy.staleWhileRevalidateSeconds ? 'refresh' : 'stale';
 }
-
-/** Whether a stale response may be sent because the upstream failed (RFC 5861 section 4). */
-export function allowsStaleIfError(stored: StoredResponse, request: CacheDirectives, nowMs: number): boolean {
-  const { neverStale, clientMayExtend, staleIfErrorSeconds } = stored.policy;
-  if (neverStale) return false;
-  const accepted = clientMayExtend ? (request.seconds('stale-if-error') ?? 0) : 0;
-  const seconds = Math.max(staleIfErrorSeconds, accepted);
-  return seconds > 0 && -stored.leftSeconds(nowMs) < seconds;
-}
-
-/** Whether a status allows a stale response instead (RFC 5861 section 4). */
-export function isStaleIfErrorStatus(status: number): boolean {
-  return status === 500 || status === 502 || status === 503 || status === 504;
-}

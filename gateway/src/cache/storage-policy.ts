@@ -2,7 +2,6 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { type CacheDirectives, responseDirectives } from './cache-control.ts';
 import { parseHttpDate } from './http-date.ts';
 import type { Sharing, StoragePolicy } from './stored-response.ts';
-import { variesByEverything } from './vary.ts';
 
 /**
  * Statuses that may be stored: those that HTTP defines as cacheable, and redirects with explicit directives. 206 is
@@ -69,7 +68,7 @@ function sharingOf(
 ): Sharing {
   // Every status that reaches this line is understood (RFC 9111 section 5.2.2.3).
   const noStore = directives.has('no-store') && !(directives.has('must-understand') && storable.has(status));
-  if (noStore || directives.has('private') || variesByEverything(headers.vary)) return 'none';
+  if (noStore || directives.has('private') || headers.vary?.includes('*') === true) return 'none';
   // A cookie is meant for one caller. The RFC would allow storing it, which is hardly ever intended.
   if (headers['set-cookie'] !== undefined) return 'none';
   if (!authenticated || directives.has('public') || directives.has('s-maxage')) return 'all';
@@ -93,7 +92,7 @@ function expiresAfter({ expires }: IncomingHttpHeaders, dateMs: number, nowMs: n
 
 /** RFC 9111 section 4.2.3. The first of several ages is used; an invalid one is ignored (section 5.1). */
 function initialAge({ age }: IncomingHttpHeaders, dateMs: number, receivedMs: number, delayMs: number): number {
-  const [, isExplicit = '0'] = /^\s*(\d+)\s*(?:,|$)/.exec(age ?? '') ?? [];
+  const [, statedAge = '0'] = /^\s*(\d+)\s*(?:,|$)/.exec(age ?? '') ?? [];
   const apparent = Math.max(0, (receivedMs - dateMs) / 1_000);
-  return Math.max(apparent, Number(isExplicit) + delayMs / 1_000);
+  return Math.max(apparent, Number(statedAge) + delayMs / 1_000);
 }

@@ -53,14 +53,7 @@ export class StoredResponse extends ListEntry {
   readonly storedMs: number;
   readonly bytes: number;
 
-  constructor(parts: {
-    readonly key: ResponseKey;
-    readonly status: number;
-    readonly headers: IncomingHttpHeaders;
-    readonly body: Buffer;
-    readonly policy: StoragePolicy;
-    readonly storedMs: number;
-  }) {
+  constructor(parts: Pick<StoredResponse, 'key' | 'status' | 'headers' | 'body' | 'policy' | 'storedMs'>) {
     super();
     this.key = parts.key;
     this.status = parts.status;

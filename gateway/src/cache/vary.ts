@@ -9,10 +9,6 @@ export type Selection = readonly (readonly [name: string, value: string])[];
 /** Returns the value of a request header as the upstream gets it. */
 export type HeaderReader = (name: string) => string;
 
-export function variesByEverything(vary: string | undefined): boolean {
-  return vary?.includes('*') === true;
-}
-
 /** Returns the names in `Vary`, in lower case and without duplicates. */
 export function variedNames({ vary }: IncomingHttpHeaders): readonly string[] {
   if (vary === undefined) return [];
@@ -59,13 +55,11 @@ const principals = new WeakMap<Caller, string>();
 
 /** Returns the caller on whom a response can depend: subject and scopes. */
 export function principalOf(identity: Caller | undefined): string | undefined {
-  if (identity === undefined) return undefined;
-  let principal = principals.get(identity);
-  if (principal === undefined) {
-    principal = JSON.stringify([identity.subject, identity.scopes, identity.ownScopes ?? []]);
-    principals.set(identity, principal);
-  }
-  return principal;
+  return identity && principals.getOrInsertComputed(identity, principalText);
+}
+
+function principalText({ subject, scopes, ownScopes = [] }: Caller): string {
+  return JSON.stringify([subject, scopes, ownScopes]);
 }
 
 /**

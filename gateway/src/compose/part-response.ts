@@ -24,17 +24,14 @@ export class PartResponse extends EventEmitter implements EdgeResponse {
   shouldKeepAlive = true;
   readonly #maxBytes: number;
   readonly #outcome = Promise.withResolvers<ReceivedPart>();
+  /** Rejects with `UPSTREAM_FAILED` if the body is too large or breaks off, or with the error of `fail`. */
+  readonly received = this.#outcome.promise;
   readonly #chunks: Buffer[] = [];
   #headers: IncomingHttpHeaders = {};
 
   constructor(maxBytes: number) {
     super();
     this.#maxBytes = maxBytes;
-  }
-
-  /** Rejects with `UPSTREAM_FAILED` if the body is too large or breaks off, or with the error of `fail`. */
-  get received(): Promise<ReceivedPart> {
-    return this.#outcome.promise;
   }
 
   writeInformation(): void {}

@@ -111,7 +111,11 @@ function deliver(
     // Reads that may be stored are sent without the client's conditions.
     selected = notModifiedIfKnown(upstreamResponse, request, clock.wallMs());
   }
-  deliverResponse(withCacheStatus(selected, status, request.context), request, response);
+  // The members of caches behind the gateway come first (RFC 9211 section 2).
+  const { 'cache-status': previous } = selected.headers;
+  if (previous === undefined) request.context.setResponseHeader('cache-status', status);
+  else selected = { ...selected, headers: { ...selected.headers, 'cache-status': `${String(previous)}, ${status}` } };
+  deliverResponse(selected, request, response);
 }
 
 /** Returns a stored response with its current age. */
@@ -129,19 +133,6 @@ function asResponse(stored: StoredResponse, method: string, nowMs: number): Upst
 function notModifiedIfKnown(response: UpstreamResponse, { headers }: EdgeRequest, dateMs: number): UpstreamResponse {
   if (!Buffer.isBuffer(response.body) || !clientHas(headers, { ...response, dateMs })) return response;
   return { status: 304, headers: notModifiedHeaders(response.headers), body: noBytes };
-}
-
-/** The members of caches behind the gateway come first (RFC 9211 section 2). */
-function withCacheStatus(response: UpstreamResponse, status: string, context: RequestContext): UpstreamResponse {
-  const previous = response.headers['cache-status'];
-  if (previous !== undefined) {
-    return {
-      ...response,
-      headers: { ...response.headers, 'cache-status': `${String(previous)}, ${status}` },
-    };
-  }
-  context.setResponseHeader('cache-status', status);
-  return response;
 }
 
 function cacheableRead(

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
+import { FrameBoundary, rpcMessages } from '../../http/frame-boundary.ts';
 import { announcedBytes, tooLarge } from '../../limit/body-size.ts';
 import type { EdgeRequest } from '../../request/request-context.ts';
-import { MessageBoundary } from '../../rpc/message-boundary.ts';
 import { rpcProtocolOf } from '../../rpc/rpc-protocol.ts';
 import { ClientDisconnected } from './failures.ts';
 
@@ -62,7 +62,7 @@ export class StreamedBody extends Readable {
   readonly #request: EdgeRequest;
   readonly #maxBytes: number;
   /** Follows the messages of a call. Their number is not limited, so the limit applies to each of them. */
-  readonly #messages: MessageBoundary | undefined;
+  readonly #messages: FrameBoundary | undefined;
   #bytes = 0;
   #onProgress: (() => void) | undefined;
 
@@ -70,7 +70,7 @@ export class StreamedBody extends Readable {
     super();
     this.#request = request;
     this.#maxBytes = maxBytes;
-    this.#messages = rpcProtocolOf(request.headers) === undefined ? undefined : new MessageBoundary();
+    this.#messages = rpcProtocolOf(request.headers) === undefined ? undefined : new FrameBoundary(rpcMessages);
     // It can fail before it has a reader.
     this.on('error', () => {});
     for (const chunk of chunks) this.#onChunk(chunk);

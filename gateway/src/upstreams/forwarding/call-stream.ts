@@ -1,9 +1,9 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { FrameBoundary, rpcMessages } from '../../http/frame-boundary.ts';
 import type { EdgeResponse, RequestContext } from '../../request/request-context.ts';
 import { grpcTrailers } from '../../rpc/grpc-error.ts';
 import { lastMessage } from '../../rpc/last-message.ts';
-import { MessageBoundary } from '../../rpc/message-boundary.ts';
 import type { RpcProtocol } from '../../rpc/rpc-protocol.ts';
 import { grpcStatusOf } from '../engines/grpc-status.ts';
 import type { ResponseReader, ResponseStream } from '../engines/upstream-response.ts';
@@ -21,7 +21,7 @@ export class CallStream implements ResponseReader {
   readonly #response: EdgeResponse;
   readonly #protocol: RpcProtocol;
   readonly #context: RequestContext;
-  readonly #boundary = new MessageBoundary();
+  readonly #boundary = new FrameBoundary(rpcMessages);
   #hasEnded = false;
 
   constructor(body: ResponseStream, response: EdgeResponse, protocol: RpcProtocol, context: RequestContext) {

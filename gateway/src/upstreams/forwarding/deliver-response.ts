@@ -17,21 +17,23 @@ import { Tunnel } from './tunnel.ts';
 
 /** Sends an upstream's response to the client. Throws before writing anything if HTTP does not allow its head. */
 export function deliverResponse(received: UpstreamResponse, request: EdgeRequest, response: EdgeResponse): void {
-  const upstreamResponse = request.context.hasSession
-    ? { ...received, headers: asPrivate(received.headers) }
-    : received;
-  const { body } = upstreamResponse;
-  if (Buffer.isBuffer(body)) deliverWhole(upstreamResponse, body, request, response);
-  else if (body instanceof Duplex) openTunnel(upstreamResponse, body, request, response);
-  else if (body instanceof LinkedSocket) {
-    const { responseHeaders, route } = request.context;
-    acceptClient(
-      body,
-      returnedHeaders(upstreamResponse.headers, responseHeaders, route?.responseRules),
-      request,
-      response,
-    );
-  } else deliverStream(upstreamResponse, body, request, response);
+  const { context } = request;
+  const { status, body } = received;
+  const own = context.hasSession ? asPrivate(received.headers) : received.headers;
+  // A response without a body must not have a length (RFC 9110 section 8.6).
+  const allowed = status === 204 ? { ...own, 'content-length': undefined } : own;
+  const headers = returnedHeaders(allowed, context.responseHeaders, context.route?.responseRules);
+  if (Buffer.isBuffer(body)) deliverWhole(received, body, headers, request, response);
+  else if (body instanceof LinkedSocket) acceptClient(body, headers, request, response);
+  else if (body instanceof Duplex) {
+    writeHead(response, status, [...headers, 'connection', 'upgrade', 'upgrade', 'websocket']);
+    response.flushHeaders();
+    const tunnel = new Tunnel(request.socket, body);
+    context.beginStream(() => tunnel.close());
+  } else {
+    writeHead(response, status, headers);
+    deliverStream(received.headers, body, request, response);
+  }
 }
 
 /** Forwards an interim response. HTTP/1.0 has none (RFC 9110 section 15.2). */
@@ -47,17 +49,13 @@ export function deliverInterim(
 }
 
 function deliverWhole(
-  upstreamResponse: UpstreamResponse,
+  { status, headers: received, trailers }: UpstreamResponse,
   body: Buffer,
+  headers: string[],
   { context, method }: EdgeRequest,
   response: EdgeResponse,
 ): void {
-  const { status, trailers } = upstreamResponse;
-  context.grpcStatus = grpcStatusOf(upstreamResponse.headers, trailers);
-  // A response without a body must not have a length (RFC 9110 section 8.6).
-  const received =
-    status === 204 ? { ...upstreamResponse.headers, 'content-length': undefined } : upstreamResponse.headers;
-  const headers = returnedHeaders(received, context.responseHeaders, context.route?.responseRules);
+  context.grpcStatus = grpcStatusOf(received, trailers);
   if (trailers !== undefined) {
     writeHead(response, status, headers);
     if (body.length > 0) response.write(body);
@@ -72,39 +70,20 @@ function deliverWhole(
 }
 
 function deliverStream(
-  upstreamResponse: UpstreamResponse,
+  headers: IncomingHttpHeaders,
   body: ResponseStream,
   { context }: EdgeRequest,
   response: EdgeResponse,
 ): void {
-  writeHead(
-    response,
-    upstreamResponse.status,
-    returnedHeaders(upstreamResponse.headers, context.responseHeaders, context.route?.responseRules),
-  );
-  const protocol = rpcProtocolOf(upstreamResponse.headers);
+  const protocol = rpcProtocolOf(headers);
   if (protocol !== undefined) {
     const call = new CallStream(body, response, protocol, context);
     context.beginStream(() => call.endSoon());
     return;
   }
   const stream = new ClientStream(body, response);
-  if (isEventStream(upstreamResponse.headers)) context.beginStream(() => stream.endEvents());
-  else if (isGrpcWebText(upstreamResponse.headers)) context.beginStream(() => stream.abort());
-}
-
-function openTunnel(
-  upstreamResponse: UpstreamResponse,
-  upstream: Duplex,
-  request: EdgeRequest,
-  response: EdgeResponse,
-): void {
-  const { context } = request;
-  const headers = returnedHeaders(upstreamResponse.headers, context.responseHeaders, context.route?.responseRules);
-  writeHead(response, upstreamResponse.status, [...headers, 'connection', 'upgrade', 'upgrade', 'websocket']);
-  response.flushHeaders();
-  const tunnel = new Tunnel(request.socket, upstream);
-  context.beginStream(() => tunnel.close());
+  if (isEventStream(headers)) context.beginStream(() => stream.endEvents());
+  else if (isGrpcWebText(headers)) context.beginStream(() => stream.abort());
 }
 
 function writeHead(response: EdgeResponse, status: number, headers: string[]): void {

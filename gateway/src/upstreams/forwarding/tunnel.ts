@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream';
+import { FrameBoundary, webSocketFrames } from '../../http/frame-boundary.ts';
 import { lingeringClose } from '../../http/linger.ts';
-import { FrameBoundary } from './frame-boundary.ts';
 
 /** A complete close frame with status 1001, "going away" (RFC 6455 sections 5.5.1 and 7.4.1). */
 const goingAwayMessage = Uint8Array.of(0x88, 2, 0x03, 0xe9);
@@ -9,7 +9,7 @@ const goingAwayMessage = Uint8Array.of(0x88, 2, 0x03, 0xe9);
 export class Tunnel {
   readonly #client: Duplex;
   readonly #upstream: Duplex;
-  readonly #toClient = new FrameBoundary();
+  readonly #toClient = new FrameBoundary(webSocketFrames);
   #isClosing = false;
 
   constructor(client: Duplex, upstream: Duplex) {

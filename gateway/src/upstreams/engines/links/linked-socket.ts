@@ -34,7 +34,7 @@ interface Client {
   readonly progress: ReadProgress;
 }
 
-/** Milliseconds for a client to confirm the gateway's own close frame. A shutdown or a revocation must not wait long. */
+/** Milliseconds for a client to confirm the gateway's own close frame. Shutdowns and revocations must be quick. */
 const endMs = 2_000;
 const lastFragment = { binary: false, fin: true };
 const earlierFragment = { binary: false, fin: false };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from '@grapevine/test/fixtures/fast-check.ts';
-import { FrameBoundary } from './frame-boundary.ts';
+import { FrameBoundary, webSocketFrames } from './frame-boundary.ts';
 
 /** A frame according to RFC 6455 section 5.2. */
 function frame(payload: number, masked: boolean): Buffer {
@@ -23,7 +23,7 @@ test('it finds every boundary, however the bytes are split', () => {
       fc.integer({ min: 1, max: 9_000 }),
       (frames, step) => {
         const bytes = Buffer.concat(frames.map(([payload, masked]) => frame(payload, masked)));
-        const boundary = new FrameBoundary();
+        const boundary = new FrameBoundary(webSocketFrames);
         for (let at = 0; at < bytes.length; at += step) {
           assert.equal(boundary.read(bytes.subarray(at, at + step), false), Math.min(step, bytes.length - at));
         }
@@ -37,7 +37,7 @@ test('it finds every boundary, however the bytes are split', () => {
 });
 
 test('it stops at the first boundary on request', () => {
-  const boundary = new FrameBoundary();
+  const boundary = new FrameBoundary(webSocketFrames);
   assert.equal(boundary.read(frame(300, true), true), 0, 'it stands at one');
   boundary.read(frame(300, true).subarray(0, 100), false);
   const rest = frame(300, true).subarray(100);
@@ -46,7 +46,7 @@ test('it stops at the first boundary on request', () => {
 });
 
 test('a false length needs no memory', () => {
-  const boundary = new FrameBoundary();
+  const boundary = new FrameBoundary(webSocketFrames);
   boundary.read(Buffer.from([0x82, 0x7f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff]), false);
   boundary.read(Buffer.alloc(1_000_000), false);
   assert.ok(!boundary.reached);
