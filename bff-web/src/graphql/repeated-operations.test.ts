@@ -135,6 +135,20 @@ describe('repeated operations', () => {
     }
   });
 
+  test('the gateway learns of server errors inside a result, and not of mistakes of the client', async () => {
+    const own = await startWeb(1);
+    try {
+      const isMarked = async (...request) => (await own.graph(...request)).headers.has('grapevine-failure');
+      assert.equal(await isMarked(page, { topic: 't' }), false);
+      assert.equal(await isMarked(page, { topic: 'not a topic!' }), false);
+      assert.equal(await isMarked('{ missing }'), false);
+      await own.cluster.nodes[0]?.stop();
+      assert.equal(await isMarked(page, { topic: 'other' }), true);
+    } finally {
+      await own.stop();
+    }
+  });
+
   test('a repeated operation gets the same response when it is compiled or cached', async () => {
     await publish('alike', 'grüße');
     const asked: readonly (readonly [string, Record<string, unknown>?])[] = [

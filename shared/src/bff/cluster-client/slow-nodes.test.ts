@@ -22,16 +22,17 @@ const published = JSON.stringify({
 });
 
 /**
- * Three nodes. A publish takes `writeMs` of its node on the client's clock, and every list of groups fails. `publish`
- * returns the node.
+ * Three nodes. A publish takes `writeMs` of its node on the client's clock, and every list of groups fails. So do
+ * three in five publishes at `failing.node`. `publish` returns the node.
  */
 async function start(t) {
   const clock = new ManualClock();
   timeBreakersBy(clock, t);
   const writeMs = [0, 0, 0];
+  const failing = { node: -1, publishes: 0 };
   let last = -1;
   const handler = (index) => (request, response) => {
-    if (request.method === 'GET') {
+    if (request.method === 'GET' || (index === failing.node && failing.publishes++ % 5 < 3)) {
       const error = new GrapevineError('INTERNAL', 'A fault that a caller can cause.');
       return void response.writeHead(500, problemHeaders(error)).end(JSON.stringify(problemOf(error)));
     }
@@ -55,7 +56,7 @@ async function start(t) {
     while (used.length < count) used.push(await publish());
     return used;
   };
-  return { client, clock, nodes, writeMs, publish, publishTimes };
+  return { client, clock, nodes, writeMs, failing, publish, publishTimes };
 }
 
 test('publishes leave a slow preferred node, try it rarely, and return when it is quick again', async (t) => {
@@ -98,4 +99,20 @@ test('a read that fails at a healthy node does not move the publishes of others'
   await assert.rejects(client.callAt(ada, `node-${preferred}`, 'listGroups', { limit: 1 }), { code: 'INTERNAL' });
   assert.ok(nodes[preferred].asked.length > 1);
   assert.equal(await publish(), preferred);
+});
+
+test('a node that fails three publishes in five is left out, until that is forgotten', async (t) => {
+  const { client, clock, failing } = await start(t);
+  const failuresIn = async (count) => {
+    let failures = 0;
+    for (let sent = 0; sent < count; sent++, clock.advance(150)) {
+      await client.publish(ada, { messages: [{ topic: 'news', body: 'x' }] }).catch(() => failures++);
+    }
+    return failures;
+  };
+  failing.node = 1;
+  // Its calls for the membership succeed in between.
+  assert.ok([3, 4].includes(await failuresIn(150)));
+  clock.advance(25_000);
+  assert.ok((await failuresIn(60)) > 0);
 });
