@@ -46,6 +46,15 @@ export interface Prepared {
   close?(): Promise<void>;
 }
 
+/** A number that can be set on the command line. */
+export interface Setting {
+  readonly text: string;
+  readonly usual: number;
+  readonly min: number;
+  readonly max: number;
+  readonly isWhole?: boolean;
+}
+
 export interface Benchmark {
   /** Name on the command line. */
   readonly name: string;
@@ -56,6 +65,10 @@ export interface Benchmark {
   readonly rounds: number;
   /** The same for a quick measurement, if three would take too long. */
   readonly quickRounds?: number;
+  /** By the names of their options. */
+  readonly settings?: Readonly<Record<string, Setting>>;
+  /** Returns this benchmark with other values for some of its `settings`. */
+  withSettings?(given: Readonly<Record<string, number>>): Benchmark;
   /** `quick`: short runs are enough. */
   prepare(quick: boolean): Promise<Prepared>;
 }
@@ -153,7 +166,9 @@ function compared(
   targets: readonly Target[],
 ): Measured {
   const own = median(figures);
-  const ratio = ours === undefined ? 1 : better === 'lower' ? own / median(ours) : median(ours) / own;
+  // Two figures of 0 are equal too.
+  const ratio =
+    ours === undefined || own === median(ours) ? 1 : better === 'lower' ? own / median(ours) : median(ours) / own;
   const target = targets.find(({ against }) => against === (ours === undefined ? undefined : name));
   // A higher ratio is always better, even if a lower figure is.
   const [reached, direction] = ours === undefined ? [own, better] : [ratio, 'higher'];
@@ -217,6 +232,7 @@ export function median(figures: readonly number[]): number {
 
 /** Formats a ratio, precisely enough to show a narrow miss. */
 export function times(ratio: number): string {
+  if (ratio === Number.POSITIVE_INFINITY) return '∞×';
   return `${ratio.toFixed(ratio < 10 ? 2 : 1)}×`;
 }
 

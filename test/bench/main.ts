@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { warnOfMissingPrograms } from '../programs/missing-programs.ts';
 import { thisMachine } from '../report/machine.ts';
 import { append } from './append.ts';
+import { badInstance } from './bad-instance.ts';
 import { cells } from './cells.ts';
 import { gateway } from './gateway.ts';
 import { gossip } from './gossip.ts';
@@ -29,6 +30,7 @@ import { visible } from './visible.ts';
 
 const benchmarks: readonly Benchmark[] = [
   append,
+  badInstance,
   cells,
   gateway,
   gossip,
@@ -74,12 +76,12 @@ function optionsOf(args: readonly string[]): BenchOptions<Benchmark> | 'help' | 
   }
 }
 
-async function measureAll({ chosen, quick }: BenchOptions<Benchmark>): Promise<Report[]> {
+async function measureAll({ chosen, quick, settings }: BenchOptions<Benchmark>): Promise<Report[]> {
   const reports: Report[] = [];
   for (const benchmark of chosen) {
     const onRound = (round: number, rounds: number): void =>
       console.error(`${benchmark.name}: round ${round} of ${rounds} …`);
-    const measured = await measure(benchmark, onRound, quick);
+    const measured = await measure(benchmark.withSettings?.(settings) ?? benchmark, onRound, quick);
     for (const report of measured) console.log(printed(report));
     reports.push(...measured);
   }

@@ -135,6 +135,16 @@ export const systemPrograms: readonly SystemProgram[] = [
       libraries: debian('libssl3', 'libsystemd0', 'libtinfo6', 'procps'),
     },
   },
+  {
+    name: 'haproxy',
+    use: 'an instance that goes bad',
+    purposes: benchmarks,
+    source: {
+      ...fileOf('haproxy', 'usr/sbin/haproxy'),
+      // Their names in Debian 12.
+      libraries: debian('liblua5.3-0', 'libopentracing-c-wrapper0', 'libpcre2-8-0', 'libssl3', 'libsystemd0'),
+    },
+  },
   { name: 'wrk', use: 'load by HTTP/1.1', purposes: benchmarks, source: debian('wrk') },
   { name: 'h2load', use: 'load by HTTP/2', purposes: benchmarks, source: debian('nghttp2-client') },
 ];

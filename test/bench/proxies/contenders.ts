@@ -24,7 +24,11 @@ const readySchema = z.object({ ports: z.object({ http: z.int() }) });
  * Starts our gateway with all features. Requests are counted for rate limits, which are set too high to reject any. Its
  * log goes to a file.
  */
-export function startGateway(upstream: string, folder: string): Promise<ProxyProcess> {
+export function startGateway(
+  upstream: string,
+  folder: string,
+  settings: Readonly<Record<string, string>> = {},
+): Promise<ProxyProcess> {
   const rate = JSON.stringify({ perSecond: 10_000_000, burst: 10_000_000 });
   return startNode('grapevine gateway', gatewayMain, [], join(folder, 'gateway.log'), {
     ...keyFiles(folder),
@@ -35,6 +39,7 @@ export function startGateway(upstream: string, folder: string): Promise<ProxyPro
     GRAPEVINE_GATEWAY__UPSTREAMS__MOBILE: JSON.stringify([upstream]),
     GRAPEVINE_GATEWAY__RATE_LIMIT__PRINCIPAL: rate,
     GRAPEVINE_GATEWAY__RATE_LIMIT__ADDRESS: rate,
+    ...settings,
   });
 }
 

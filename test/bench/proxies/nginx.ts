@@ -1,14 +1,8 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { connect } from 'node:net';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
 import type { ProxyProcess } from './contenders.ts';
-
-/** Deadline for nginx to listen, in milliseconds. */
-const startMs = 10_000;
+import { startListener } from './listener.ts';
 
 /**
  * Starts nginx with all its files in `folder`. `lines` are the content of its `http` block, `modules` the paths of
@@ -35,25 +29,5 @@ export async function startNginx(
     '}',
   ];
   writeFileSync(join(own, 'nginx.conf'), config.join('\n'));
-  const child = spawn('nginx', ['-p', own, '-c', 'nginx.conf'], { stdio: ['ignore', 'ignore', 'inherit'] });
-  // Unlike our Node processes, nginx does not notice when the benchmark has ended.
-  process.once('exit', () => child.kill());
-  const ended = once(child, 'exit').then(() => Promise.reject(new Error('nginx ended before it listened.')));
-  await Promise.race([listens(port), ended]);
-  return { name, port, child };
-}
-
-async function listens(port: number): Promise<void> {
-  const deadline = performance.now() + startMs;
-  while (performance.now() < deadline) {
-    const socket = connect(port, '127.0.0.1');
-    const answer = await once(socket, 'connect').then(
-      () => true,
-      () => false,
-    );
-    socket.destroy();
-    if (answer) return;
-    await delay(20);
-  }
-  throw new Error(`nginx did not listen within ${startMs} ms.`);
+  return { name, port, child: await startListener('nginx', ['-p', own, '-c', 'nginx.conf'], port) };
 }
