@@ -30,12 +30,9 @@ export interface Move {
   readonly onProgress: (report: MoveReport) => void;
 }
 
-/** A move is stopped by ending its process (`move-archive-main.ts`). */
-const never = new AbortController().signal;
-
 /** Copies what differs. Rejects with the errors of `checkBucket`, and if NATS cannot list its objects. */
 export async function moveToS3(move: Move): Promise<MoveReport> {
-  await checkBucket(move.target, 'move', never);
+  await checkBucket(move.target, 'move');
   const names = await move.source.names();
   const report: MoveReport = { objects: names.length, copied: 0, unchanged: 0, problems: [] };
   if (names.length === 0) report.problems.push('NATS has no objects in this bucket; check archive.bucket.');
@@ -70,7 +67,7 @@ async function copyWithRetries(move: Move, name: string): Promise<'copied' | 'un
 async function copy({ source, target, isQuick }: Move, name: string): Promise<'copied' | 'unchanged'> {
   const version = await source.versionOf(name);
   const current = version ?? 'deleted';
-  const present = await target.call(never, (signal) => target.describe(name, signal));
+  const present = await target.describe(name);
   if (present !== undefined && present.label === undefined) {
     throw new Error(
       'A node has written it in S3, so it stays as it is. Nodes must keep archive.servers until the move is complete.',
@@ -87,14 +84,14 @@ async function copy({ source, target, isQuick }: Move, name: string): Promise<'c
     throw archiveFailure('the object in NATS does not match its digest');
   const bytes = found?.bytes ?? noBytes;
   const isCopied = async (): Promise<boolean> => {
-    const stored = await target.call(never, (signal) => target.read(name, signal));
+    const stored = await target.read(name);
     return stored !== undefined && Buffer.compare(stored.bytes, bytes) === 0;
   };
   if (present !== undefined && (await isCopied())) return 'unchanged';
 
   // If this run fails before it has verified the copy, the next quick one must not accept it.
   const label = isQuick ? 'unverified' : current;
-  await target.call(never, (signal) => target.write(name, { bytes, replaces: present?.version, label }, signal));
+  await target.write(name, { bytes, replaces: present?.version, label });
   if (await isCopied()) return 'copied';
   throw archiveFailure('S3 returns other bytes than were written');
 }

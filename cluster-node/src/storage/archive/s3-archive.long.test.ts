@@ -236,6 +236,14 @@ describe('the check', () => {
     await open({ ...options, allowVersioning: true }).put('c', one, undefined);
   });
 
+  test('passes at a slow server, although a starting node does not wait for it', async () => {
+    // Its six requests take longer than the limit for one.
+    const endpoint = await proxy((_request, _response, forward) => setTimeout(forward, 600));
+    const archive = open({ endpoint }, quarterHourMs, { ...patientTimes, callMs: 3_000 });
+    await assert.rejects(archive.check(), { code: 'ARCHIVE_UNAVAILABLE', message: /no response within 3 s/ });
+    await until('the check has passed', () => archive.check().then(() => true), patientTimes.callMs);
+  });
+
   test('is repeated once the server is available', async () => {
     const relay = resources.use(await Relay.start(await lastingPort()));
     const archive = open({ endpoint: `http://${relay.address}` });

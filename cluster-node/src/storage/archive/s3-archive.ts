@@ -1,5 +1,6 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Archive, Orphan, StoredObject } from './archive.ts';
+import { archiveFailure } from './archive-failure.ts';
 import { confirmRead } from './confirm-read.ts';
 import { defaultS3Times, noBytes, S3Bucket, type S3Options, type Write } from './s3-bucket.ts';
 import { checkBucket } from './s3-check.ts';
@@ -14,7 +15,6 @@ export class S3Archive implements Archive {
   readonly #bucket: S3Bucket;
   readonly #client: string;
   readonly #clock: Clock;
-  readonly #closed = new AbortController();
   #checked: Promise<void> | undefined;
   /**
    * Objects with a write that may still arrive. They are few, because a node repeats the same writes until they
@@ -34,27 +34,24 @@ export class S3Archive implements Archive {
     this.#earlierWritesEndMs = clock.monotonicMs() + signatureMs;
   }
 
-  check(): Promise<void> {
-    this.#checked ??= checkBucket(this.#bucket, this.#client, this.#closed.signal).catch((error: unknown) => {
-      this.#checked = undefined;
-      throw error;
-    });
-    return this.#checked;
+  /** Waits only as long as for one request. The check of a slow server continues. */
+  async check(): Promise<void> {
+    const checked = this.#checkOnce();
+    await this.#bucket.call(() => checked.catch(() => undefined));
+    await checked;
   }
 
-  put(name: string, bytes: Uint8Array, replaces: StoredObject | undefined): Promise<void> {
-    return this.#change(async (signal) => {
-      if (await this.#write(name, { bytes, replaces: replaces?.version }, signal)) return;
-      // To the caller, a tombstone is no object.
-      const found = replaces === undefined ? await this.#bucket.read(name, signal) : undefined;
-      const empty = found?.bytes.length === 0 ? await this.#confirm(name, found) : undefined;
-      if (empty?.bytes.length === 0 && (await this.#write(name, { bytes, replaces: empty.version }, signal))) return;
-      throw new Error(`${name} was changed by another node`);
-    });
+  async put(name: string, bytes: Uint8Array, replaces: StoredObject | undefined): Promise<void> {
+    if (await this.#write(name, { bytes, replaces: replaces?.version })) return;
+    // To the caller, a tombstone is no object.
+    const found = replaces === undefined ? await this.#bucket.read(name) : undefined;
+    const empty = found?.bytes.length === 0 ? await this.#confirm(name, found) : undefined;
+    if (empty?.bytes.length === 0 && (await this.#write(name, { bytes, replaces: empty.version }))) return;
+    throw archiveFailure(`${name} was changed by another node`);
   }
 
   async get(name: string): Promise<StoredObject | undefined> {
-    const found = await this.#read(name);
+    const found = await this.#bucket.read(name);
     return found?.bytes.length === 0 ? undefined : found;
   }
 
@@ -65,42 +62,39 @@ export class S3Archive implements Archive {
   /** Gives the object a new version, so that S3 refuses writes that are still on their way. */
   async purge(name: string): Promise<void> {
     if (!this.#unconfirmed.has(name) && !this.#mayGetEarlierWrite(name)) return;
-    const first = await this.#read(name);
+    const first = await this.#bucket.read(name);
     const found = first && (await this.#confirm(name, first));
-    await this.#change(async (signal) => {
-      // If this is refused, the version has changed too.
-      await this.#write(name, { bytes: found?.bytes ?? noBytes, replaces: found?.version }, signal);
-      this.#noteNewVersion(name);
-    });
+    // If this is refused, the version has changed too.
+    await this.#write(name, { bytes: found?.bytes ?? noBytes, replaces: found?.version });
+    this.#noteNewVersion(name);
   }
 
   /** Its writes are atomic, so it has none. */
   async *orphans(): AsyncGenerator<Orphan> {}
 
   async close(): Promise<void> {
-    this.#closed.abort();
     this.#bucket.close();
   }
 
-  #read(name: string): Promise<StoredObject | undefined> {
-    return this.#bucket.call(this.#closed.signal, (signal) => this.#bucket.read(name, signal));
+  #checkOnce(): Promise<void> {
+    this.#checked ??= checkBucket(this.#bucket, this.#client).catch((error: unknown) => {
+      this.#checked = undefined;
+      throw error;
+    });
+    return this.#checked;
   }
 
   /** The ETag cannot verify a read: it is no hash of the content in buckets that encrypt with KMS, for example. */
   #confirm(name: string, found: StoredObject): Promise<StoredObject | undefined> {
-    return confirmRead(name, found, () => this.#read(name));
-  }
-
-  async #change(run: (signal: AbortSignal) => Promise<void>): Promise<void> {
-    await this.check();
-    await this.#bucket.call(this.#closed.signal, run);
+    return confirmRead(name, found, () => this.#bucket.read(name));
   }
 
   /** Returns false if the object has another version. */
-  async #write(name: string, write: Write, signal: AbortSignal): Promise<boolean> {
+  async #write(name: string, write: Write): Promise<boolean> {
+    await this.#checkOnce();
     const wasUnconfirmed = this.#unconfirmed.has(name);
     this.#unconfirmed.add(name);
-    const written = await this.#bucket.write(name, write, signal);
+    const written = await this.#bucket.write(name, write);
     if (written === undefined) {
       // A key never returns to an earlier state, so no other attempt of this write can succeed either.
       if (!wasUnconfirmed) this.#unconfirmed.delete(name);

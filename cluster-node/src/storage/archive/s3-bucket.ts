@@ -49,19 +49,23 @@ const labelKey = 'grapevine-label';
 
 /** In milliseconds. */
 export interface S3Times {
-  /** The limit for all requests of one call. */
+  /** The limit for one read or write, with its retries. */
   readonly callMs: number;
   /** Time after which a silent connection is given up. It leaves a call enough time for another attempt. */
   readonly silenceMs: number;
 }
 export const defaultS3Times: S3Times = { callMs, silenceMs: 3_000 };
 
-/** Requests to one bucket. The library repeats each up to twice, and stops when `signal` is aborted. */
+/**
+ * Requests to one bucket. The library repeats each up to twice. Each has the time limit to itself, so that a slow
+ * server can complete a task of several. A failure is `ARCHIVE_UNAVAILABLE`, with the library's error as its cause.
+ */
 export class S3Bucket {
   readonly options: S3Options;
   readonly habits: Habits = { wantsBareTags: false, namesVersionsAnyway: false };
   readonly #client: S3Client;
   readonly #callMs: number;
+  readonly #closed = new AbortController();
 
   constructor(options: S3Options, times = defaultS3Times) {
     const { endpoint, region } = options;
@@ -79,37 +83,45 @@ export class S3Bucket {
     });
   }
 
-  /** Runs requests to this bucket like `callArchive`. */
-  call<Result>(closed: AbortSignal, run: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
-    return callArchive(closed, run, this.#callMs);
+  /** Waits for `run` until the time limit, or until the bucket is closed. */
+  call<Result>(run: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+    return callArchive(this.#closed.signal, run, this.#callMs);
   }
 
   /** Returns an object or a tombstone; undefined if the key does not exist. */
-  async read(name: string, abortSignal: AbortSignal): Promise<StoredObject | undefined> {
-    const found = await this.#get(name, abortSignal);
+  async read(name: string): Promise<StoredObject | undefined> {
+    const found = await this.call((signal) => this.#get(name, signal));
     return found && { bytes: new Uint8Array(found.body.subarray(nonceBytes)), version: found.version };
   }
 
   /** Like `read`, but returns the label instead of the content. */
-  async describe(
-    name: string,
-    abortSignal: AbortSignal,
-  ): Promise<{ readonly version: string; readonly label: string | undefined } | undefined> {
-    const found = await this.#client
-      .send(new HeadObjectCommand(this.#placeOf(name)), { abortSignal })
-      .catch((error) => {
-        if (!(error instanceof NotFound)) throw error;
-      });
-    return found === undefined ? undefined : { version: writtenOf(found).version, label: found.Metadata?.[labelKey] };
+  describe(name: string): Promise<{ readonly version: string; readonly label: string | undefined } | undefined> {
+    return this.call(async (abortSignal) => {
+      const found = await this.#client
+        .send(new HeadObjectCommand(this.#placeOf(name)), { abortSignal })
+        .catch((error) => {
+          if (!(error instanceof NotFound)) throw error;
+        });
+      return found === undefined ? undefined : { version: writtenOf(found).version, label: found.Metadata?.[labelKey] };
+    });
   }
 
   /** Whether a read of the key names a version. */
-  async isVersioned(name: string, abortSignal: AbortSignal): Promise<boolean> {
-    return (await this.#get(name, abortSignal))?.isVersioned === true;
+  async isVersioned(name: string): Promise<boolean> {
+    return (await this.call((signal) => this.#get(name, signal)))?.isVersioned === true;
   }
 
   /** Returns undefined if the key has another version. */
-  async write(name: string, { bytes, replaces, label }: Write, abortSignal: AbortSignal): Promise<Written | undefined> {
+  write(name: string, write: Write): Promise<Written | undefined> {
+    return this.call((signal) => this.#put(name, write, signal));
+  }
+
+  close(): void {
+    this.#closed.abort();
+    this.#client.destroy();
+  }
+
+  async #put(name: string, { bytes, replaces, label }: Write, abortSignal: AbortSignal): Promise<Written | undefined> {
     const body = Buffer.concat([randomBytes(nonceBytes), bytes]);
     const command = new PutObjectCommand({
       ...this.#placeOf(name),
@@ -129,10 +141,6 @@ export class S3Bucket {
       const found = error.$metadata.attempts === 1 ? undefined : await this.#get(name, abortSignal);
       return found?.body.equals(body) === true ? found : undefined;
     }
-  }
-
-  close(): void {
-    this.#client.destroy();
   }
 
   async #get(name: string, abortSignal: AbortSignal): Promise<(Written & { readonly body: Buffer }) | undefined> {

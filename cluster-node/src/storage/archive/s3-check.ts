@@ -1,6 +1,7 @@
 import { S3ServiceException } from '@aws-sdk/client-s3';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { absentName } from './archive.ts';
+import { archiveFailure } from './archive-failure.ts';
 import { noBytes, type S3Bucket } from './s3-bucket.ts';
 
 const withoutConditions =
@@ -18,14 +19,12 @@ const passingRefusals = new Set(['RequestTimeTooSkewed', 'ExpiredToken', 'TokenR
  * Rejects with `CONFIG_INVALID` if the bucket cannot hold an archive, and with `ARCHIVE_UNAVAILABLE` if that is not
  * known.
  */
-export async function checkBucket(bucket: S3Bucket, client: string, closed: AbortSignal): Promise<void> {
-  const problem = await bucket.call(closed, (signal) =>
-    problemOf(bucket, `checks/${client}`, signal).catch((error: unknown) => {
-      const refusal = error instanceof S3ServiceException ? problemIn(error) : undefined;
-      if (refusal === undefined) throw error;
-      return refusal;
-    }),
-  );
+export async function checkBucket(bucket: S3Bucket, client: string): Promise<void> {
+  const problem = await problemOf(bucket, `checks/${client}`).catch((error: Error) => {
+    const refusal = error.cause instanceof S3ServiceException ? problemIn(error.cause) : undefined;
+    if (refusal === undefined) throw error;
+    return refusal;
+  });
   if (problem === undefined) return;
   throw new GrapevineError(
     'CONFIG_INVALID',
@@ -43,20 +42,21 @@ function problemIn({ name, $metadata: { httpStatusCode: status } }: S3ServiceExc
   return isRefusal ? `its server refuses this node with ${name}. ${permissions}` : undefined;
 }
 
-async function problemOf(bucket: S3Bucket, name: string, signal: AbortSignal): Promise<string | undefined> {
-  const write = (replaces: string | undefined) => bucket.write(name, { bytes: noBytes, replaces }, signal);
+async function problemOf(bucket: S3Bucket, name: string): Promise<string | undefined> {
+  const write = (replaces: string | undefined) => bucket.write(name, { bytes: noBytes, replaces });
   // Without s3:ListBucket, S3 refuses to say that a key does not exist.
-  await bucket.read(absentName, signal);
-  const first = (await bucket.read(name, signal)) ?? (await write(undefined));
+  await bucket.read(absentName);
+  const first = (await bucket.read(name)) ?? (await write(undefined));
   const inOtherSpelling = (version: string) => {
     bucket.habits.wantsBareTags = !bucket.habits.wantsBareTags;
     return write(version);
   };
   const second = first && ((await write(first.version)) ?? (await inOtherSpelling(first.version)));
-  if (first === undefined || second === undefined) throw new Error(`it has refused a conditional write of ${name}`);
+  if (first === undefined || second === undefined)
+    throw archiveFailure(`it has refused a conditional write of ${name}`);
   for (const outdated of [undefined, first.version])
     if ((await write(outdated)) !== undefined) return withoutConditions;
-  const isVersioned = second.isVersioned && (await bucket.isVersioned(name, signal));
+  const isVersioned = second.isVersioned && (await bucket.isVersioned(name));
   bucket.habits.namesVersionsAnyway = second.isVersioned && !isVersioned;
   return isVersioned && !bucket.options.allowVersioning ? versioned : undefined;
 }
