@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { join, resolve } from 'node:path';
 import process from 'node:process';
 import { text } from 'node:stream/consumers';
-import { endWithThisProcess } from './started-processes.ts';
+import { endWithThisProcess } from '../fixtures/started-processes.ts';
 
 const root = resolve(import.meta.dirname, '../..');
 /** Timeout of a command, in milliseconds; `up` may wait 30 s for an earlier process. */

@@ -12,10 +12,10 @@ import { checkoutProgram } from '../../bin/package/checkout-programs.ts';
 import { familyPorts } from '../fixtures/free-base-port.ts';
 import { readIdentityKey } from '../fixtures/key-files.ts';
 import { pauseProcess } from '../fixtures/pause-process.ts';
+import { endWithThisProcess } from '../fixtures/started-processes.ts';
 import { until } from '../fixtures/until.ts';
 import { request } from './clients.ts';
 import { NodeApi } from './node-api.ts';
-import { endWithThisProcess } from './started-processes.ts';
 
 const entryPoint = checkoutProgram('cluster-node/src/main');
 /**

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { scopes } from '@grapevine/shared/contracts/scopes.ts';
+import { endWithThisProcess } from '../../fixtures/started-processes.ts';
 import { names, startQueueNodes } from '../queues/queue-nodes.ts';
-import { endWithThisProcess } from '../started-processes.ts';
 
 /** The journal and the reserve leave 19 MiB of it for messages. */
 const diskBytes = 40 * 2 ** 20;

@@ -13,11 +13,11 @@ import { type Random, SeededRandom, systemRandom } from '@grapevine/shared/ports
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
 import { readIdentityKey } from '../../fixtures/key-files.ts';
 import { pauseProcess } from '../../fixtures/pause-process.ts';
+import { endWithThisProcess } from '../../fixtures/started-processes.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { ProxyNetwork } from '../chaos/proxy-network.ts';
 import { NodeFamily, type NodeProcess } from '../node-process.ts';
-import { endWithThisProcess } from '../started-processes.ts';
 import { JobHistory } from './job-history.ts';
 
 const nodeCount = 3;

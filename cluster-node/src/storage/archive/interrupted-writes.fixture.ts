@@ -1,6 +1,7 @@
 /** Tests that an archive loses nothing and keeps no erased text, whatever happens to its connections. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { Turns } from '@grapevine/shared/bff/shares/turns.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { type Fault, faultKinds, type Relay, randomFault } from '@grapevine/test/fixtures/relay.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
@@ -74,13 +75,16 @@ async function archiveAndErase(openNode: OpenNode, storing: Fault, erasing?: Fau
 }
 
 /**
- * Starts `archiveAndErase`, and resolves when it reaches its first fault or ends. Runs that are started like this, one
- * after another, overlap mostly while they wait. Started all at once on a busy machine, they would keep each other
- * beyond the archive's time limits.
+ * Runs overlap, because each waits for seconds after its fault. On a busy machine, more of them would keep each other's
+ * requests beyond the archive's time limits, and their retries would keep it so.
  */
+const turns = new Turns(8);
+
+/** Starts `archiveAndErase` in its turn, and resolves when it reaches its first fault or ends. */
 async function runUntilFault(openNode: OpenNode, storing: Fault, erasing?: Fault) {
   const reached = Promise.withResolvers<boolean>();
-  const ended = archiveAndErase(openNode, { ...storing, onReached: () => reached.resolve(true) }, erasing);
+  const onReached = () => reached.resolve(true);
+  const ended = turns.run('runs', () => archiveAndErase(openNode, { ...storing, onReached }, erasing));
   return { isReached: await Promise.race([reached.promise, ended.then(() => false)]), ended };
 }
 
