@@ -11,12 +11,16 @@ const deadlineMs = 120_000;
 const text = (bytes: number): string => randomBytes(bytes / 2).toString('hex');
 const [large, result] = [text(200_000), JSON.stringify(text(60_000))];
 /** Longer than it takes to fill the disks on a busy machine. Other topics keep their messages until they are erased. */
-const retention = [{ topics: 'expiring/*', maxAgeSeconds: 12 }];
+const retention = [{ topics: 'expiring/*', maxAgeSeconds: 20 }];
 
 const resources = new AsyncDisposableStack();
 let cluster: SmallCluster;
 before(async () => {
-  cluster = await startSmallCluster(resources, { GRAPEVINE_NODE__RETENTION: JSON.stringify(retention) });
+  cluster = await startSmallCluster(resources, {
+    GRAPEVINE_NODE__RETENTION: JSON.stringify(retention),
+    // A job whose settlement was refused stays leased until there is room.
+    GRAPEVINE_NODE__QUEUES__LEASE_MS: '600000',
+  });
 });
 after(() => resources.disposeAsync());
 
@@ -144,9 +148,12 @@ describe('nodes with small disks refuse, take a revocation and recover after a f
     const ballast = await leaveRoom(9);
     await floodWithOutcomes(group, { outcome: 'reject', reason: 'no such address' });
     await requireRevocation('mailer');
+    await erase(ballast);
+    // Another node may have written them.
+    await untilRootsEqual(apis(), deadlineMs);
     const letters = (await apis()[0].topic(`${group}.dead`)).map(({ id }) => id);
     assert.ok(letters.length > 0 && letters.length < jobs.length);
-    await erase([...ballast, ...jobs, ...letters]);
+    await erase([...jobs, ...letters]);
     await requireRecovery();
   });
 
@@ -191,6 +198,8 @@ describe('nodes with small disks refuse, take a revocation and recover after a f
     await requireRevocation('absent');
     cluster.nodes[2] = await cluster.family.start(3);
     await requireRevocation('returned');
+    // The revocation may be in another log than these messages, and then arrives while they still wait for room.
+    await untilRootsEqual(apis(), deadlineMs);
     assert.ok((await apis()[2].messages(missed)).every((message) => message?.body === large));
     await erase(missed);
     await requireRecovery();

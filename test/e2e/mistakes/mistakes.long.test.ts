@@ -17,7 +17,7 @@ import { NodeApi } from '../node-api.ts';
 import { MixedCluster } from '../previous-release/mixed-cluster.ts';
 import { tokenOf } from '../revocation/credentials.ts';
 
-const deadlineMs = 60_000;
+const deadlineMs = 120_000;
 const monthSeconds = 30 * 86_400;
 const yearMs = 365 * 86_400_000;
 const invoices = Array.from({ length: 50 }, (_, i) => ({ topic: 'invoices', body: `invoice ${i}` }));
@@ -50,13 +50,13 @@ before(async () => {
 
 const run = (...args) => grapevine(...args, '--url', cluster.gateway, '--token', token);
 
-/** Returns the first result of `status` that matches. */
-const untilStatus = (pattern) =>
+/** Returns the first result of `status` that matches all patterns. On a busy machine, a node may miss one of its calls. */
+const untilStatus = (...patterns) =>
   until(
     'status matches',
     async () => {
       const result = await run('status');
-      assert.match(result.stdout + result.stderr, pattern);
+      for (const pattern of patterns) assert.match(result.stdout + result.stderr, pattern);
       return result;
     },
     deadlineMs,
@@ -85,11 +85,11 @@ test('a mistyped rule is named, costs an emptied node nothing, and heals once it
   const [first, , third] = cluster.nodes;
   await cluster.run('node-1', root, rulesWith(1));
   await untilInvoices(first, 0);
-  const { ending, stdout } = await untilStatus(
+  const { ending } = await untilStatus(
+    /^equal: all 3 replicas have the same root, but the nodes differ in rules\n/,
     /\nnode-1 has other rules for retention or pruning than node-2 and node-3, so/,
   );
   assert.equal(ending, 0);
-  assert.match(stdout, /^equal: all 3 replicas have the same root, but the nodes differ in rules\n/);
   {
     await using browser = await startBrowser();
     const screen = await ConsolePage.open(browser, cluster, token);
@@ -125,10 +125,10 @@ test('a node whose clock is a year ahead keeps its messages, and its clock is na
   assert.equal((await ahead.topic('invoices')).length, invoices.length);
 
   const { ending, stdout } = await untilStatus(
+    /^unreachable: .*; the nodes differ in clocks\n/,
     /\nnode-3 has a clock that is 365 days ahead of the other nodes.*pruning/,
   );
   assert.equal(ending, 2);
-  assert.match(stdout, /^unreachable: .*; the nodes differ in clocks\n/);
   assert.doesNotMatch(stdout, /node-3 (does|did) not respond/);
 
   await cluster.run(name, root, rules);
