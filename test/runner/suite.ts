@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os';
 import { checkoutProgram } from '../../bin/package/checkout-programs.ts';
 import { printMostExpensive } from './file-report.ts';
 import { runTestFiles, type Tally } from './run-files.ts';
-import type { TestFiles } from './test-files.ts';
+import { isHeavy, type TestFiles } from './test-files.ts';
 
 /**
  * For one test file, in milliseconds. On an idle machine each takes seconds, or a minute or two where clusters start
@@ -20,12 +20,13 @@ export async function runSuite(files: TestFiles, checks: readonly Promise<Tally>
   if (endToEnd.length + alone.length > 0) checkoutProgram('cli/src/main');
 
   // Tests wait more than they compute, so it takes several workers to keep two cores busy. More than four clusters
-  // would starve each other.
+  // would starve each other. Two heavy files fill two cores, so further workers take one only if nothing else is left.
+  const [heavy, light] = [endToEnd.filter(isHeavy), endToEnd.filter((file) => !isHeavy(file))];
   const workers = [
-    [endToEnd, unit],
-    [endToEnd, unit],
-    [endToEnd, unit],
-    [unit, endToEnd],
+    [heavy, light, unit],
+    [heavy, light, unit],
+    [light, unit, heavy],
+    [unit, light, heavy],
     ...Array.from({ length: availableParallelism() }, () => [unit]),
   ];
   const [together, ...checked] = await Promise.all([runTestFiles(workers, timeoutMs), ...checks]);

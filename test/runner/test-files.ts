@@ -50,13 +50,22 @@ export function findTestFiles(suite: Suite, filters: readonly string[]): TestFil
     .sort();
   const files = all.filter((file) => !saturating.includes(file));
   const isEndToEnd = (file: string): boolean => file.startsWith(join('test', 'e2e'));
-  const inFolder = (folder: string): string[] => files.filter((file) => file.startsWith(join('test', folder, '/')));
+  const inFolder = (folder: string): string[] => files.filter((file) => isIn(folder, file));
   const ordered = [...new Set([...longest.flatMap(inFolder), ...files])];
   return {
     unit: ordered.filter((file) => !isEndToEnd(file)),
     endToEnd: ordered.filter(isEndToEnd),
     alone: all.filter((file) => saturating.includes(file)),
   };
+}
+
+/** Whether a file is among those that take longest. Most of their processes are busy all the time. */
+export function isHeavy(file: string): boolean {
+  return longest.some((folder) => isIn(folder, file));
+}
+
+function isIn(folder: string, file: string): boolean {
+  return file.startsWith(join('test', folder, '/'));
 }
 
 export function allOf({ unit, endToEnd, alone }: TestFiles): string[] {
