@@ -50,7 +50,7 @@ before(async () => {
 
 const run = (...args) => grapevine(...args, '--url', cluster.gateway, '--token', token);
 
-/** Returns the first result of `status` that matches all patterns. On a busy machine, a node may miss one of its calls. */
+/** Returns the first result of `status` that matches all patterns. On a busy machine, a node may respond too late. */
 const untilStatus = (...patterns) =>
   until(
     'status matches',
