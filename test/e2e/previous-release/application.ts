@@ -9,7 +9,7 @@ export interface Application {
   /**
    * Stops publishing. Asserts that every node has each acknowledged message once, and that the subscriber has received
    * all of these and no id twice. A retry can reach a second node while the first one stops. The subscriber may then
-   * get both copies, and the id may change if the response has said so.
+   * get a copy from each, and the id may change if the response has said so.
    */
   assertComplete(cluster: MixedCluster): Promise<void>;
 }
@@ -52,6 +52,12 @@ export function startApplication(library: Grapevine): Application {
       }
       assert.equal(new Set(received.map(({ id }) => id)).size, received.length);
       assert.deepEqual(new Set(received.map(({ body }) => body)), new Set(numbers));
+      for (const copies of Map.groupBy(received, ({ body }) => body).values()) {
+        if (copies.length === 1) continue;
+        const found = (await nodes[0]?.messages(copies.map(({ id }) => id))) ?? [];
+        const origins = new Set(found.flatMap((message) => message?.origin ?? []));
+        assert.equal(origins.size, copies.length, `each copy is in another log: ${JSON.stringify(found)}`);
+      }
     },
   };
 }

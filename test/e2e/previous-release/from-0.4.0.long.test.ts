@@ -19,6 +19,9 @@ const settings = {
   GRAPEVINE_NODE__PRUNE_AFTER_SECONDS: '2',
 };
 const deadlineMs = 120_000;
+/** Neighbouring entries whose period for pruning counts together. */
+const blockEntries = 256;
+const large = 'x'.repeat(70_000);
 const steps = [
   ['one new node beside two old ones', ['node-1']],
   ['old BFFs on new nodes', ['node-2', 'node-3']],
@@ -36,14 +39,11 @@ let load: ReturnType<typeof startLoad>;
 before(async () => {
   upgrade = await startReleased(resources, released, settings);
   application = startApplication(upgrade.connectOld());
-});
-
-// No load runs while a test waits for pruning: each of its erasures would restart the period of a block.
-test('the old nodes have gaps', async () => {
-  await untilNextEventIsPruned();
   load = startLoad(upgrade.connectOld());
   resources.defer(load.stop);
 });
+
+test('the old nodes have gaps', () => untilNextEventIsPruned());
 
 for (const [index, [name, processes]] of steps.entries()) {
   test(name, async (t) => {
@@ -52,14 +52,12 @@ for (const [index, [name, processes]] of steps.entries()) {
   });
 }
 
-test('the new nodes go on pruning', async () => {
-  await load.stop();
-  await untilNextEventIsPruned();
-});
+test('the new nodes go on pruning', () => untilNextEventIsPruned());
 
 test('every node has all kept messages with their proofs and no erased one, and no process logged an error', async () => {
   const { cluster } = upgrade;
   const { kept, erased, errors } = load;
+  await load.stop();
   assert.deepEqual(errors, []);
   await application.assertComplete(cluster);
   for (const node of cluster.nodes) {
@@ -80,10 +78,17 @@ test('the data of every node is sound', async () => {
   }
 });
 
-/** Publishes an event at each node, between the kept messages of its log, and waits until no node knows their ids. */
+/**
+ * Publishes an event at each node, between the kept messages of its log, and waits until no node knows their ids.
+ * The event is too large to share its segment with a kept message, which would keep it from being pruned. Further
+ * events fill its block, because each erasure of the load would restart the period of that block.
+ */
 async function untilNextEventIsPruned() {
   const { cluster } = upgrade;
-  const messages = [{ topic: 'events', body: 'passing' }];
+  const messages = Array.from({ length: blockEntries }, (_, i) => ({
+    topic: 'events',
+    body: i === 0 ? large : 'passing',
+  }));
   const published = await until('all nodes have events', async () => {
     const responses = await Promise.all(cluster.nodes.map((node) => node.publish({ messages, acks: 3 })));
     return responses.every(({ acknowledged }) => acknowledged) && responses;
