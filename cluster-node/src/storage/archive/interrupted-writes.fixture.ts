@@ -25,10 +25,16 @@ interface Engine {
 
 type OpenNode = () => ReturnType<typeof nodeWithOneBlock>;
 
+const lateTurns = new Turns(1);
+
+/** Repeats `run`. Runs that are late continue one at a time, so that they no longer starve each other. */
+function eventually<Found>(what: string, run: () => Promise<Found>): Promise<Found> {
+  return until(what, run, 20_000).catch(() => lateTurns.run('runs', () => until(what, run, 90_000)));
+}
+
 export async function nodeWithOneBlock({ relay, archive, contents }: Engine) {
   const { clock, log, own, archiver, parts, erase } = await archivingNode({ archive });
   await log.commit([own.segment(bodies.map((body) => ({ body })))]);
-  const eventually = <Found>(what: string, run: () => Promise<Found>) => until(what, run, 90_000);
   return {
     relay,
     archive,
