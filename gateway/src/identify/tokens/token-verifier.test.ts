@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { hash } from 'node:crypto';
 import { test } from 'node:test';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { decodeJwt, generateKeyPair, SignJWT } from 'jose';
@@ -47,6 +48,17 @@ test('a token is checked once while it is cached', async () => {
   const token = await sign(clock, 'alice');
   for (let round = 0; round < 5; round++) assert.equal((await tokens.verify(token)).subject, 'alice');
   assert.equal(keys.lookups, 1);
+});
+
+test('the hash under which a long token is cached does not work as a token', async () => {
+  const { clock, tokens } = setUp();
+  const token = await sign(clock, '€'.repeat(256));
+  assert.ok(token.length > 1_024);
+  await tokens.verify(token);
+  for (const prefix of ['', '#']) {
+    await assert.rejects(tokens.verify(prefix + hash('sha256', token, 'base64')), { code: 'UNAUTHENTICATED' });
+  }
+  assert.notEqual(tokens.lookUp(token), undefined);
 });
 
 test('the cache has the configured size; 0 turns it off', async () => {

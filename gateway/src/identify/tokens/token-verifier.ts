@@ -142,6 +142,7 @@ export class TokenVerifier {
   }
 }
 
+/** Only hashes begin with `#`, whatever a client sends. Otherwise the hash of a token would work as the token. */
 function cacheKeyOf(token: string): string {
-  return token.length <= maxCacheKeyLength ? token : hash('sha256', token, 'base64');
+  return token.length <= maxCacheKeyLength && !token.startsWith('#') ? token : `#${hash('sha256', token, 'base64')}`;
 }
