@@ -1,23 +1,24 @@
 import { LRUCache } from 'lru-cache';
-import { BurstyRateLimiter, type RateLimiterAbstract, RateLimiterMemory, RateLimiterRes } from 'rate-limiter-flexible';
+import { type RateLimiterAbstract, RateLimiterMemory, RateLimiterRes } from 'rate-limiter-flexible';
 import type { Rate } from '../request/rate.ts';
 
 /** The result of taking points. */
 export interface PointsTaken {
-  readonly allowed: boolean;
+  /** How many were available. */
+  readonly granted: number;
   /** Points left in the current second. */
   readonly remaining: number;
-  /** Milliseconds until `remaining` is reset; when rejected, until a retry can succeed. */
+  /** Milliseconds until `remaining` is reset; if points were missing, until a retry can succeed. */
   readonly msBeforeNext: number;
 }
 
 /** Counts the points of a rate for everything that shares it. */
 export interface PointStore {
   /**
-   * Takes either all `points` of `key` or none. Rejected attempts count too. The promise rejects only when the store
-   * fails.
+   * Takes up to `points` of `key`, from the current second and then from the burst, and up to `spare` more from the
+   * second alone. The promise rejects only when the store fails.
    */
-  take(key: string, points: number): Promise<PointsTaken>;
+  take(key: string, points: number, spare: number): Promise<PointsTaken>;
 }
 
 /** Opens the store of the rate called `name`, for at most `maxKeys` keys. */
@@ -35,10 +36,12 @@ export interface PointSource {
 
 /** The burst recovers this many times more slowly than it could, which keeps the sustained rate near `perSecond`. */
 const burstRecovery = 10;
+/** 23 days. The library ends a window with a timer, and one of more than 2^31 ms would fire at once. */
+const maxWindowSeconds = 2_000_000;
 
 /** Returns the seconds after which the burst beyond `perSecond` is available again. */
 export function stockSeconds({ perSecond, burst }: Rate): number {
-  return Math.max(1, Math.ceil((burstRecovery * (burst - perSecond)) / perSecond));
+  return Math.min(maxWindowSeconds, Math.ceil((burstRecovery * (burst - perSecond)) / perSecond));
 }
 
 /** Options of the library's limiters: `points` per `duration` in seconds. */
@@ -60,25 +63,38 @@ export function windowsOf(rate: Rate, prefix = ''): { readonly lasting: WindowOp
   };
 }
 
-/** The points of one rate, counted by the library's limiters. */
+/**
+ * The points of one rate, counted by the library's limiters. Its `BurstyRateLimiter` would charge both windows in full
+ * for points that fit only partly into the first.
+ */
 export class CountedPoints implements PointStore {
-  readonly #limiter: BurstyRateLimiter;
+  readonly #lasting: RateLimiterAbstract;
+  readonly #stock: RateLimiterAbstract;
 
   constructor(lasting: RateLimiterAbstract, stock: RateLimiterAbstract) {
-    this.#limiter = new BurstyRateLimiter(lasting, stock);
+    this.#lasting = lasting;
+    this.#stock = stock;
   }
 
-  async take(key: string, points: number): Promise<PointsTaken> {
-    try {
-      const { remainingPoints, msBeforeNext } = await this.#limiter.consume(key, points);
-      return { allowed: true, remaining: remainingPoints, msBeforeNext };
-    } catch (thrown) {
-      // The library rejects with this class when there are too many requests, and with an Error when it fails. Only the
-      // first is a 429.
-      if (!(thrown instanceof RateLimiterRes)) throw thrown;
-      return { allowed: false, remaining: 0, msBeforeNext: thrown.msBeforeNext };
-    }
+  async take(key: string, points: number, spare: number): Promise<PointsTaken> {
+    const second = await takeFrom(this.#lasting, key, points + spare);
+    if (second.granted >= points || this.#stock.points === 0) return second;
+    const stock = await takeFrom(this.#stock, key, points - second.granted);
+    const msBeforeNext = Math.min(second.msBeforeNext, stock.msBeforeNext);
+    return { granted: second.granted + stock.granted, remaining: 0, msBeforeNext };
   }
+}
+
+async function takeFrom(window: RateLimiterAbstract, key: string, points: number): Promise<PointsTaken> {
+  const { consumedPoints, remainingPoints, msBeforeNext } = await window.consume(key, points).catch(unlessFailed);
+  const missing = Math.max(0, consumedPoints - window.points);
+  return { granted: Math.max(0, points - missing), remaining: remainingPoints, msBeforeNext };
+}
+
+/** The library rejects with its result when points are missing, and with an Error when it fails. */
+function unlessFailed(thrown: unknown): RateLimiterRes {
+  if (thrown instanceof RateLimiterRes) return thrown;
+  throw thrown;
 }
 
 /**
@@ -108,9 +124,9 @@ export class MemoryPoints implements PointStore {
     });
   }
 
-  take(key: string, points: number): Promise<PointsTaken> {
+  take(key: string, points: number, spare: number): Promise<PointsTaken> {
     this.#keys.set(key, true);
-    return this.#points.take(key, points);
+    return this.#points.take(key, points, spare);
   }
 }
 

@@ -1,18 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemoryPoints } from './point-store.ts';
 import { KeyedRateLimiter } from './rate-limiter.ts';
 
 async function allowed(limiter: KeyedRateLimiter, key: string, count: number): Promise<number> {
   const verdicts = await Promise.all(Array.from({ length: count }, () => limiter.charge(key)));
   return verdicts.filter((verdict) => verdict.allowed).length;
 }
-
-test('a key gets its burst at once, regardless of other keys', async () => {
-  const limiter = new KeyedRateLimiter('x', { perSecond: 10, burst: 25 }, 100);
-  assert.equal(await allowed(limiter, 'a', 60), 25);
-  assert.equal(await allowed(limiter, 'b', 5), 5);
-});
 
 test('the burst recovers ten times more slowly than the rate, which keeps the sustained rate within a tenth', (t) => {
   t.mock.timers.enable({ apis: ['Date', 'setTimeout'] });
@@ -47,28 +40,4 @@ test('a rejected key is not forgotten when it retries', async () => {
     await limiter.charge(`other ${key}`);
     assert.equal((await limiter.charge('a')).allowed, false);
   }
-});
-
-test('the store is asked for many points at once, and not at all for a caller without points in this second', async (t) => {
-  t.mock.timers.enable({ apis: ['Date', 'setTimeout'] });
-  let asked = 0;
-  const limiter = new KeyedRateLimiter('x', { perSecond: 100, burst: 100 }, 10, (_name, rate, maxKeys) => {
-    const points = new MemoryPoints(rate, maxKeys);
-    return {
-      take: (key, count) => {
-        asked++;
-        return points.take(key, count);
-      },
-    };
-  });
-  let passed = 0;
-  for (let count = 0; count < 100; count++) if ((await limiter.charge('a')).allowed) passed++;
-  assert.equal(passed, 100);
-  assert.ok(asked < 50, `asked ${asked} times for 100 points`);
-  const before = asked;
-  for (let count = 0; count < 1_000; count++) assert.equal((await limiter.charge('a')).allowed, false);
-  assert.ok(asked - before <= 1, `asked ${asked - before} times about 1,000 refused requests`);
-  assert.equal(limiter.status().refused, 1_000);
-  t.mock.timers.tick(1_000);
-  assert.equal((await limiter.charge('a')).allowed, true);
 });

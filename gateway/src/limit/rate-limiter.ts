@@ -28,18 +28,16 @@ interface Lease {
   endsMs: number;
   /** Points left in the store when these were taken. */
   remaining: number;
+  /** Requests that this process has allowed in the current second. */
+  used: number;
+  /** Whether further points are on their way. Requests then take only their own. */
+  isRefilling: boolean;
   /** Until then the store has no points and is not asked. */
   refusedUntilMs: number;
 }
 
-/**
- * Points taken in advance for a key that is far from its limit, because asking the store for each request would cost
- * more than all other checks. It is at most a quarter of the remaining points, so that requests near the limit are
- * counted one by one. Points are paid for when they are taken, so the limit is never exceeded. Each process that shares
- * it can leave at most this many unused at the end of a second.
- */
-const leasePoints = 16;
-const leaseShare = 4;
+/** Most points that a process takes in advance, and so can leave unused at the end of a second. */
+const maxSpare = 15;
 
 /**
  * Counts requests by key. Each second allows `perSecond` requests, and a burst allows `burst - perSecond` more. The
@@ -85,27 +83,24 @@ export class KeyedRateLimiter {
    * fails.
    */
   charge(key: string): RateVerdict | Promise<RateVerdict> {
-    const lease = this.#leases.get(key);
-    if (lease === undefined) return this.#consume(key);
+    const lease = this.#leaseOf(key);
     // The store uses this clock too.
     const nowMs = Date.now();
-    if (lease.refusedUntilMs > nowMs) return this.#refuse(lease.refusedUntilMs - nowMs);
-    const msLeft = lease.endsMs - nowMs;
-    if (lease.points === 0 || msLeft <= 0) return this.#consume(key);
-    lease.points--;
-    return verdict(true, lease.remaining + lease.points, msLeft);
+    if (lease.endsMs <= nowMs) lease.points = lease.used = 0;
+    if (lease.points > 0) return spend(lease, nowMs);
+    return lease.refusedUntilMs > nowMs ? this.#refuse(lease.refusedUntilMs - nowMs) : this.#refill(key, lease);
   }
 
   /**
-   * Charges `key` with `points` more for a request that was already allowed. This is never rejected: what exceeds the
-   * limit counts against later requests.
+   * Charges `key` with `points` more for a request that was already allowed. This is never rejected: it can take all that
+   * is left of the second and of the burst, but leaves no debt.
    */
   async chargeMore(key: string, points: number): Promise<RateVerdict> {
     const lease = this.#leaseOf(key);
     const available = lease.endsMs > Date.now() ? Math.min(lease.points, points) : 0;
     lease.points -= available;
     if (points === available) return verdict(true, lease.remaining + lease.points, lease.endsMs - Date.now());
-    const { remaining, msBeforeNext } = await this.#store.take(key, points - available);
+    const { remaining, msBeforeNext } = await this.#store.take(key, points - available, 0);
     lease.remaining = remaining;
     return verdict(true, remaining, msBeforeNext);
   }
@@ -121,7 +116,9 @@ export class KeyedRateLimiter {
   }
 
   #leaseOf(key: string): Lease {
-    const lease = this.#leases.get(key) ?? { points: 0, endsMs: 0, remaining: 0, refusedUntilMs: 0 };
+    const known = this.#leases.get(key);
+    if (known !== undefined) return known;
+    const lease = { points: 0, endsMs: 0, remaining: 0, used: 0, isRefilling: false, refusedUntilMs: 0 };
     this.#leases.set(key, lease);
     return lease;
   }
@@ -131,22 +128,39 @@ export class KeyedRateLimiter {
     return verdict(false, 0, msBeforeNext);
   }
 
-  async #consume(key: string): Promise<RateVerdict> {
-    const lease = this.#leaseOf(key);
-    const points = Math.max(1, Math.min(leasePoints, Math.floor(lease.remaining / leaseShare)));
-    const { allowed, remaining, msBeforeNext } = await this.#store.take(key, points);
-    lease.remaining = remaining;
-    if (!allowed) {
-      // Other processes that share the key may have taken the points; a single one may still be available.
-      if (points > 1) return this.#consume(key);
-      lease.refusedUntilMs = Date.now() + msBeforeNext;
+  async #refill(key: string, lease: Lease): Promise<RateVerdict> {
+    const askedMs = Date.now();
+    const spare = lease.isRefilling ? 0 : spareFor(lease);
+    if (spare > 0) lease.isRefilling = true;
+    try {
+      const { granted, remaining, msBeforeNext } = await this.#store.take(key, 1, spare);
+      const nowMs = Date.now();
+      lease.points += granted;
+      lease.remaining = remaining;
+      lease.endsMs = nowMs + msBeforeNext;
+      // The points may be those that an earlier request has taken in advance.
+      if (lease.points > 0) return spend(lease, nowMs);
+      lease.refusedUntilMs = askedMs + msBeforeNext;
       return this.#refuse(msBeforeNext);
+    } finally {
+      if (spare > 0) lease.isRefilling = false;
     }
-    // Points taken in a second that has ended are lost.
-    lease.points = (lease.endsMs > Date.now() ? lease.points : 0) + points - 1;
-    lease.endsMs = Date.now() + msBeforeNext;
-    return verdict(true, remaining + lease.points, msBeforeNext);
   }
+}
+
+/**
+ * Returns how many points to take in advance, because asking the store for each request would cost more than all other
+ * checks. They are paid for when they are taken, so the limit is never exceeded, but other processes cannot use them.
+ * So a process takes at most a quarter of what is left, and hardly more than it has used in this second.
+ */
+function spareFor({ remaining, used }: Lease): number {
+  return Math.floor(Math.min(maxSpare, remaining / 4, used + remaining / 128));
+}
+
+function spend(lease: Lease, nowMs: number): RateVerdict {
+  lease.points--;
+  lease.used++;
+  return verdict(true, lease.remaining + lease.points, lease.endsMs - nowMs);
 }
 
 function verdict(allowed: boolean, remaining: number, msBeforeNext: number): RateVerdict {

@@ -39,8 +39,8 @@ async function countedIn(
   try {
     const store = points.open('principal', rate, 100);
     await until(`points are counted in ${expected}`, async () => {
-      const { allowed } = await store.take(crypto.randomUUID(), 1);
-      return allowed && points.countedIn === expected;
+      const { granted } = await store.take(crypto.randomUUID(), 1, 0);
+      return granted === 1 && points.countedIn === expected;
     });
     if (expected === 'redis') assert.match(await redis.ask('KEYS *principal*'), /^\*[1-9]/);
     return logged.join('');
@@ -88,7 +88,7 @@ for (const fate of ['a replica', 'silent']) {
     context.after(() => points.stop());
     const store = points.open('principal', rate, 100);
     const countsIn = (redis: RedisServer) => async (): Promise<boolean> => {
-      await store.take(crypto.randomUUID(), 1);
+      await store.take(crypto.randomUUID(), 1, 0);
       return /^\*[1-9]/.test(await redis.ask('KEYS *principal*'));
     };
     await until('the old server counts', countsIn(old));
@@ -112,7 +112,7 @@ test('a lost connection is opened again with the current certificates', async ()
   const points = await RedisPoints.open(config, recordingLog().log);
   const store = points.open('principal', rate, 100);
   const isIn = (place: CountedIn) => async (): Promise<boolean> => {
-    await store.take(crypto.randomUUID(), 1);
+    await store.take(crypto.randomUUID(), 1, 0);
     return points.countedIn === place;
   };
   await until('Redis counts', isIn('redis'));

@@ -78,18 +78,18 @@ export class RedisPoints implements PointSource {
       new RateLimiterRedis({ ...place, ...windows.stock }),
     );
     const insurance = new MemoryPoints(shareOf(rate, this.#config.gateways), maxKeys);
-    return { take: (key, points) => this.#take(shared, insurance, key, points) };
+    return { take: (...wanted) => this.#take(shared, insurance, wanted) };
   };
 
   stop(): void {
     this.#connection.close();
   }
 
-  async #take(shared: PointStore, insurance: PointStore, key: string, points: number): Promise<PointsTaken> {
-    if (!this.#breaker.admits) return insurance.take(key, points);
+  async #take(shared: PointStore, insurance: PointStore, wanted: Parameters<PointStore['take']>): Promise<PointsTaken> {
+    if (!this.#breaker.admits) return insurance.take(...wanted);
     const isTrial = this.#breaker.state === 'half-open';
     try {
-      const taken = await this.#breaker.run(() => shared.take(key, points));
+      const taken = await this.#breaker.run(() => shared.take(...wanted));
       if (this.#reason !== '' && this.countedIn === 'redis') {
         this.#reason = '';
         this.#logger.info('Redis is available again: rates are counted there');
@@ -97,7 +97,7 @@ export class RedisPoints implements PointSource {
       return taken;
     } catch (error) {
       this.#onFailure(error as NodeJS.ErrnoException, isTrial);
-      return insurance.take(key, points);
+      return insurance.take(...wanted);
     }
   }
 

@@ -15,8 +15,8 @@ export const slowPoints: PointSource = {
     if (lasting === undefined || stock === undefined) throw new Error('a rate has two windows');
     const points = new CountedPoints(lasting, stock);
     return {
-      take: async (key, wanted) => {
-        const taken = await points.take(key, wanted);
+      take: async (...wanted) => {
+        const taken = await points.take(...wanted);
         return { ...taken, msBeforeNext: taken.msBeforeNext / slowdown };
       },
     };

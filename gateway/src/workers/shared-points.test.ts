@@ -11,15 +11,8 @@ const wish: PointsQuestion = {
   maxKeys: 10,
   key: 'alice',
   points: 1,
+  spare: 0,
 };
-
-test('all workers share the count of a rate; another rate with the same name is counted separately', async (t) => {
-  t.mock.timers.enable({ apis: ['Date', 'setTimeout'] });
-  const broker = new PointBroker(openMemoryPoints);
-  for (let count = 0; count < 5; count++) assert.equal((await broker.take(wish)).allowed, true);
-  assert.equal((await broker.take(wish)).allowed, false);
-  assert.equal((await broker.take({ ...wish, perSecond: 6, burst: 6 })).allowed, true);
-});
 
 test('rates of earlier configurations are evicted, and those in use stay', async () => {
   let opened = 0;

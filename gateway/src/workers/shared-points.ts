@@ -13,10 +13,11 @@ export const pointsQuestionSchema = z.object({
   maxKeys: z.int(),
   key: z.string(),
   points: z.int(),
+  spare: z.int(),
 });
 export type PointsQuestion = z.infer<typeof pointsQuestionSchema>;
 
-const pointsTakenSchema = z.object({ allowed: z.boolean(), remaining: z.number(), msBeforeNext: z.number() });
+const pointsTakenSchema = z.object({ granted: z.number(), remaining: z.number(), msBeforeNext: z.number() });
 
 /**
  * Maximum number of rates with a store: more than a configuration and its API keys have. Rates of earlier
@@ -33,14 +34,14 @@ export class PointBroker {
     this.#open = open;
   }
 
-  take({ name, perSecond, burst, maxKeys, key, points }: PointsQuestion): Promise<PointsTaken> {
+  take({ name, perSecond, burst, maxKeys, key, points, spare }: PointsQuestion): Promise<PointsTaken> {
     const id = `${name} ${perSecond} ${burst}`;
     let store = this.#stores.get(id);
     if (store === undefined) {
       store = this.#open(name, { perSecond, burst }, maxKeys);
       this.#stores.set(id, store);
     }
-    return store.take(key, points);
+    return store.take(key, points, spare);
   }
 }
 
@@ -49,8 +50,8 @@ export class PointBroker {
  */
 export function pointsOfPrimary(primary: Dialogue): OpenPointStore {
   return (name, { perSecond, burst }, maxKeys) => ({
-    take: async (key, points) => {
-      const question: PointsQuestion = { kind: 'points', name, perSecond, burst, maxKeys, key, points };
+    take: async (key, points, spare) => {
+      const question: PointsQuestion = { kind: 'points', name, perSecond, burst, maxKeys, key, points, spare };
       return pointsTakenSchema.parse(await primary.ask(question));
     },
   });
