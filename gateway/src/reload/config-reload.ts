@@ -8,6 +8,8 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Logger } from 'pino';
 import { Counter, type Registry } from 'prom-client';
+import { type Issuer, issuersOf } from '../identify/tokens/issuers.ts';
+import { changedIssuers } from './known-issuers.ts';
 import { lostOptions, type WrittenConfig } from './lost-options.ts';
 import { gatewayPart, waitsForStart, withOptionsAtStart } from './options-at-start.ts';
 
@@ -52,12 +54,15 @@ export class ConfigReload {
   #refused: ConfigStatus['refused'];
   /** The file and options behind the current configuration. */
   #written: WrittenConfig;
+  /** Every issuer since the start, by `iss`. Only the operator's reloads add to them. */
+  #issuers: ReadonlyMap<string, Issuer>;
   /** Reloads run one after the other; this is the last one that was started. */
   #lastCheck: Promise<unknown> = Promise.resolve();
 
   constructor(options: ConfigReloadOptions) {
     this.#options = options;
     this.#current = options.config;
+    this.#issuers = issuersOf(options.config.gateway.auth);
     const { text, options: written } = checkConfig(options.sources);
     this.#written = { text, options: written };
     this.#sinceMs = options.clock.wallMs();
@@ -128,7 +133,9 @@ export class ConfigReload {
     const changes = configChanges(gatewayPart(this.#current), gatewayPart(next));
     const applied = changes.filter(({ path }) => !waitsForStart(path));
     const lost = lostOptions(this.#written, written, applied);
-    if (lost.length > 0) throw invalid(lost);
+    const issuers = issuersOf(next.gateway.auth);
+    const problems = lost.length > 0 ? lost : changedIssuers(this.#issuers, issuers, written);
+    if (problems.length > 0) throw invalid(problems);
     const waitingForRestart = changes.filter(({ path }) => waitsForStart(path));
     const { version } = this.#last;
     if (applied.length === 0) {
@@ -138,6 +145,7 @@ export class ConfigReload {
     const effective = withOptionsAtStart(next, started);
     await apply(effective);
     this.#current = effective;
+    this.#issuers = new Map([...this.#issuers, ...issuers]);
     this.#written = written;
     this.#sinceMs = clock.wallMs();
     return { version: version + 1, applied, waitingForRestart };

@@ -96,6 +96,36 @@ test('the required claims of an issuer stay until others are written, or the iss
   }
 });
 
+test('the principals of an issuer keep their names, however many reloads lie between', async () => {
+  const id = { issuer: 'https://id.example', audience: 'a' };
+  const main = { issuer: 'grapevine' };
+  const lastRefusal = async (...auths: object[]): Promise<string> =>
+    (await outcomeOf(...auths.map((auth) => JSON.stringify({ gateway: { auth: { ...main, ...auth } } })))).refused;
+  const customer = { issuers: { customer: id } };
+  const customers = { issuers: { customers: id } };
+  const renamings = [
+    [customer, customers],
+    [customer, {}, customers],
+    [{}, customer, { issuers: { customer: { ...id, issuer: 'https://other.example' } } }, customers],
+    [customer, { issuer: id.issuer }],
+    [{ issuer: id.issuer }, customer],
+    [customer, { issuers: { customer: { ...id, claims: { subject: 'email' } } } }],
+    [{ issuer: id.issuer }, { issuer: id.issuer, claims: { subject: 'email' } }],
+  ];
+  for (const auths of renamings) {
+    assert.match(await lastRefusal(...auths), /principals of https:\/\/id\.example/, JSON.stringify(auths));
+  }
+  assert.equal(await lastRefusal(customer, {}, customer), '');
+  assert.equal(await lastRefusal({}, { issuers: { customer: { ...id, audience: [] } } }, customers), '');
+
+  const requiring = (require: object) => ({ issuers: { customer: { ...id, claims: { require } } } });
+  assert.match(
+    await lastRefusal(requiring({ hd: 'example.org' }), {}, customer),
+    /customer\.claims\.require: is missing/,
+  );
+  assert.equal(await lastRefusal(requiring({ hd: 'example.org' }), {}, requiring({}), customer), '');
+});
+
 test('a grant or a required claim can be taken from the list of the main issuer', async () => {
   const withClaims = (claims: object): string => JSON.stringify({ gateway: { auth: { claims } } });
   const before = withClaims({ require: { azp: 'shop' }, grants: { role: { admin: ['cluster:admin'] } } });

@@ -40,10 +40,7 @@ const guardedSections = [
 /** Entries may be removed from these. */
 const collections = ['gateway.routes', 'gateway.extraRoutes', 'gateway.cells'];
 
-/**
- * The guarded lists of claims, from which entries may be removed too. Matches the beginning of a change's path, such as
- * `gateway.auth.issuers.id.claims.require` in `gateway.auth.issuers.id.claims.require.azp`.
- */
+/** The guarded lists of claims, from which entries may be removed too. Matches the beginning of a change's path. */
 const claimList = /^gateway\.auth\.(?:claims\.grants|(?:claims|issuers\.[^.]+\.claims|signIn)\.require)(?=\.|$)/;
 
 /** A configuration before defaults are added. */
@@ -67,15 +64,14 @@ export function lostOptions(
     return [{ place: 'configuration', message: 'the file is empty, but contained options before' }];
   }
   const isCutOff = next.text.length < before.text.length && before.text.startsWith(next.text);
-  const hasCells = isSet(next.options, 'gateway.cells', 'gateway.cells');
+  const hasCells = isSet(next.options, 'gateway.cells');
   // The BFFs of cells replace those in `gateway.upstreams`.
   const options = hasCells ? guarded.filter((one) => !one.startsWith('gateway.upstreams.')) : guarded;
   const problems = changes.flatMap(({ path }) => {
     const option = claimList.exec(path)?.[0] ?? options.find((one) => isWithin(path, one));
-    if (option !== undefined && !isSet(next.options, path, option)) {
-      const message = `is missing from the configuration. Write the value that you want, or restart the gateway to use the default`;
-      return [{ place: option, message }];
-    }
+    // Entries may be removed from some options, which then only have to exist.
+    const needed = option && (collections.includes(option) || claimList.test(option)) ? option : path;
+    if (option !== undefined && !isSet(next.options, needed)) return [missing(option)];
     if (!isCutOff || !guardedSections.some((section) => isWithin(path, section))) return [];
     const message =
       'the file is the beginning of the one before and looks cut off. If it is complete, add a comment line';
@@ -85,15 +81,19 @@ export function lostOptions(
   return problems.filter(({ place }, index) => problems.findIndex((other) => other.place === place) === index);
 }
 
+export function missing(option: string): ConfigProblem {
+  const message = `is missing from the configuration. Write the value that you want, or restart the gateway to use the default`;
+  return { place: option, message };
+}
+
 function isWithin(path: string, option: string): boolean {
   return path === option || path.startsWith(`${option}.`) || path.startsWith(`${option} `);
 }
 
 /** Whether `options` has a value for `path`. For anything inside a list, it is enough that the list exists. */
-function isSet(options: unknown, path: string, option: string): boolean {
-  const steps = collections.includes(option) || claimList.test(option) ? option.split('.') : path.split('.');
+export function isSet(options: unknown, path: string): boolean {
   let at = options;
-  for (const step of steps) {
+  for (const step of path.split('.')) {
     if (Array.isArray(at)) return true;
     if (typeof at !== 'object' || at === null || !Object.hasOwn(at, step)) return false;
     at = (at as Readonly<Record<string, unknown>>)[step];
