@@ -86,7 +86,7 @@ export async function openGeneration(
     new ResponseCache(config.cache, clock, notify && { id: hash('sha256', cacheKey), notify });
   const cache = resources.use(shared.caches.acquire(cacheKey, makeCache)).value;
   const load = resources.use(
-    shared.loads.acquire(JSON.stringify(config.load), () => new LoadLimits(config.load)),
+    shared.loads.acquire(JSON.stringify(config.load), () => new LoadLimits(config.load, shared.limited)),
   ).value;
   const makeShares = (): Step => endUserShares(rateLimit.endUsers, shared.limited);
   const shares = resources.use(shared.shares.acquire(JSON.stringify(rateLimit.endUsers), makeShares)).value;

@@ -1,5 +1,6 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { AddressList } from '@grapevine/shared/http/address-list.ts';
+import { Counts } from '../collections/counts.ts';
 import { addressOf, rateKeyOf } from './address-key.ts';
 
 const nothing = (): void => {};
@@ -11,7 +12,7 @@ const nothing = (): void => {};
 export class AddressLimit {
   readonly #trusted: AddressList;
   readonly #max: number;
-  readonly #open = new Map<string, number>();
+  readonly #open = new Counts();
 
   constructor({ ipAccess, maxConnectionsPerAddress }: GatewayConfig) {
     this.#trusted = new AddressList(ipAccess.trustedProxies);
@@ -23,13 +24,8 @@ export class AddressLimit {
     const address = addressOf(remoteAddress);
     if (this.#trusted.contains(address)) return nothing;
     const key = rateKeyOf(address);
-    const count = this.#open.get(key) ?? 0;
-    if (count >= this.#max) return undefined;
-    this.#open.set(key, count + 1);
-    return () => {
-      const left = (this.#open.get(key) ?? 1) - 1;
-      if (left === 0) this.#open.delete(key);
-      else this.#open.set(key, left);
-    };
+    if (this.#open.of(key) >= this.#max) return undefined;
+    this.#open.add(key, 1);
+    return () => this.#open.add(key, -1);
   }
 }

@@ -1,8 +1,10 @@
+import type { LimitedPrincipals } from '@grapevine/shared/shares/limited-principals.ts';
 import { type Cell, keyIn } from '../request/cell.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { Route } from '../routes/route.ts';
 import { LoopDelay } from './loop-delay.ts';
 import { RouteShares } from './route-shares.ts';
+import { StreamShares } from './stream-shares.ts';
 
 export interface LoadOptions {
   /** Open requests in this process. */
@@ -44,19 +46,22 @@ export class LoadLimits {
   /** Open requests without streams, by the name of their cell. */
   readonly #byCell = new Map<string, number>();
   readonly #shed: Record<ShedReason, number> = { 'in-flight': 0, streams: 0, cell: 0, route: 0, 'loop-delay': 0 };
+  readonly #streams: StreamShares;
   #inFlight = 0;
-  #streams = 0;
 
-  constructor(options: LoadOptions) {
+  constructor(options: LoadOptions, limited: LimitedPrincipals) {
+    this.#streams = new StreamShares(options.maxStreams, limited);
     this.#options = options;
   }
 
   /**
    * Returns why the request must be rejected. If it returns undefined, the request is admitted, and `leave` must be
-   * called when it has finished.
+   * called when it has finished. Throws `RATE_LIMITED` for a stream above its caller's share.
    */
   enter(context: RequestContext, asksForStream: boolean): ShedReason | undefined {
     const { route, cell } = context;
+    const refusal = asksForStream ? this.#streams.refusal(context, isPriority(context)) : undefined;
+    if (refusal !== undefined) throw refusal;
     const reason = this.#reason(context, asksForStream);
     if (reason !== undefined) {
       this.#shed[reason]++;
@@ -69,23 +74,30 @@ export class LoadLimits {
 
   /**
    * Counts an admitted request as a stream from now on. A stream above `maxStreams` keeps its place among the requests.
+   * Returns false for one above its caller's share, which must be ended: it did not look like a stream, or others began
+   * at the same time.
    */
-  countAsStream(context: RequestContext): void {
-    if (context.countsAsStream || this.#streams >= this.#options.maxStreams) return;
+  countAsStream(context: RequestContext): boolean {
+    if (context.countsAsStream) return true;
+    if (this.#streams.refusal(context, isPriority(context)) !== undefined) return false;
+    if (this.#streams.open >= this.#options.maxStreams) return true;
     context.countsAsStream = true;
     this.#countInFlight(context.cell, -1);
-    this.#streams++;
+    this.#streams.count(context, 1);
+    return true;
   }
 
-  leave({ route, cell, countsAsStream }: RequestContext): void {
-    if (countsAsStream) this.#streams--;
+  leave(context: RequestContext): void {
+    const { route, cell } = context;
+    if (context.countsAsStream) this.#streams.count(context, -1);
     else this.#countInFlight(cell, -1);
     if (route !== undefined) this.#count(route, cell, -1);
   }
 
   status(): LoadStatus {
     const loopDelayMs = Math.round(this.#delay.ms);
-    return { ...this.#options, inFlight: this.#inFlight, streams: this.#streams, loopDelayMs, shed: { ...this.#shed } };
+    const streams = this.#streams.open;
+    return { ...this.#options, inFlight: this.#inFlight, streams, loopDelayMs, shed: { ...this.#shed } };
   }
 
   stop(): void {
@@ -98,7 +110,7 @@ export class LoadLimits {
     if (this.#inFlight >= maxInFlight) {
       if (!isPriority(context) || this.#inFlight >= Math.ceil(maxInFlight * priorityShare)) return 'in-flight';
     }
-    if (asksForStream && this.#streams >= maxStreams && !isPriority(context)) return 'streams';
+    if (asksForStream && this.#streams.open >= maxStreams && !isPriority(context)) return 'streams';
     if (cell !== undefined && (this.#byCell.get(cell.name) ?? 0) >= cell.maxInFlight) return 'cell';
     const mostOnRoute = route?.config.maxInFlight;
     if (route !== undefined && mostOnRoute !== undefined && this.#openOn(route, cell) >= mostOnRoute) return 'route';

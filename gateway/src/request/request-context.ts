@@ -36,7 +36,7 @@ export class RequestContext {
   /** The API key that proved `identity`, if there was one. */
   apiKey: ApiKey | undefined = undefined;
   /** The limits that have admitted the request, and whether they count it as a stream. */
-  load: { countAsStream(context: RequestContext): void } | undefined = undefined;
+  load: { countAsStream(context: RequestContext): boolean } | undefined = undefined;
   countsAsStream = false;
   /** Largest body that this request may have. */
   maxBodyBytes = 0;
@@ -91,8 +91,7 @@ export class RequestContext {
   beginStream(endStream: WatchedStream['endStream']): void {
     this.endStream = endStream;
     if (this.finished) return;
-    this.load?.countAsStream(this);
-    if (this.isStopping) setImmediate(endStream);
+    if (this.load?.countAsStream(this) === false || this.isStopping) setImmediate(endStream);
     const { credential, identity, streams } = this;
     if (credential === undefined || identity === undefined || streams === undefined) return;
     this.onFinished.push(streams.watch({ credential, identity, endStream }));

@@ -252,7 +252,7 @@ export const gateway = z
           .max(1_000_000)
           .default(16_000)
           .describe(
-            'Maximum open WebSockets, event streams, streaming calls and long polls in each process; further ones get 503. Each takes up to two file descriptors. Keep it below maxConnections, to leave room for requests.',
+            'Maximum open WebSockets, event streams, streaming calls and long polls in each process; further ones get 503. One principal can take nine tenths. Each takes up to two file descriptors. Keep it below maxConnections, to leave room for requests.',
           ),
         maxLoopDelayMs: z
           .int()
