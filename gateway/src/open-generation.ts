@@ -10,6 +10,7 @@ import { openSignIn } from './identify/sign-in/open-sign-in.ts';
 import { SessionGate } from './identify/sign-in/session-gate.ts';
 import { StreamWatch } from './identify/stream-watch.ts';
 import { TokenVerifier } from './identify/tokens/token-verifier.ts';
+import { AddressRates } from './limit/address-rates.ts';
 import { ApiKeyRates } from './limit/api-key-rates.ts';
 import { LoadLimits } from './limit/load-limits.ts';
 import { KeyedRateLimiter, type RateStatus } from './limit/rate-limiter.ts';
@@ -60,12 +61,13 @@ export async function openGeneration(
     const make = (): KeyedRateLimiter => new KeyedRateLimiter(name, rate, rateLimit.maxKeys, openPoints);
     return resources.use(shared.limiters.acquire(JSON.stringify([name, rate, rateLimit.maxKeys]), make)).value;
   };
-  const byAddress = limiter('address', rateLimit.address);
+  const addressLimiter = limiter('address', rateLimit.address);
+  const byAddress = new AddressRates(addressLimiter);
   const byPrincipal = limiter('principal', rateLimit.principal);
   const byRoute = routeLimiters(routes, limiter);
   const signInParts = signIn && {
     ...signIn,
-    gate: new SessionGate(signIn.sessions, signIn.config.publicUrl, config.cors),
+    gate: new SessionGate(signIn.sessions, byAddress, signIn.config.publicUrl, config.cors),
     revocations: shared.revocations,
     cells: assignment,
     clock,
@@ -76,7 +78,7 @@ export async function openGeneration(
   const makeApiKeyRates = (): ApiKeyRates => new ApiKeyRates(maxKeys, openPoints);
   const byApiKey = resources.use(shared.apiKeyRates.acquire(String(maxKeys), makeApiKeyRates)).value;
   const rates = (): readonly RateStatus[] =>
-    [byAddress, byPrincipal, ...byApiKey.limiters, ...byRoute.values(), signInParts?.bySignIn].flatMap(
+    [addressLimiter, byPrincipal, ...byApiKey.limiters, ...byRoute.values(), signInParts?.bySignIn].flatMap(
       (limiter) => limiter?.status() ?? [],
     );
   const forwarder = new Forwarder(upstreams, signIdentity, config, clock);

@@ -3,11 +3,12 @@ import type { ResponseCache } from './cache/response-cache.ts';
 import { cacheResponses } from './cache/steps/cache.ts';
 import { compose, confinePart } from './compose/steps/compose.ts';
 import type { GatewayDependencies } from './dependencies.ts';
-import type { SessionGate } from './identify/sign-in/session-gate.ts';
+import type { EndpointParts } from './identify/sign-in/endpoints.ts';
 import { authenticate } from './identify/steps/authenticate.ts';
 import { authorize } from './identify/steps/authorize.ts';
 import { identityKeys } from './identify/steps/identity-keys.ts';
-import { type SignInParts, serveSignIn } from './identify/steps/sign-in.ts';
+import { serveSignIn } from './identify/steps/sign-in.ts';
+import type { AddressRates } from './limit/address-rates.ts';
 import type { ApiKeyRates } from './limit/api-key-rates.ts';
 import type { LoadLimits } from './limit/load-limits.ts';
 import type { KeyedRateLimiter } from './limit/rate-limiter.ts';
@@ -42,10 +43,10 @@ interface PipelineParts {
   readonly routes: RouteTable;
   readonly cells: readonly Cell[];
   readonly identify: Pick<Authentication, 'tokens' | 'apiKeys' | 'streams'> & {
-    readonly signIn: (SignInParts & { readonly gate: SessionGate }) | undefined;
+    readonly signIn: EndpointParts | undefined;
   };
   readonly limit: {
-    readonly byAddress: KeyedRateLimiter;
+    readonly byAddress: AddressRates;
     readonly byPrincipal: KeyedRateLimiter;
     readonly byApiKey: ApiKeyRates;
     readonly byRoute: ReadonlyMap<Route, KeyedRateLimiter>;
@@ -70,16 +71,10 @@ export function pipeline(
   const log = accessLog(logger, requestMetrics, clock);
   const match = matchRoute(routes);
   const identification = [
-    limitAddress(limit.byAddress),
-    authenticate(identify.tokens, identify.apiKeys, identify.streams, identify.signIn?.gate),
+    authenticate(identify.tokens, identify.apiKeys, identify.streams, limit.byAddress, identify.signIn?.gate),
     chooseCell(cells, upstreams.upstreams),
   ].filter((step) => step !== undefined);
-  const admission = [
-    bodyLimit(config.maxBodyBytes),
-    ...identification,
-    authorize(),
-    limit.shares,
-    shedLoad(limit.load, random),
+  const rates = [
     limitPrincipal({
       principal: limit.byPrincipal,
       apiKeys: limit.byApiKey,
@@ -87,7 +82,16 @@ export function pipeline(
       limited,
     }),
     limitRoute(limit.byRoute),
+    limitAddress(limit.byAddress),
   ].filter((step) => step !== undefined);
+  const admission = [
+    bodyLimit(config.maxBodyBytes),
+    ...identification,
+    authorize(),
+    limit.shares,
+    shedLoad(limit.load, random),
+    ...rates,
+  ];
   const forwarding = [cacheResponses(cache, forwarder, clock), forward(forwarder, clock)];
   // The parts of a composed route pass the same steps as a client's request, except those about its connection.
   const partApp = createEdgeApp([trace, log, match, confinePart(), ...admission, ...forwarding], onError);
@@ -104,7 +108,7 @@ export function pipeline(
     identityKeys(edgeKeys, upstreams.ownServices),
     cors(config.cors),
     serveSignIn(identify.signIn, logger),
-    listCells(cells, { identification, readiness, onError }),
+    listCells(cells, { admission: [...identification, ...rates], readiness, onError }),
     match,
     ...admission,
     compose(routes, config.deadlineMs, { app: partApp, countFailure: countFailedPart }),

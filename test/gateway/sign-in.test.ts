@@ -9,6 +9,7 @@ import { echoWebSocket } from '@grapevine/gateway/testing/echo-websockets.ts';
 import { Http2Client } from '@grapevine/gateway/testing/http2-client.ts';
 import { sendRaw } from '@grapevine/gateway/testing/raw-connection.ts';
 import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { slowPoints } from '@grapevine/gateway/testing/slow-points.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { CookieJar } from '../fixtures/cookie-jar.ts';
 import { lastingPort } from '../fixtures/lasting-port.ts';
@@ -37,21 +38,32 @@ function authOf(signIn) {
   };
 }
 
-async function startGateway(signIn = {}, settings = {}) {
+async function startGateway(signIn = {}, settings = {}, points = undefined) {
   const route = (engine, upstream) => ({ name: engine, path: `/${engine}`, upstream, engine, scopes: 'public' });
-  const started = await startRunningGateway({
-    auth: authOf(signIn),
-    cors: { origins: [app], credentials: true },
-    upstreams: { calls: [http2Url] },
-    extraRoutes: [
-      route('proxy', 'web'),
-      route('dispatch', 'web'),
-      route('http2', 'calls'),
-      { name: 'orders', path: '/orders', upstream: 'web', scopes: 'orders:read', claimHeaders: { 'x-email': 'email' } },
-      { name: 'overview', path: '/overview', scopes: 'authenticated', compose: { orders: { path: '/orders' } } },
-    ],
-    ...settings,
-  });
+  const started = await startRunningGateway(
+    {
+      auth: authOf(signIn),
+      cors: { origins: [app], credentials: true },
+      upstreams: { calls: [http2Url] },
+      extraRoutes: [
+        route('proxy', 'web'),
+        route('dispatch', 'web'),
+        route('http2', 'calls'),
+        {
+          name: 'orders',
+          path: '/orders',
+          upstream: 'web',
+          scopes: 'orders:read',
+          claimHeaders: { 'x-email': 'email' },
+        },
+        { name: 'overview', path: '/overview', scopes: 'authenticated', compose: { orders: { path: '/orders' } } },
+      ],
+      ...settings,
+    },
+    undefined,
+    undefined,
+    points,
+  );
   started.web.upgradeWith(echoWebSocket);
   return Object.assign(started, { [Symbol.asyncDispose]: started.stop });
 }
@@ -226,6 +238,42 @@ describe('signing in', () => {
       'RATE_LIMITED',
     );
     await assertProblem(userAt(limited, browser()), 'SIGNED_OUT');
+  });
+
+  test('that was admitted is completed, however many others are refused at its address', async () => {
+    await using limited = await startGateway({ rate: { perSecond: 2, burst: 2 } }, {}, slowPoints);
+    const [ada, bob] = [browser(limited), browser(limited)];
+    const callbacks = [await ada.authorize({ user: 'ada' }), await bob.authorize({ user: 'bob' })];
+    const page = await browser(limited).fetch('/auth/login', { headers: { accept: 'text/html' } });
+    assert.deepEqual([page.status, page.headers.get('retry-after')], [429, '1']);
+    assert.match(page.headers.get('content-type'), /html/);
+    const posted = await bob.fetch('/auth/callback', { method: 'POST', body: 'state=1' });
+    assert.equal(posted.status, 303);
+    assert.equal((await ada.fetch(callbacks[0])).status, 303);
+    assert.equal((await bob.fetch(callbacks[1])).status, 303);
+    assert.equal((await userAt(limited, bob)).status, 200);
+  });
+
+  test('counts repeated callbacks, because each calls the provider', async () => {
+    await using limited = await startGateway({ rate: { perSecond: 2, burst: 2 } }, {}, slowPoints);
+    const login = await fetch(`${limited.url}/auth/login`, { redirect: 'manual' });
+    const state = new URL(login.headers.get('location')).searchParams.get('state');
+    const headers = { cookie: login.headers.getSetCookie()[0].split(';')[0] };
+    for (const code of ['SIGN_IN_FAILED', 'SIGN_IN_FAILED', 'RATE_LIMITED']) {
+      await assertProblem(fetch(`${limited.url}/auth/callback?code=1&state=${state}`, { headers }), code);
+    }
+  });
+
+  test('a page that retries with an invalid cookie does not lock out the sessions at its address', async () => {
+    await using limited = await startGateway({}, { rateLimit: { address: { perSecond: 3, burst: 3 } } }, slowPoints);
+    const jar = await signedIn('ada', limited);
+    const headers = { ...asUser, cookie: `${sessionCookie}=invalid` };
+    const statuses = [];
+    for (let count = 0; count < 5; count++)
+      statuses.push((await fetch(`${limited.url}/auth/user`, { headers })).status);
+    assert.deepEqual(statuses, [401, 401, 401, 429, 429]);
+    await assertProblem(userAt(limited, browser(limited)), 'SIGNED_OUT');
+    assert.equal((await userAt(limited, jar)).status, 200);
   });
 
   test('needs a known issuer, a client secret and a key at the start', async () => {

@@ -92,7 +92,8 @@ test('limits show the rates, how many keys they count, and the load', async () =
   assert.deepEqual(limits, {
     countedIn: 'memory',
     rates: [
-      { per: 'address', perSecond: 1_000, burst: 2_000, tracked: 1, refused: 0 },
+      // The address has one count for requests, and one for checks of new tokens.
+      { per: 'address', perSecond: 1_000, burst: 2_000, tracked: 2, refused: 0 },
       { per: 'principal', perSecond: 500, burst: 1_000, tracked: 1, refused: 0 },
     ],
     maxBodyBytes: 2_097_152,

@@ -1,6 +1,7 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { LRUCache } from 'lru-cache';
 import type { Rate } from '../request/rate.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import { type OpenPointStore, openMemoryPoints, type PointStore, stockSeconds, upTo } from './point-store.ts';
 
 /** A rate as the admin listener shows it. */
@@ -13,12 +14,21 @@ export interface RateStatus extends Rate {
 }
 
 /** The result of charging a request. */
-export interface RateVerdict {
+interface RateVerdict {
   readonly allowed: boolean;
   /** Requests left in the current second, without the burst. */
   readonly remaining: number;
   /** Whole seconds until `remaining` is reset; when rejected, until a retry can succeed. */
   readonly resetSeconds: number;
+}
+
+/** How a limit reports its result. */
+interface Admission {
+  /** Names the caller in the error. */
+  readonly whose: string;
+  /** If so, it replaces the headers of an earlier, narrower limit only when it refuses. */
+  readonly isWider?: boolean;
+  readonly onRefused?: (context: RequestContext) => void;
 }
 
 /** Points of a key that were taken from the store in advance. */
@@ -105,14 +115,25 @@ export class KeyedRateLimiter {
     return verdict(true, remaining, msBeforeNext);
   }
 
-  /** Returns the error for a rejected request. */
-  refusal(whose: string, result: RateVerdict): GrapevineError {
-    const { perSecond, burst } = this.rate;
-    return new GrapevineError(
-      'RATE_LIMITED',
-      `Too many requests from ${whose}; the limit is ${perSecond} per second with bursts of ${burst}.`,
-      { retryAfterSeconds: result.resetSeconds },
-    );
+  /** Charges `key` with a request, and throws `RATE_LIMITED` if it is refused. Synchronous if `charge` is. */
+  admit(key: string, context: RequestContext, { whose, isWider, onRefused }: Admission): void | Promise<void> {
+    const settle = (verdict: RateVerdict): void => {
+      if (!(isWider && verdict.allowed && context.responseHeaders.includes('ratelimit')))
+        this.announce(verdict, context);
+      if (verdict.allowed) return;
+      onRefused?.(context);
+      const { perSecond, burst } = this.rate;
+      const message = `Too many requests from ${whose}; the limit is ${perSecond} per second with bursts of ${burst}.`;
+      throw new GrapevineError('RATE_LIMITED', message, { retryAfterSeconds: verdict.resetSeconds });
+    };
+    const verdict = this.charge(key);
+    return verdict instanceof Promise ? verdict.then(settle) : settle(verdict);
+  }
+
+  /** Sets the headers of draft-ietf-httpapi-ratelimit-headers, replacing those of an earlier limit. */
+  announce({ remaining, resetSeconds }: RateVerdict, context: RequestContext): void {
+    context.setResponseHeader('ratelimit-policy', this.policy);
+    context.setResponseHeader('ratelimit', `"${this.name}";r=${remaining};t=${resetSeconds}`);
   }
 
   #leaseOf(key: string): Lease {

@@ -48,7 +48,9 @@ const redis = z
 export const rateLimit = z
   .strictObject({
     principal: rate(500, 1_000).describe('Limit for each principal.'),
-    address: rate(1_000, 2_000).describe('Limit for each client address.'),
+    address: rate(1_000, 2_000).describe(
+      'Limit for each client address. Requests with and without valid credentials are counted separately.',
+    ),
     costPerRequest: z
       .int()
       .min(1)

@@ -86,9 +86,9 @@ export const signIn = z
         path: ['burst'],
         error: 'expected at least as many as perSecond',
       })
-      .default({ perSecond: 5, burst: 100 })
+      .default({ perSecond: 50, burst: 1_000 })
       .describe(
-        'Requests per address that involve the provider; a sign-in takes two. Higher: one client can cause more requests to the provider.',
+        'Sign-ins per address; signing out at the provider counts as one too. Higher: one client can cause more requests to the provider.',
       ),
   })
   .optional()

@@ -1,5 +1,8 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { rateKeyOf } from '../../limit/address-key.ts';
+import type { AddressRates } from '../../limit/address-rates.ts';
+import type { KeyedRateLimiter } from '../../limit/rate-limiter.ts';
 import type { Session } from '../../request/credential.ts';
 import type { EdgeRequest } from '../../request/request-context.ts';
 import type { CellAssignment } from '../cell-assignment.ts';
@@ -22,23 +25,20 @@ export interface EndpointParts extends SignIn {
   readonly revocations: ClusterRevocations;
   readonly cells: CellAssignment | undefined;
   readonly clock: Clock;
+  readonly byAddress: AddressRates;
+  /** `signIn.rate`, for the requests that lead to the provider. */
+  readonly bySignIn: KeyedRateLimiter;
 }
 
 type Handler = (parts: EndpointParts, request: EdgeRequest, query: URLSearchParams) => Promise<Reply>;
 
-export interface Endpoint {
-  /** By method. */
-  readonly handlers: Readonly<Record<string, Handler>>;
-  /** If so, it counts for `signIn.rate` instead of the limit for all requests. */
-  readonly callsProvider: boolean;
-}
-
-export const endpoints: ReadonlyMap<string, Endpoint> = new Map<string, Endpoint>([
-  ['/auth/login', { handlers: { GET: login }, callsProvider: true }],
-  ['/auth/callback', { handlers: { GET: callback, POST: repeatAsGet }, callsProvider: true }],
-  ['/auth/user', { handlers: { GET: user }, callsProvider: false }],
-  ['/auth/logout', { handlers: { POST: logout }, callsProvider: false }],
-  ['/auth/logout/provider', { handlers: { GET: logoutAtProvider }, callsProvider: true }],
+/** The handlers by path and method. */
+export const endpoints: ReadonlyMap<string, Readonly<Record<string, Handler>>> = new Map([
+  ['/auth/login', { GET: login }],
+  ['/auth/callback', { GET: callback, POST: repeatAsGet }],
+  ['/auth/user', { GET: user }],
+  ['/auth/logout', { POST: logout }],
+  ['/auth/logout/provider', { GET: logoutAtProvider }],
 ]);
 
 /** Maximum length of the URL in `returnTo`, which has to fit into a cookie. */
@@ -50,6 +50,7 @@ const prompts = ['login', 'select_account', 'consent', 'create', 'none'];
 const needsPage = /^(login|interaction|consent|account_selection)_required$/;
 
 async function login(parts: EndpointParts, request: EdgeRequest, query: URLSearchParams): Promise<Reply> {
+  await limitProviderUse(parts, request);
   const returnTo = returnAddress(parts, query.get('returnTo') ?? '/');
   const prompt = query.get('prompt') ?? undefined;
   if (prompt !== undefined && !prompts.includes(prompt)) {
@@ -63,6 +64,10 @@ async function login(parts: EndpointParts, request: EdgeRequest, query: URLSearc
   const { url, ...secrets } = await parts.provider.begin({ ...Object.fromEntries(passed), ...(prompt && { prompt }) });
   await parts.logins.add(request, { ...secrets, returnTo, ...(prompt === 'none' && { isSilent: true }) });
   return url;
+}
+
+async function limitProviderUse({ bySignIn }: EndpointParts, { context }: EdgeRequest): Promise<void> {
+  await bySignIn.admit(rateKeyOf(context.address), context, { whose: 'this address' });
 }
 
 /** Without this check, links to the gateway could lead users to any site (an open redirect). */
@@ -79,13 +84,16 @@ function returnAddress({ config, gate }: EndpointParts, text: string): string {
 }
 
 /** Browsers send no `SameSite=Lax` cookie with a form of another site, but they do with the GET that follows. */
-async function repeatAsGet({ config }: EndpointParts, request: EdgeRequest): Promise<Reply> {
+async function repeatAsGet({ config, byAddress }: EndpointParts, request: EdgeRequest): Promise<Reply> {
+  await byAddress.admit('sign-in', request.context);
   return new URL(`/auth/callback?${await postedCallback(request)}`, config.publicUrl);
 }
 
 async function callback(parts: EndpointParts, request: EdgeRequest, query: URLSearchParams): Promise<Reply> {
   const { config, issuer, cells, logger } = parts;
   const pending = await parts.logins.take(request, query.get('state') ?? '');
+  // The login has paid for one callback. Its user has already typed a password, and is not refused now.
+  if (pending?.isFirstReturn !== true) await limitProviderUse(parts, request);
   if (pending === undefined) {
     // The Back button leads a user who is signed in to the provider, and from there to here.
     if ((await sessionOf(parts, request)) === undefined) throw noPendingLogin();
@@ -133,6 +141,7 @@ async function user({ gate }: EndpointParts, request: EdgeRequest): Promise<Repl
 
 /** Removes the cookie even if the revocation fails: the user may be leaving a shared computer. */
 async function logout(parts: EndpointParts, request: EdgeRequest): Promise<Reply> {
+  await parts.byAddress.admit('sign-in', request.context);
   parts.gate.requireTrustedPage(request);
   request.context.responseHeaders.push(...parts.sessions.removal());
   await parts.hints.shorten(request);
@@ -145,6 +154,7 @@ async function logout(parts: EndpointParts, request: EdgeRequest): Promise<Reply
 }
 
 async function logoutAtProvider(parts: EndpointParts, request: EdgeRequest): Promise<Reply> {
+  await limitProviderUse(parts, request);
   const { provider, config, hints } = parts;
   const home = new URL(config.publicUrl);
   // With the hint, providers do not ask the user. Any site can link here, so it is sent only after the page has signed

@@ -16,6 +16,7 @@ const loginSchema = z.object({
   expiresMs: z.number(),
 });
 export type PendingLogin = Omit<z.output<typeof loginSchema>, 'expiresMs'>;
+type ReturnedLogin = PendingLogin & { readonly isFirstReturn: boolean };
 
 /** Time at the provider: enough to reset a password or to enrol a second factor. */
 const loginSeconds = 30 * 60;
@@ -24,6 +25,8 @@ const loginSeconds = 30 * 60;
  * 16 KiB.
  */
 const maxEarlierLength = 4_096;
+/** Limit for the sign-ins that are known to have returned, at about 100 bytes each: 55 a second in each process. */
+const maxReturned = 100_000;
 const namePattern = /^login-[\w-]+$/;
 
 /**
@@ -34,6 +37,8 @@ export class PendingLogins {
   readonly #cookies: Cookies;
   readonly #keys: IdentityKeys;
   readonly #clock: Clock;
+  /** When the sign-ins that have returned to this process expire, by their state, in the order of their return. */
+  readonly #returned = new Map<string, number>();
 
   constructor(cookies: Cookies, keys: IdentityKeys, clock: Clock) {
     this.#cookies = cookies;
@@ -55,14 +60,20 @@ export class PendingLogins {
 
   /**
    * Returns the sign-in that this browser began with `state`, and removes its cookie. Returns undefined if there is
-   * none.
+   * none. A client can keep the cookie and return again; `isFirstReturn` is false if it may have done so.
    */
-  async take({ headers, context }: EdgeRequest, state: string): Promise<PendingLogin | undefined> {
+  async take({ headers, context }: EdgeRequest, state: string): Promise<ReturnedLogin | undefined> {
     const sealed = this.#cookies.read(headers.cookie).get(nameOf(state));
     const login = sealed === undefined ? undefined : (await unseal(sealed, loginSchema, this.#keys))?.content;
     if (login?.state !== state || login.expiresMs <= this.#clock.wallMs()) return undefined;
     context.responseHeaders.push(...this.#cookies.remove(nameOf(state)));
-    return login;
+    for (const [earlier, expiresMs] of this.#returned) {
+      if (expiresMs > this.#clock.wallMs()) break;
+      this.#returned.delete(earlier);
+    }
+    const isFirstReturn = !this.#returned.has(state) && this.#returned.size < maxReturned;
+    if (isFirstReturn) this.#returned.set(state, login.expiresMs);
+    return { ...login, isFirstReturn };
   }
 }
 

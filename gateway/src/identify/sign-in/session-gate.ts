@@ -1,6 +1,7 @@
 import type { CorsConfig } from '@grapevine/shared/config/cors-schema.ts';
 import { sessionHeader } from '@grapevine/shared/contracts/headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { AddressRates } from '../../limit/address-rates.ts';
 import { originMatcher } from '../../listen/steps/cors.ts';
 import type { Session } from '../../request/credential.ts';
 import type { EdgeRequest } from '../../request/request-context.ts';
@@ -16,11 +17,13 @@ const anyUser = 'any';
  */
 export class SessionGate {
   readonly #sessions: Sessions;
+  readonly #rates: AddressRates;
   /** Whether pages of an origin may act as the user: the gateway's own, and those that CORS allows to send cookies. */
   readonly trusts: (origin: string) => boolean;
 
-  constructor(sessions: Sessions, publicUrl: string, cors: CorsConfig | undefined) {
+  constructor(sessions: Sessions, rates: AddressRates, publicUrl: string, cors: CorsConfig | undefined) {
     this.#sessions = sessions;
+    this.#rates = rates;
     this.trusts = originMatcher([new URL(publicUrl).origin, ...(cors?.credentials === true ? cors.origins : [])]);
   }
 
@@ -29,11 +32,14 @@ export class SessionGate {
     return headers[sessionHeader] !== undefined || this.#sessions.cookieIn(headers.cookie) !== undefined;
   }
 
-  /** Returns the valid session of a request. Throws what `requireTrustedPage` throws, and `SIGNED_OUT`. */
+  /** Returns the valid session of a request. Throws what `requireTrustedPage` throws, `SIGNED_OUT` and `RATE_LIMITED`. */
   async admit(request: EdgeRequest): Promise<Session> {
     const tag = this.requireTrustedPage(request);
     const sessions = this.#sessions;
-    const session = sessions.check(await sessions.open(sessions.cookieIn(request.headers.cookie)));
+    const opened = await sessions.open(sessions.cookieIn(request.headers.cookie), (cookie, decrypt) =>
+      this.#rates.check(request.context, cookie, decrypt),
+    );
+    const session = sessions.check(opened);
     if (tag !== anyUser && tag !== session.tag) {
       throw signedOut(
         `The header Grapevine-Session must be "${anyUser}" or the tag of the user; another user may have signed in.`,

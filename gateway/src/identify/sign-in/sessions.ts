@@ -100,12 +100,20 @@ export class Sessions {
     return this.#options.cookies.read(header).get(cookieName);
   }
 
-  /** Returns the session in a cookie, which may have ended. Throws `SIGNED_OUT` if there is none. */
-  async open(cookie: string | undefined): Promise<Session> {
+  /**
+   * Returns the session in a cookie, which may have ended. Throws `SIGNED_OUT` if there is none. `limit` runs the
+   * decryption of a cookie that is not cached.
+   */
+  async open(
+    cookie: string | undefined,
+    limit = (_cookie: string, decrypt: () => Promise<Session>) => decrypt(),
+  ): Promise<Session> {
     if (cookie === undefined) throw signedOut('There is no session, or it has expired.');
     const cacheKey = hash('sha256', cookie, 'base64');
-    const known = this.#opened?.get(cacheKey);
-    if (known !== undefined) return known;
+    return this.#opened?.get(cacheKey) ?? limit(cookie, () => this.#decrypt(cookie, cacheKey));
+  }
+
+  async #decrypt(cookie: string, cacheKey: string): Promise<Session> {
     const unsealed = await unseal(cookie, contentSchema, this.#options.keys);
     if (unsealed?.content.issuer !== this.#options.config.issuer) throw unreadable();
     const { content, key } = unsealed;

@@ -2,6 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { apiKeyPrefix } from '@grapevine/shared/identity/api-key.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
+import type { AddressRates } from '../../limit/address-rates.ts';
 import type { Step } from '../../request/request-context.ts';
 import type { ApiKeyVerifier } from '../api-keys.ts';
 import { offeredBearer } from '../bearer-subprotocol.ts';
@@ -23,12 +24,13 @@ const apiKeyHeader = 'x-api-key';
  * Authenticates the caller by a bearer token or an API key in the headers, or by the token that a WebSocket offers as a
  * subprotocol. Tokens in the URL are ignored, because they would appear in logs. Public routes need no credentials and
  * ignore them. A cached token passes synchronously. `streams` checks the caller of a stream until it ends. Without
- * these credentials, a session cookie counts if `gate` admits it.
+ * these credentials, a session cookie counts if `gate` admits it. `rates` limits signature checks and rejections.
  */
 export function authenticate(
   tokens: TokenVerifier,
   apiKeys: ApiKeyVerifier,
   streams: StreamWatch,
+  rates: AddressRates,
   gate?: SessionGate,
 ): Step {
   return (request, _response, next) => {
@@ -37,6 +39,10 @@ export function authenticate(
     const reject = (error: unknown): never => {
       context.setResponseHeader('www-authenticate', challenge(headers));
       throw error;
+    };
+    const countAndReject = async (error: unknown): Promise<never> => {
+      await rates.admit('anonymous', context);
+      return reject(error);
     };
     const accept = (identity: Identity): void => {
       context.identity = identity;
@@ -51,21 +57,23 @@ export function authenticate(
       return gate.admit(request).then((session) => {
         context.credential = { session };
         accept(session.identity);
-      }, reject);
+      }, countAndReject);
     }
     const credential = subprotocol === undefined ? credentialIn(headers) : bearer(subprotocol);
-    if (credential instanceof GrapevineError) return reject(credential);
+    if (credential instanceof GrapevineError) return countAndReject(credential);
     context.credential = credential;
     if ('apiKey' in credential) {
       try {
         context.apiKey = apiKeys.verify(credential.apiKey);
       } catch (error) {
-        return reject(error);
+        return countAndReject(error);
       }
       return accept(context.apiKey.identity);
     }
-    const known = tokens.lookUp(credential.token);
-    return known === undefined ? tokens.verify(credential.token).then(accept, reject) : accept(known);
+    const { token } = credential;
+    const known = tokens.lookUp(token);
+    if (known !== undefined) return accept(known);
+    return rates.check(context, token, () => tokens.verify(token).catch(reject)).then(accept);
   };
 }
 

@@ -1,36 +1,25 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Logger } from 'pino';
-import { rateKeyOf } from '../../limit/address-key.ts';
-import type { KeyedRateLimiter } from '../../limit/rate-limiter.ts';
 import type { EdgeRequest, EdgeResponse, Step } from '../../request/request-context.ts';
 import { pathOf } from '../../routes/request-target.ts';
 import { type EndpointParts, endpoints, type Reply } from '../sign-in/endpoints.ts';
 import { errorPage, errorPageHeaders } from '../sign-in/error-page.ts';
 
-export interface SignInParts extends EndpointParts {
-  readonly byAddress: KeyedRateLimiter;
-  /** The rate limit of the endpoints that call the provider. */
-  readonly bySignIn: KeyedRateLimiter;
-}
-
 /**
  * Serves the endpoints of the cookie sign-in, which override all routes. People see most of their errors, so browsers
  * get these as pages. Returns undefined if sign-in is off.
  */
-export function serveSignIn(parts: SignInParts | undefined, logger: Logger): Step | undefined {
+export function serveSignIn(parts: EndpointParts | undefined, logger: Logger): Step | undefined {
   if (parts === undefined) return undefined;
   return (request, response, next) => {
     const { context, url, method } = request;
     const path = pathOf(url);
-    const endpoint = endpoints.get(path);
-    if (endpoint === undefined) return next();
+    const handlers = endpoints.get(path);
+    if (handlers === undefined) return next();
     const handle = async (): Promise<void> => {
-      const limiter = endpoint.callsProvider ? parts.bySignIn : parts.byAddress;
-      const verdict = await limiter.charge(rateKeyOf(context.address));
-      if (!verdict.allowed) throw limiter.refusal('this address', verdict);
-      const handler = endpoint.handlers[method];
+      const handler = handlers[method];
       if (handler === undefined) {
-        const allowed = Object.keys(endpoint.handlers);
+        const allowed = Object.keys(handlers);
         context.setResponseHeader('allow', allowed.join(', '));
         throw new GrapevineError('METHOD_NOT_ALLOWED', `Found ${method}; expected ${allowed.join(' or ')}.`);
       }
@@ -44,6 +33,7 @@ export function serveSignIn(parts: SignInParts | undefined, logger: Logger): Ste
       }
       if (!wantsPage) throw error;
       context.errorCode = error.code;
+      if (error.retryAfterSeconds) context.setResponseHeader('retry-after', String(error.retryAfterSeconds));
       send(error.status, errorPageHeaders, errorPage(error, context.requestId), request, response);
     });
   };

@@ -3,14 +3,9 @@ import { keyIn } from '../../request/cell.ts';
 import type { RequestContext, Step } from '../../request/request-context.ts';
 import type { Route } from '../../routes/route.ts';
 import { rateKeyOf } from '../address-key.ts';
+import type { AddressRates } from '../address-rates.ts';
 import type { ApiKeyRates } from '../api-key-rates.ts';
-import type { KeyedRateLimiter, RateVerdict } from '../rate-limiter.ts';
-
-/** Runs before authentication, so that guessing tokens is limited too and needs no signature checks. */
-export function limitAddress(limiter: KeyedRateLimiter): Step {
-  return ({ context }, _response, next) =>
-    chargeThen(limiter, rateKeyOf(context.address), 'this address', context, next);
-}
+import type { KeyedRateLimiter } from '../rate-limiter.ts';
 
 export interface PrincipalRates {
   readonly principal: KeyedRateLimiter;
@@ -34,7 +29,7 @@ export function limitPrincipal({ principal, apiKeys, costPerRequest, limited }: 
     const more = Math.ceil(cost / costPerRequest) - 1;
     if (more <= 0) return;
     const limiter = limiterOf(context);
-    setRateHeaders(context, limiter, await limiter.chargeMore(keyOf(context), more));
+    limiter.announce(await limiter.chargeMore(keyOf(context), more), context);
   };
   const onRefused = ({ identity, apiKey, cell }: RequestContext): void => {
     const limit = apiKey?.rate === undefined ? 'gateway.rateLimit.principal' : 'rate of the API key';
@@ -44,13 +39,13 @@ export function limitPrincipal({ principal, apiKeys, costPerRequest, limited }: 
     if (context.identity === undefined) return next();
     context.chargeCost = chargeCost;
     const whose = context.apiKey?.rate === undefined ? 'this principal' : 'this API key';
-    return chargeThen(limiterOf(context), keyOf(context), whose, context, next, onRefused);
+    return after(limiterOf(context).admit(keyOf(context), context, { whose, onRefused }), context, next);
   };
 }
 
 /**
- * Runs after both. Routes with their own rate limit each principal, or each address on public routes. Returns undefined
- * if there are none.
+ * Routes with their own rate limit each principal, or each address on public routes. Returns undefined if there are
+ * none.
  */
 export function limitRoute(limiters: ReadonlyMap<Route, KeyedRateLimiter>): Step | undefined {
   if (limiters.size === 0) return undefined;
@@ -59,33 +54,18 @@ export function limitRoute(limiters: ReadonlyMap<Route, KeyedRateLimiter>): Step
     const limiter = route === undefined ? undefined : limiters.get(route);
     if (limiter === undefined) return next();
     const key = identity === undefined ? rateKeyOf(address) : keyIn(cell, identity.subject);
-    return chargeThen(limiter, key, 'this caller on this route', context, next);
+    return after(limiter.admit(key, context, { whose: 'this caller on this route' }), context, next);
   };
 }
 
-/** Synchronous if the limiter is. */
-function chargeThen(
-  limiter: KeyedRateLimiter,
-  key: string,
-  whose: string,
-  context: RequestContext,
-  next: () => void,
-  onRefused?: (context: RequestContext) => void,
-): void | Promise<void> {
-  const settle = (verdict: RateVerdict): void => {
-    setRateHeaders(context, limiter, verdict);
-    if (!verdict.allowed) {
-      onRefused?.(context);
-      throw limiter.refusal(whose, verdict);
-    }
-    if (!context.finished) next();
-  };
-  const verdict = limiter.charge(key);
-  return verdict instanceof Promise ? verdict.then(settle) : settle(verdict);
+/** Runs last, so that requests which another limit refuses cost the other callers at the address nothing. */
+export function limitAddress(rates: AddressRates): Step {
+  return ({ context }, _response, next) =>
+    after(rates.admit(context.identity === undefined ? 'anonymous' : 'verified', context), context, next);
 }
 
-/** draft-ietf-httpapi-ratelimit-headers. Later limits are narrower and replace earlier ones. */
-function setRateHeaders(context: RequestContext, limiter: KeyedRateLimiter, verdict: RateVerdict): void {
-  context.setResponseHeader('ratelimit-policy', limiter.policy);
-  context.setResponseHeader('ratelimit', `"${limiter.name}";r=${verdict.remaining};t=${verdict.resetSeconds}`);
+/** Synchronous if the admission is. */
+function after(admission: void | Promise<void>, context: RequestContext, next: () => void): void | Promise<void> {
+  if (admission instanceof Promise) return admission.then(() => after(undefined, context, next));
+  if (!context.finished) next();
 }

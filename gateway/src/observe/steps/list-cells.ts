@@ -6,8 +6,8 @@ import type { Step } from '../../request/request-context.ts';
 import type { Readiness } from '../readiness.ts';
 
 interface CellListParts {
-  /** The steps that find the caller and its cell. */
-  readonly identification: readonly Step[];
+  /** The steps that find the caller and its cell, and limit its rate. */
+  readonly admission: readonly Step[];
   readonly readiness: () => Readiness;
   readonly onError: ErrorHandler;
 }
@@ -30,7 +30,7 @@ export function listCells(cells: readonly Cell[], parts: CellListParts): Step | 
     const headers = ['content-type', 'application/json', 'cache-control', 'no-store'];
     response.writeHead(200, [...context.responseHeaders, ...headers]).end(JSON.stringify(list));
   };
-  const app = createEdgeApp([...parts.identification, respond], parts.onError);
+  const app = createEdgeApp([...parts.admission, respond], parts.onError);
   return (request, response, next) =>
     request.url === cellsPath && request.method === 'GET' && request.context.upgrade === undefined
       ? app(request, response)

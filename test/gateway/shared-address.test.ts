@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { slowPoints } from '@grapevine/gateway/testing/slow-points.ts';
+
+const address = { perSecond: 10, burst: 10 };
+
+/** Starts a gateway whose rates do not refill. `send` returns how often each status came for a list of credentials. */
+async function start(t: TestContext, settings = {}) {
+  const rateLimit = { address, principal: { perSecond: 3, burst: 3 } };
+  const gateway = await startRunningGateway({ rateLimit, ...settings }, undefined, undefined, slowPoints);
+  t.after(() => gateway.stop());
+  const send = async (credentials: readonly string[], path = '/web/x') => {
+    const counts = {};
+    for (const credential of credentials) {
+      const response = await gateway.fetch(path, { headers: { authorization: `Bearer ${credential}` } });
+      await response.arrayBuffer();
+      counts[response.status] = (counts[response.status] ?? 0) + 1;
+    }
+    return counts;
+  };
+  const tokensOf = (...subjects: string[]) => Promise.all(subjects.map((subject) => gateway.token({ subject })));
+  return { gateway, send, tokensOf };
+}
+
+const times = (count: number, credential: string): string[] => Array(count).fill(credential);
+
+for (const [storm, credentialOf, statuses, path] of [
+  ['an expired token', (gateway) => gateway.token({ expiresIn: -600 }), { 401: 10, 429: 15 }],
+  ['an unknown API key', () => 'gvk_unknown', { 401: 10, 429: 15 }],
+  ['a token without the scope', (gateway) => gateway.token({ scope: 'orders:read' }), { 403: 25 }],
+  ['a principal over its rate', (gateway) => gateway.token(), { 200: 3, 429: 22 }],
+  ['a public page', () => 'ignored', { 200: 10, 429: 15 }, '/console/'],
+]) {
+  test(`retries with ${storm} leave the rate of the address to known and new callers`, async (t) => {
+    const { gateway, send, tokensOf } = await start(t);
+    const [known, fresh] = await tokensOf('known', 'fresh');
+    await send([known]);
+    assert.deepEqual(await send(times(25, await credentialOf(gateway)), path), statuses);
+    assert.deepEqual(await send([known, known, fresh, fresh]), { 200: 4 });
+    const expired = await gateway.token({ subject: 'known', expiresIn: -600 });
+    assert.deepEqual(await send([expired]), { 401: 1 }, 'another page learns that it must renew its token');
+  });
+}
+
+test('invented tokens use up the signature checks of their address, but not the rate of known callers', async (t) => {
+  const { gateway, send, tokensOf } = await start(t);
+  const [known, fresh] = await tokensOf('known', 'fresh');
+  await send([known]);
+  const forge = (_, n) => gateway.token({ subject: `user ${n}`, algorithm: 'HS256', key: new Uint8Array(32) });
+  assert.deepEqual(await send(await Promise.all(Array.from({ length: 20 }, forge))), { 401: 9, 429: 11 });
+  assert.deepEqual(await send([fresh]), { 429: 1 }, 'its signature is not checked');
+  assert.deepEqual(await send([known]), { 200: 1 });
+});
+
+test('the checks of a rejected token are limited too, and it counts as new once it has passed', async (t) => {
+  const { gateway, send } = await start(t, { auth: { cacheEntries: 0 } });
+  const [early, hopeless] = await Promise.all(['a', 'b'].map((subject) => gateway.token({ subject, notBefore: 600 })));
+  await send([early, hopeless]);
+  gateway.clock.advance(600_000);
+  assert.deepEqual(await send([early]), { 200: 1 });
+  await send(times(15, await gateway.token({ expiresIn: -600 })));
+  assert.deepEqual(await send([hopeless]), { 429: 1 }, 'its signature is not checked');
+  assert.deepEqual(await send([early]), { 200: 1 });
+});
+
+test('many accounts at one address get no more than its rate', async (t) => {
+  const { gateway, send, tokensOf } = await start(t);
+  const tokens = await tokensOf('a', 'b', 'c', 'd', 'e', 'f');
+  assert.deepEqual(await send([...tokens, ...tokens]), { 200: 10, 429: 2 });
+  const refused = await gateway.fetch('/web/x');
+  assert.equal(refused.headers.get('ratelimit'), '"address";r=0;t=1');
+  assert.match(await refused.text(), /from this address/);
+});
