@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import { allRoutes } from '@grapevine/shared/config/all-routes.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { ResponseCache } from './cache/response-cache.ts';
+import type { RefCountedMap } from './collections/ref-counted.ts';
 import type { GatewayDependencies } from './dependencies.ts';
 import { ApiKeyVerifier } from './identify/api-keys.ts';
 import { CellAssignment } from './identify/cell-assignment.ts';
@@ -20,7 +21,6 @@ import { pipeline } from './pipeline.ts';
 import { Generation } from './reload/generation.ts';
 import { cellsOf } from './request/cell.ts';
 import type { Rate } from './request/rate.ts';
-import type { Step } from './request/request-context.ts';
 import type { Route } from './routes/route.ts';
 import { RouteTable } from './routes/route-table.ts';
 import type { Authentication, SharedParts } from './shared-parts.ts';
@@ -36,6 +36,9 @@ export async function openGeneration(
   const { development, clock, openPoints, notifyWorkers: notify } = dependencies;
   const { auth, rateLimit } = config;
   using resources = new DisposableStack();
+  /** Returns the part that an earlier generation has made with the same `options`, with its state, or else a new one. */
+  const kept = <Part>(parts: RefCountedMap<Part>, options: unknown, make: () => Part): Part =>
+    resources.use(parts.acquire(JSON.stringify(options), make)).value;
   const cells = cellsOf(config);
   const assignment = CellAssignment.of(config);
   const openAuthentication = async (): Promise<Authentication> => {
@@ -50,21 +53,22 @@ export async function openGeneration(
     for (const source of [credentials, signIn?.keyFile]) source?.onChange(() => streams.checkAll());
     return { credentials, tokens, apiKeys, streams, signIn };
   };
-  const { credentials, tokens, apiKeys, streams, signIn } = await resources.use(
-    shared.authentications.acquire(JSON.stringify([auth, assignment?.id]), openAuthentication),
-  ).value;
+  const identify = await kept(shared.authentications, [auth, assignment?.id], openAuthentication);
+  const { credentials, signIn } = identify;
 
   const routes = new RouteTable(config, { development });
   const opened = await openUpstreams(config, { ...dependencies, ...shared }, resources);
   const { upstreams, upstreamsId, signIdentity, clusters } = opened;
-  const limiter = (name: string, rate: Rate): KeyedRateLimiter => {
-    const make = (): KeyedRateLimiter => new KeyedRateLimiter(name, rate, rateLimit.maxKeys, openPoints);
-    return resources.use(shared.limiters.acquire(JSON.stringify([name, rate, rateLimit.maxKeys]), make)).value;
-  };
+  const { maxKeys, endUsers } = rateLimit;
+  const limiter = (name: string, rate: Rate): KeyedRateLimiter =>
+    kept(shared.limiters, [name, rate, maxKeys], () => new KeyedRateLimiter(name, rate, maxKeys, openPoints));
   const addressLimiter = limiter('address', rateLimit.address);
   const byAddress = new AddressRates(addressLimiter);
   const byPrincipal = limiter('principal', rateLimit.principal);
-  const byRoute = routeLimiters(routes, limiter);
+  const byRoute = new Map<Route, KeyedRateLimiter>();
+  for (const route of routes.routes) {
+    if (route.config.rate !== undefined) byRoute.set(route, limiter(`route:${route.config.name}`, route.config.rate));
+  }
   const signInParts = signIn && {
     ...signIn,
     gate: new SessionGate(signIn.sessions, byAddress, signIn.config.publicUrl, config.cors),
@@ -74,9 +78,7 @@ export async function openGeneration(
     byAddress,
     bySignIn: limiter('sign-in', signIn.config.rate),
   };
-  const { maxKeys } = rateLimit;
-  const makeApiKeyRates = (): ApiKeyRates => new ApiKeyRates(maxKeys, openPoints);
-  const byApiKey = resources.use(shared.apiKeyRates.acquire(String(maxKeys), makeApiKeyRates)).value;
+  const byApiKey = kept(shared.apiKeyRates, maxKeys, () => new ApiKeyRates(maxKeys, openPoints));
   const rates = (): readonly RateStatus[] =>
     [addressLimiter, byPrincipal, ...byApiKey.limiters, ...byRoute.values(), signInParts?.bySignIn].flatMap(
       (limiter) => limiter?.status() ?? [],
@@ -86,37 +88,21 @@ export async function openGeneration(
   const cacheKey = JSON.stringify([config.cache, allRoutes(config), upstreamsId]);
   const makeCache = (): ResponseCache =>
     new ResponseCache(config.cache, clock, notify && { id: hash('sha256', cacheKey), notify });
-  const cache = resources.use(shared.caches.acquire(cacheKey, makeCache)).value;
-  const load = resources.use(
-    shared.loads.acquire(JSON.stringify(config.load), () => new LoadLimits(config.load, shared.limited)),
-  ).value;
-  const makeShares = (): Step => endUserShares(rateLimit.endUsers, shared.limited);
-  const shares = resources.use(shared.shares.acquire(JSON.stringify(rateLimit.endUsers), makeShares)).value;
+  const cache = kept(shared.caches, cacheKey, makeCache);
+  const load = kept(shared.loads, config.load, () => new LoadLimits(config.load, shared.limited));
+  const shares = kept(shared.shares, endUsers, () => endUserShares(endUsers, shared.limited));
 
   const readiness = (): Readiness => readinessOf(upstreams.status(), shared.revocations.loading);
   const app = pipeline(config, dependencies, shared, {
     routes,
     cells,
-    identify: { tokens, apiKeys, streams, signIn: signInParts },
+    identify: { ...identify, signIn: signInParts },
     limit: { byAddress, byPrincipal, byApiKey, byRoute, shares, load },
     cache,
     upstreams: opened,
     forwarder,
     readiness,
   });
-  const parts = { config, routes, upstreams, clusters, rates, load, cache, credentials };
+  const parts = { upstreams, clusters, rates, readiness, load, cache, credentials };
   return new Generation(parts, app, resources.move());
-}
-
-/** Returns the limiters of routes that have their own rate. */
-function routeLimiters(
-  { routes }: RouteTable,
-  limiter: (name: string, rate: Rate) => KeyedRateLimiter,
-): ReadonlyMap<Route, KeyedRateLimiter> {
-  return new Map(
-    routes.flatMap((route) => {
-      const { name, rate } = route.config;
-      return rate === undefined ? [] : [[route, limiter(`route:${name}`, rate)] as const];
-    }),
-  );
 }

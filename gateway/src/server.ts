@@ -2,6 +2,8 @@ import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { watchCertificateExpiry } from '@grapevine/shared/http/certificate-expiry.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import type { GatewayStatus } from './admin/admin.ts';
+import type { ResponseCache } from './cache/response-cache.ts';
 import type { GatewayDependencies } from './dependencies.ts';
 import { limitConnections } from './limit/connection-limit.ts';
 import type { EdgeApp } from './listen/edge-app.ts';
@@ -18,18 +20,18 @@ import {
   exposeLoad,
   exposeUpstreams,
 } from './observe/gateway-metrics.ts';
+import type { Readiness } from './observe/readiness.ts';
 import { exposeRevocations } from './observe/revocation-metrics.ts';
 import { openGeneration } from './open-generation.ts';
-import type { GenerationParts, PreparedChange } from './reload/generation.ts';
-import type { ClusterName } from './request/cell.ts';
+import type { PreparedChange } from './reload/generation.ts';
 import { createSharedParts } from './shared-parts.ts';
 
 export interface Gateway extends Stoppable {
   readonly port: number;
-  readonly current: GenerationParts;
-  readonly draining: boolean;
-  /** The clusters whose credentials it rejects, because it has not loaded their revocations. */
-  readonly loadingRevocations: readonly ClusterName[];
+  status(): GatewayStatus;
+  readiness(): Readiness;
+  /** The cache of the current configuration. */
+  cache(): ResponseCache;
   /** Checks certificates and credential files now. */
   reloadFiles(): Promise<void>;
   /**
@@ -52,11 +54,15 @@ const idleGraceMs = 1_000;
  */
 export async function startGateway(dependencies: GatewayDependencies): Promise<Gateway> {
   const { config, logger, metrics } = dependencies;
-  const certificates = await GatewayCertificates.open(config, logger);
+  await using opened = new AsyncDisposableStack();
+  const certificates = opened.adopt(await GatewayCertificates.open(config, logger), (one) => one.stop());
   watchCertificateExpiry(metrics, certificates.shown, { clock: dependencies.clock, logger });
   const shared = createSharedParts(dependencies, certificates);
   const { pipelining, drain, fleet, revocations } = shared;
+  opened.defer(() => fleet.close());
   let current = await openGeneration(config, dependencies, shared);
+  opened.defer(() => current.retire());
+  opened.defer(() => revocations.stop());
   exposeUpstreams(metrics, () => current.parts.upstreams.status());
   exposeLimits(metrics, () => current.parts.rates());
   exposeCredentials(metrics, () => current.parts.credentials.staleSources());
@@ -65,71 +71,64 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
 
   const app: EdgeApp = (request, response) => current.handle(request, response);
   const http2 = config.http2 ? new Http2Connections(app, problemSender(logger), config) : undefined;
+  opened.defer(() => http2?.close());
   const server = createEdgeServer(app, config, certificates.edge, http2);
   const graceMs = Math.min(idleGraceMs, config.drainMs / 2);
   handleUpgrades(server, pipelining, app);
   handleProtocolErrors(server, pipelining, logger);
   exposeLoad(metrics, () => current.parts.load.status(), limitConnections(server, config));
-  try {
-    await revocations.follow(current.parts.clusters);
-    const http = await listen(server, {
-      name: 'gateway',
-      host: config.host,
-      port: config.port,
-      portFlag: gatewayPortFlag,
-      drainMs: config.drainMs,
-      idleGraceMs: graceMs,
-      reusePort: dependencies.notifyWorkers !== undefined,
-    });
-    return {
-      name: 'gateway',
-      port: http.port,
-      get current() {
-        return current.parts;
-      },
-      get draining() {
-        return drain.draining;
-      },
-      get loadingRevocations() {
-        return revocations.loading;
-      },
-      reloadFiles: async () => {
-        await Promise.all([certificates.reload(), current.parts.credentials.reload(), shared.cellKeys.reload()]);
-      },
-      prepare: async (next) => {
-        const generation = await openGeneration(next, dependencies, shared);
-        return {
-          commit: () => {
-            const before = current;
-            current = generation;
-            void revocations.follow(current.parts.clusters);
-            setRequestTimeouts(server, next);
-            before.retire();
-          },
-          abort: () => generation.retire(),
-        };
-      },
-      stop: async () => {
-        drain.begin();
-        http2?.drain(graceMs);
-        const deadline = setTimeout(() => {
-          drain.closeConnections();
-          http2?.close();
-        }, config.drainMs);
-        await http.stop();
-        clearTimeout(deadline);
+  await revocations.follow(current.parts.clusters);
+  const http = await listen(server, {
+    name: 'gateway',
+    host: config.host,
+    port: config.port,
+    portFlag: gatewayPortFlag,
+    drainMs: config.drainMs,
+    idleGraceMs: graceMs,
+    reusePort: dependencies.notifyWorkers !== undefined,
+  });
+  const running = opened.move();
+  return {
+    name: 'gateway',
+    port: http.port,
+    status: () => {
+      const { upstreams, rates, load, cache } = current.parts;
+      return {
+        upstreams: upstreams.status(),
+        rates: rates(),
+        load: load.status(),
+        cache: cache.status(),
+        loadingRevocations: revocations.loading,
+      };
+    },
+    readiness: () => (drain.draining ? { status: 'draining' } : current.parts.readiness()),
+    cache: () => current.parts.cache,
+    reloadFiles: async () => {
+      await Promise.all([certificates.reload(), current.parts.credentials.reload(), shared.cellKeys.reload()]);
+    },
+    prepare: async (next) => {
+      const generation = await openGeneration(next, dependencies, shared);
+      return {
+        commit: () => {
+          const before = current;
+          current = generation;
+          void revocations.follow(current.parts.clusters);
+          setRequestTimeouts(server, next);
+          before.retire();
+        },
+        abort: () => generation.retire(),
+      };
+    },
+    stop: async () => {
+      drain.begin();
+      http2?.drain(graceMs);
+      const deadline = setTimeout(() => {
+        drain.closeConnections();
         http2?.close();
-        revocations.stop();
-        current.retire();
-        fleet.close();
-        await certificates.stop();
-      },
-    };
-  } catch (error) {
-    http2?.close();
-    revocations.stop();
-    current.retire();
-    await certificates.stop();
-    throw error;
-  }
+      }, config.drainMs);
+      await http.stop();
+      clearTimeout(deadline);
+      await running.disposeAsync();
+    },
+  };
 }

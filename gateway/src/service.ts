@@ -84,17 +84,10 @@ async function startWorker(primary: Primary, config: Config, logger: Logger): Pr
   const gateway = await startGateway({ ...dependencies, notifyWorkers, openPoints });
   opened.defer(() => gateway.stop());
   primary.serve({
-    report: async () => ({
-      metrics: await dependencies.metrics.getMetricsAsJSON(),
-      upstreams: gateway.current.upstreams.status(),
-      rates: gateway.current.rates(),
-      load: gateway.current.load.status(),
-      cache: gateway.current.cache.status(),
-      loadingRevocations: gateway.loadingRevocations,
-    }),
-    purge: async (purge) => gateway.current.cache.purge(purge),
+    report: async () => ({ ...gateway.status(), metrics: await dependencies.metrics.getMetricsAsJSON() }),
+    purge: async (purge) => gateway.cache().purge(purge),
     prepare: ({ gateway: next }) => gateway.prepare(next),
-    receive: (message) => gateway.current.cache.receive(message),
+    receive: (message) => gateway.cache().receive(message),
   });
   const running = opened.move();
   return {
@@ -129,18 +122,10 @@ async function startPrimary(
     config: reload,
     development: isDevelopment(config),
     metrics: () => workers.metrics(),
-    upstreams: () => workers.upstreams(),
-    rates: () => workers.rates(),
+    status: () => workers.status(),
     countedIn: () => points.countedIn,
-    load: () => workers.load(),
-    cache: () => workers.cache(),
     purge: (purge) => workers.purge(purge),
-    readiness: async () => {
-      if (workers.stopping) return { status: 'draining' };
-      if (workers.running === 0) return { status: 'starting' };
-      // Workers that are too busy to report still serve requests.
-      return workers.readiness().catch(() => ({ status: 'ready' }));
-    },
+    readiness: () => workers.readiness(),
   });
   const running = opened.move();
   return {

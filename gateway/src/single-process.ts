@@ -5,7 +5,6 @@ import { startAdmin } from './admin/admin.ts';
 import type { GatewayDependencies } from './dependencies.ts';
 import type { PointSource } from './limit/point-store.ts';
 import { exposeCounting } from './observe/gateway-metrics.ts';
-import { readinessOf } from './observe/readiness.ts';
 import { ConfigReload } from './reload/config-reload.ts';
 import { watchConfig } from './reload/watch-config.ts';
 import { startGateway } from './server.ts';
@@ -37,16 +36,10 @@ export async function startSingleProcess(
     config,
     development,
     metrics: () => metrics.metrics(),
-    upstreams: async () => gateway.current.upstreams.status(),
-    rates: async () => gateway.current.rates(),
-    cache: async () => gateway.current.cache.status(),
-    purge: async (purge) => gateway.current.cache.purge(purge),
+    status: async () => gateway.status(),
+    purge: async (purge) => gateway.cache().purge(purge),
     countedIn: () => points.countedIn,
-    load: async () => gateway.current.load.status(),
-    readiness: async () =>
-      gateway.draining
-        ? { status: 'draining' }
-        : readinessOf(gateway.current.upstreams.status(), gateway.loadingRevocations),
+    readiness: async () => gateway.readiness(),
   }).catch(async (error: unknown) => {
     await gateway.stop();
     throw error;

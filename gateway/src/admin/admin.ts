@@ -13,25 +13,33 @@ import type { CountedIn } from '../limit/point-store.ts';
 import type { RateStatus } from '../limit/rate-limiter.ts';
 import type { Readiness } from '../observe/readiness.ts';
 import type { ConfigReload } from '../reload/config-reload.ts';
+import type { ClusterName } from '../request/cell.ts';
 import { pathOf } from '../routes/request-target.ts';
 import { RouteTable } from '../routes/route-table.ts';
 import type { UpstreamStatus } from '../upstreams/choice/upstream-pool.ts';
 import { isAdminHost } from './admin-host.ts';
 
-/** What the admin listener reads: status of one process, or of all workers together. */
+/** The state of one process, or of all workers together. */
+export interface GatewayStatus {
+  readonly upstreams: readonly UpstreamStatus[];
+  readonly rates: readonly RateStatus[];
+  readonly load: LoadStatus;
+  readonly cache: CacheStatus;
+  /** The clusters whose credentials are rejected, because their revocations are not loaded. */
+  readonly loadingRevocations: readonly ClusterName[];
+}
+
+/** What the admin listener reads. */
 export interface AdminSources {
   readonly config: ConfigReload;
   /** Whether routes marked `developmentOnly` are served. */
   readonly development: boolean;
   /** In the Prometheus text format. */
   metrics(): Promise<string>;
-  upstreams(): Promise<readonly UpstreamStatus[]>;
-  rates(): Promise<readonly RateStatus[]>;
-  cache(): Promise<CacheStatus>;
+  status(): Promise<GatewayStatus>;
   /** Removes responses from the cache. Returns how many. */
   purge(purge: Purge): Promise<number>;
   countedIn(): CountedIn;
-  load(): Promise<LoadStatus>;
   readiness(): Promise<Readiness>;
 }
 
@@ -57,14 +65,14 @@ const monitoringPaths = ['/healthz', '/readyz', '/metrics'];
 
 /** Serves operators and probes. It has no authentication: keep it on loopback. */
 function createAdminServer(sources: AdminSources): Server {
-  const { config, development } = sources;
+  const { config, development, status } = sources;
   const routes = (): RouteTable => new RouteTable(config.current.gateway, { development });
   const handlers: AdminHandlers = {
     '/healthz': { GET: (response) => serveHealth(response.req, response) },
     '/readyz': { GET: async (response) => sendReadiness(response, await sources.readiness()) },
     '/metrics': { GET: async (response) => sendMetrics(response, await sources.metrics()) },
-    '/upstreams': { GET: async (response) => sendJson(response, 200, { upstreams: await sources.upstreams() }) },
-    '/cache': { GET: async (response) => sendJson(response, 200, await sources.cache()) },
+    '/upstreams': { GET: async (response) => sendJson(response, 200, { upstreams: (await status()).upstreams }) },
+    '/cache': { GET: async (response) => sendJson(response, 200, (await status()).cache) },
     '/cache/purge': {
       POST: async (response, query) => sendJson(response, 200, { purged: await sources.purge(parsePurge(query)) }),
     },
@@ -73,13 +81,11 @@ function createAdminServer(sources: AdminSources): Server {
       GET: (response) => sendJson(response, 200, { routes: routes().routes.map((route) => shownRoute(route.config)) }),
     },
     '/limits': {
-      GET: async (response) =>
-        sendJson(response, 200, {
-          countedIn: sources.countedIn(),
-          rates: await sources.rates(),
-          load: await sources.load(),
-          maxBodyBytes: config.current.gateway.maxBodyBytes,
-        }),
+      GET: async (response) => {
+        const { rates, load } = await status();
+        const { maxBodyBytes } = config.current.gateway;
+        sendJson(response, 200, { countedIn: sources.countedIn(), rates, load, maxBodyBytes });
+      },
     },
     '/config': { GET: (response) => sendJson(response, 200, config.status()) },
     '/reload': { POST: async (response) => sendJson(response, 200, await config.reload()) },

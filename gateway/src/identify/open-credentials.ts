@@ -32,17 +32,23 @@ export async function openCredentials(
 ): Promise<OpenCredentials> {
   await using opened = new AsyncDisposableStack();
   const { tokenKeys, issuerKeys, sources } = await openTokenKeys(auth, { clock, logger }, opened);
-  const keySources = Object.values(sources);
+  const openFile = async <Value>(
+    what: string,
+    path: string | undefined,
+    parse: (text: string, path: string, before?: Value) => Value,
+  ): Promise<WatchedFiles<Value> | undefined> => {
+    if (path === undefined) return undefined;
+    const options = { what, paths: [path], logger };
+    const file = await WatchedFiles.open<Value>({
+      ...options,
+      parse: ([text = ''], before) => parse(text, path, before),
+    });
+    return opened.adopt(file, () => file.stop());
+  };
   const issuerNames = Object.keys(auth.issuers);
-  const apiKeys = await openFile(
-    'API keys',
-    auth.apiKeysFile,
-    (text, path) => parseApiKeys(text, path, issuerNames),
-    logger,
-  );
-  opened.defer(async () => apiKeys?.stop());
-  const revocations = await openFile('revocation list', auth.revocationsFile, parseRevocations, logger);
-  opened.defer(async () => revocations?.stop());
+  const apiKeys = await openFile('API keys', auth.apiKeysFile, (text, path) => parseApiKeys(text, path, issuerNames));
+  const revocations = await openFile('revocation list', auth.revocationsFile, parseRevocations);
+  const all = [...Object.values(sources), apiKeys, revocations];
   const running = opened.move();
   return {
     name: 'credentials',
@@ -55,10 +61,10 @@ export async function openCredentials(
       return revocations?.value ?? noRevocations;
     },
     reload: async () => {
-      await Promise.all([...keySources, apiKeys, revocations].map((source) => source?.reload()));
+      await Promise.all(all.map((source) => source?.reload()));
     },
     onChange: (listener) => {
-      for (const source of [...keySources, apiKeys, revocations]) source?.onChange(listener);
+      for (const source of all) source?.onChange(listener);
     },
     staleSources: () => ({
       ...Object.fromEntries(Object.entries(sources).map(([option, { isStale }]) => [option, isStale])),
@@ -67,19 +73,4 @@ export async function openCredentials(
     }),
     stop: () => running.disposeAsync(),
   };
-}
-
-async function openFile<Value>(
-  what: string,
-  path: string | undefined,
-  parse: (text: string, path: string, before?: Value) => Value,
-  logger: Logger,
-): Promise<WatchedFiles<Value> | undefined> {
-  if (path === undefined) return undefined;
-  return WatchedFiles.open({
-    what,
-    paths: [path],
-    parse: ([text = ''], before) => parse(text, path, before),
-    logger,
-  });
 }

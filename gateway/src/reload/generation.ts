@@ -1,21 +1,19 @@
-import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import type { ResponseCache } from '../cache/response-cache.ts';
 import type { OpenCredentials } from '../identify/open-credentials.ts';
 import type { FollowedClusters } from '../identify/revocations/cluster-revocations.ts';
 import type { LoadLimits } from '../limit/load-limits.ts';
 import type { RateStatus } from '../limit/rate-limiter.ts';
 import type { EdgeApp } from '../listen/edge-app.ts';
-import type { RouteTable } from '../routes/route-table.ts';
+import type { Readiness } from '../observe/readiness.ts';
 import type { UpstreamPool } from '../upstreams/choice/upstream-pool.ts';
 
-/** Everything that the gateway builds from one configuration. */
+/** The parts of one configuration that are used outside its requests. */
 export interface GenerationParts {
-  readonly config: GatewayConfig;
-  readonly routes: RouteTable;
   readonly upstreams: UpstreamPool;
   /** Where to follow revocations. */
   readonly clusters: FollowedClusters;
   readonly rates: () => readonly RateStatus[];
+  readonly readiness: () => Readiness;
   readonly load: LoadLimits;
   readonly cache: ResponseCache;
   readonly credentials: Pick<OpenCredentials, 'reload' | 'staleSources'>;

@@ -10,16 +10,13 @@ import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Logger } from 'pino';
 import { AggregatorRegistry, type Registry } from 'prom-client';
 import { z } from 'zod';
+import type { GatewayStatus } from '../admin/admin.ts';
 import type { Purge } from '../cache/purge.ts';
-import type { CacheStatus } from '../cache/response-cache.ts';
-import type { LoadStatus } from '../limit/load-limits.ts';
 import type { OpenPointStore } from '../limit/point-store.ts';
-import type { RateStatus } from '../limit/rate-limiter.ts';
 import { type Readiness, readinessOf } from '../observe/readiness.ts';
-import type { UpstreamStatus } from '../upstreams/choice/upstream-pool.ts';
 import { CounterTotals, isCumulative } from './counter-totals.ts';
 import { type Channel, Dialogue } from './dialogue.ts';
-import { type MetricsAsJson, mergeCaches, mergeLoad, mergeRates, mergeUpstreams, type WorkerReport } from './report.ts';
+import { type MetricsAsJson, mergeStatus, type WorkerReport } from './report.ts';
 import { PointBroker, pointsQuestionSchema } from './shared-points.ts';
 import type { WorkerQuestion } from './worker.ts';
 
@@ -73,7 +70,7 @@ export class Workers implements Stoppable {
     exposeGauge(metrics, {
       name: 'grapevine_gateway_workers',
       help: 'Worker processes that handle requests.',
-      samples: () => [[{}, this.running]],
+      samples: () => [[{}, this.#ready.size]],
     });
   }
 
@@ -95,14 +92,6 @@ export class Workers implements Stoppable {
     return workers;
   }
 
-  get running(): number {
-    return this.#ready.size;
-  }
-
-  get stopping(): boolean {
-    return this.#stopping;
-  }
-
   /**
    * Returns the metrics of this process and of all workers added up. Counters include workers that have ended;
    * everything else is from those that respond now.
@@ -118,26 +107,18 @@ export class Workers implements Stoppable {
     return `${all}\n${await this.#metrics.metrics()}`;
   }
 
-  async upstreams(): Promise<readonly UpstreamStatus[]> {
-    return mergeUpstreams((await this.#reports()).map((report) => report.upstreams));
+  /** Throws `UNAVAILABLE` when no worker responds. */
+  async status(): Promise<GatewayStatus> {
+    // Workers run the same program, so their reports have this type.
+    return mergeStatus((await this.#askAll({ kind: 'report' })) as readonly WorkerReport[]);
   }
 
   async readiness(): Promise<Readiness> {
-    const reports = await this.#reports();
-    const loading = reports.flatMap((report) => report.loadingRevocations);
-    return readinessOf(mergeUpstreams(reports.map((report) => report.upstreams)), loading);
-  }
-
-  async load(): Promise<LoadStatus> {
-    return mergeLoad((await this.#reports()).map((report) => report.load));
-  }
-
-  async rates(): Promise<readonly RateStatus[]> {
-    return mergeRates((await this.#reports()).map((report) => report.rates));
-  }
-
-  async cache(): Promise<CacheStatus> {
-    return mergeCaches((await this.#reports()).map((report) => report.cache));
+    if (this.#stopping) return { status: 'draining' };
+    if (this.#ready.size === 0) return { status: 'starting' };
+    const status = await this.status().catch(() => undefined);
+    // Workers that are too busy to report still serve requests.
+    return status === undefined ? { status: 'ready' } : readinessOf(status.upstreams, status.loadingRevocations);
   }
 
   /** Removes responses from the caches of all workers. Returns how many. */
@@ -239,11 +220,6 @@ export class Workers implements Stoppable {
         this.#logger.error({ err: error }, 'a worker did not start');
       }
     }
-  }
-
-  async #reports(): Promise<readonly WorkerReport[]> {
-    // Workers run the same program, so their reports have this type.
-    return (await this.#askAll({ kind: 'report' })) as readonly WorkerReport[];
   }
 
   /** Returns the answers that arrive in time. Throws `UNAVAILABLE` when there are none. */

@@ -1,26 +1,20 @@
 import type { MetricObjectWithValues, MetricValue } from 'prom-client';
-import type { CacheStatus } from '../cache/response-cache.ts';
+import type { GatewayStatus } from '../admin/admin.ts';
 import type { LoadStatus } from '../limit/load-limits.ts';
 import type { RateStatus } from '../limit/rate-limiter.ts';
-import type { ClusterName } from '../request/cell.ts';
 import type { UpstreamStatus } from '../upstreams/choice/upstream-pool.ts';
 
 export type MetricsAsJson = MetricObjectWithValues<MetricValue<string>>[];
 
 /** The status of one worker. */
-export interface WorkerReport {
+export interface WorkerReport extends GatewayStatus {
   readonly metrics: MetricsAsJson;
-  readonly upstreams: readonly UpstreamStatus[];
-  readonly rates: readonly RateStatus[];
-  readonly load: LoadStatus;
-  readonly cache: CacheStatus;
-  readonly loadingRevocations: readonly ClusterName[];
 }
 
 const breakerOrder = ['closed', 'half-open', 'open'] as const;
 
 /** Merges the upstreams of all workers: adds loads and counts, and uses the worst state. */
-export function mergeUpstreams(reports: readonly (readonly UpstreamStatus[])[]): readonly UpstreamStatus[] {
+function mergeUpstreams(reports: readonly (readonly UpstreamStatus[])[]): readonly UpstreamStatus[] {
   return reports.reduce((merged, report) => merged.map((one, index) => mergeUpstream(one, report[index])));
 }
 
@@ -60,7 +54,7 @@ function mergeUpstream(a: UpstreamStatus, b: UpstreamStatus | undefined): Upstre
  * Merges the rates of all workers, including those that only some have used. Most callers are known to all workers, so
  * the largest number of callers is used, not the sum.
  */
-export function mergeRates(reports: readonly (readonly RateStatus[])[]): readonly RateStatus[] {
+function mergeRates(reports: readonly (readonly RateStatus[])[]): readonly RateStatus[] {
   const merged = new Map<string, RateStatus>();
   for (const rate of reports.flat()) {
     const id = `${rate.per} ${rate.perSecond} ${rate.burst}`;
@@ -70,39 +64,28 @@ export function mergeRates(reports: readonly (readonly RateStatus[])[]): readonl
   return [...merged.values()];
 }
 
-/** Merges the caches of all workers, each of which stores its own responses. */
-export function mergeCaches(reports: readonly CacheStatus[]): CacheStatus {
-  return reports.reduce((a, b) => ({
-    entries: a.entries + b.entries,
-    bytes: a.bytes + b.bytes,
-    evictions: a.evictions + b.evictions,
-    invalidations: a.invalidations + b.invalidations,
-    requests: {
-      hit: a.requests.hit + b.requests.hit,
-      stale: a.requests.stale + b.requests.stale,
-      revalidated: a.requests.revalidated + b.requests.revalidated,
-      collapsed: a.requests.collapsed + b.requests.collapsed,
-      miss: a.requests.miss + b.requests.miss,
-      bypass: a.requests.bypass + b.requests.bypass,
-    },
-  }));
+/** Merges the status of at least one worker. Each has its own cache. */
+export function mergeStatus(reports: readonly GatewayStatus[]): GatewayStatus {
+  return {
+    upstreams: mergeUpstreams(reports.map(({ upstreams }) => upstreams)),
+    rates: mergeRates(reports.map(({ rates }) => rates)),
+    load: reports.map(({ load }) => load).reduce(mergeLoad),
+    cache: reports.map(({ cache }) => cache).reduce(added),
+    loadingRevocations: reports.flatMap(({ loadingRevocations }) => loadingRevocations),
+  };
 }
 
-/** Merges the load of all workers, with the longest delay. The limits apply to each worker. */
-export function mergeLoad(reports: readonly LoadStatus[]): LoadStatus {
-  return reports.reduce((a, b) => ({
-    maxInFlight: a.maxInFlight,
-    maxStreams: a.maxStreams,
-    maxLoopDelayMs: a.maxLoopDelayMs,
-    inFlight: a.inFlight + b.inFlight,
-    streams: a.streams + b.streams,
-    loopDelayMs: Math.max(a.loopDelayMs, b.loopDelayMs),
-    shed: {
-      'in-flight': a.shed['in-flight'] + b.shed['in-flight'],
-      streams: a.shed.streams + b.shed.streams,
-      cell: a.shed.cell + b.shed.cell,
-      route: a.shed.route + b.shed.route,
-      'loop-delay': a.shed['loop-delay'] + b.shed['loop-delay'],
-    },
-  }));
+/** Uses the longest delay. The limits apply to each worker. */
+function mergeLoad(a: LoadStatus, b: LoadStatus): LoadStatus {
+  const { inFlight, streams, shed } = added(a, b);
+  return { ...a, inFlight, streams, shed, loopDelayMs: Math.max(a.loopDelayMs, b.loopDelayMs) };
+}
+
+/** Adds two objects of the same shape, whose members are numbers or such objects. */
+function added<Counts extends object>(a: Counts, b: Counts): Counts {
+  const sums = Object.entries(a).map(([name, count]) => {
+    const other = b[name as keyof Counts];
+    return [name, typeof other === 'number' ? count + other : added(count, other)];
+  });
+  return Object.fromEntries(sums);
 }

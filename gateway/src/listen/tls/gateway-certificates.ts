@@ -35,19 +35,13 @@ export class GatewayCertificates implements Stoppable {
   /** The configured ones, by the options that name them. */
   get shown(): Record<string, ShownCertificates> {
     const { edge, upstreams } = this;
-    return {
-      ...(edge === undefined
-        ? {}
-        : {
-            'gateway.tls': {
-              get credentials() {
-                return edge.value;
-              },
-              onChange: (listener) => void edge.onChange(listener),
-            },
-          }),
-      ...(upstreams === undefined ? {} : { 'gateway.upstreamTls': upstreams }),
+    const toClients: ShownCertificates | undefined = edge && {
+      get credentials() {
+        return edge.value;
+      },
+      onChange: (listener) => void edge.onChange(listener),
     };
+    return { ...(toClients && { 'gateway.tls': toClients }), ...(upstreams && { 'gateway.upstreamTls': upstreams }) };
   }
 
   /** Checks the files for changes immediately. Never throws. */
