@@ -10,7 +10,7 @@ import { callerOf } from '../claims.ts';
 import { unmetClaim } from '../required-claims.ts';
 import { issuersOf } from './issuers.ts';
 
-const page = readFileSync(join(import.meta.dirname, '../../../docs/permissions.md'), 'utf8');
+const page = readFileSync(join(import.meta.dirname, '../../../../docs/permissions.md'), 'utf8');
 
 const tokens = {
   Auth0: {
