@@ -36,7 +36,7 @@ export async function openGeneration(
   const { development, clock, openPoints, notifyWorkers: notify } = dependencies;
   const { auth, rateLimit } = config;
   using resources = new DisposableStack();
-  /** Returns the part that an earlier generation has made with the same `options`, with its state, or else a new one. */
+  /** Returns the part that an earlier generation has made with the same `options`, with its state, or a new one. */
   const kept = <Part>(parts: RefCountedMap<Part>, options: unknown, make: () => Part): Part =>
     resources.use(parts.acquire(JSON.stringify(options), make)).value;
   const cells = cellsOf(config);

@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { until } from '../fixtures/until.ts';
 
-/** Starts a gateway behind a proxy. It has 40 places for streams, of which 4 are scarce for principals, 2 for addresses. */
+/** Starts a gateway behind a proxy. Of its 40 places for streams, a principal must leave 4 free, and an address 2. */
 async function start(t: TestContext) {
   const gateway = await startRunningGateway({
     load: { maxStreams: 40, maxLoopDelayMs: 60_000 },

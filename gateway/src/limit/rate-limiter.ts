@@ -102,8 +102,8 @@ export class KeyedRateLimiter {
   }
 
   /**
-   * Charges `key` with `points` more for a request that was already allowed. This is never rejected: it can take all that
-   * is left of the second and of the burst, but leaves no debt.
+   * Charges `key` with `points` more for a request that was already allowed. This is never rejected: it can take all
+   * that is left of the second and of the burst, but leaves no debt.
    */
   async chargeMore(key: string, points: number): Promise<RateVerdict> {
     const lease = this.#leaseOf(key);

@@ -7,7 +7,7 @@ import { rateContract } from './rate-contract.fixture.ts';
 import { RedisConnection } from './redis-connection.ts';
 import { RedisPoints } from './redis-points.ts';
 
-/** The clock of Redis cannot be stopped. So the test creates the key of each second itself, and lets it last an hour. */
+/** The clock of Redis cannot be stopped. So the test creates the key of each window, and lets it last an hour. */
 const slowdown = 3_600;
 const holdScript = `redis.call('set', KEYS[1], 0, 'EX', ${slowdown}, 'NX')`;
 const removeScript = `for _, key in ipairs(redis.call('keys', ARGV[1])) do redis.call('del', key) end`;

@@ -32,7 +32,7 @@ export class SessionGate {
     return headers[sessionHeader] !== undefined || this.#sessions.cookieIn(headers.cookie) !== undefined;
   }
 
-  /** Returns the valid session of a request. Throws what `requireTrustedPage` throws, `SIGNED_OUT` and `RATE_LIMITED`. */
+  /** Returns a request's valid session. Throws what `requireTrustedPage` throws, `SIGNED_OUT` and `RATE_LIMITED`. */
   async admit(request: EdgeRequest): Promise<Session> {
     const tag = this.requireTrustedPage(request);
     const sessions = this.#sessions;
