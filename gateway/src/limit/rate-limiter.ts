@@ -1,6 +1,7 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { LRUCache } from 'lru-cache';
 import type { Rate } from '../request/rate.ts';
+import type { RequestContext } from '../request/request-context.ts';
 import { type OpenPointStore, openMemoryPoints, type PointStore, stockSeconds, upTo } from './point-store.ts';
 
 /** A rate as the admin listener shows it. */
@@ -13,12 +14,21 @@ export interface RateStatus extends Rate {
 }
 
 /** The result of charging a request. */
-export interface RateVerdict {
+interface RateVerdict {
   readonly allowed: boolean;
   /** Requests left in the current second, without the burst. */
   readonly remaining: number;
   /** Whole seconds until `remaining` is reset; when rejected, until a retry can succeed. */
   readonly resetSeconds: number;
+}
+
+/** How a limit reports its result. */
+interface Admission {
+  /** Names the caller in the error. */
+  readonly whose: string;
+  /** If so, it replaces the headers of an earlier, narrower limit only when it refuses. */
+  readonly isWider?: boolean;
+  readonly onRefused?: (context: RequestContext) => void;
 }
 
 /** Points of a key that were taken from the store in advance. */
@@ -28,18 +38,16 @@ interface Lease {
   endsMs: number;
   /** Points left in the store when these were taken. */
   remaining: number;
+  /** Requests that this process has allowed in the current second. */
+  used: number;
+  /** Whether further points are on their way. Requests then take only their own. */
+  isRefilling: boolean;
   /** Until then the store has no points and is not asked. */
   refusedUntilMs: number;
 }
 
-/**
- * Points taken in advance for a key that is far from its limit, because asking the store for each request would cost
- * more than all other checks. It is at most a quarter of the remaining points, so that requests near the limit are
- * counted one by one. Points are paid for when they are taken, so the limit is never exceeded. Each process that shares
- * it can leave at most this many unused at the end of a second.
- */
-const leasePoints = 16;
-const leaseShare = 4;
+/** Most points that a process takes in advance, and so can leave unused at the end of a second. */
+const maxSpare = 15;
 
 /**
  * Counts requests by key. Each second allows `perSecond` requests, and a burst allows `burst - perSecond` more. The
@@ -85,43 +93,53 @@ export class KeyedRateLimiter {
    * fails.
    */
   charge(key: string): RateVerdict | Promise<RateVerdict> {
-    const lease = this.#leases.get(key);
-    if (lease === undefined) return this.#consume(key);
+    const lease = this.#leaseOf(key);
     // The store uses this clock too.
     const nowMs = Date.now();
-    if (lease.refusedUntilMs > nowMs) return this.#refuse(lease.refusedUntilMs - nowMs);
-    const msLeft = lease.endsMs - nowMs;
-    if (lease.points === 0 || msLeft <= 0) return this.#consume(key);
-    lease.points--;
-    return verdict(true, lease.remaining + lease.points, msLeft);
+    if (lease.endsMs <= nowMs) lease.points = lease.used = 0;
+    if (lease.points > 0) return spend(lease, nowMs);
+    return lease.refusedUntilMs > nowMs ? this.#refuse(lease.refusedUntilMs - nowMs) : this.#refill(key, lease);
   }
 
   /**
-   * Charges `key` with `points` more for a request that was already allowed. This is never rejected: what exceeds the
-   * limit counts against later requests.
+   * Charges `key` with `points` more for a request that was already allowed. This is never rejected: it can take all
+   * that is left of the second and of the burst, but leaves no debt.
    */
   async chargeMore(key: string, points: number): Promise<RateVerdict> {
     const lease = this.#leaseOf(key);
     const available = lease.endsMs > Date.now() ? Math.min(lease.points, points) : 0;
     lease.points -= available;
     if (points === available) return verdict(true, lease.remaining + lease.points, lease.endsMs - Date.now());
-    const { remaining, msBeforeNext } = await this.#store.take(key, points - available);
+    const { remaining, msBeforeNext } = await this.#store.take(key, points - available, 0);
     lease.remaining = remaining;
     return verdict(true, remaining, msBeforeNext);
   }
 
-  /** Returns the error for a rejected request. */
-  refusal(whose: string, result: RateVerdict): GrapevineError {
-    const { perSecond, burst } = this.rate;
-    return new GrapevineError(
-      'RATE_LIMITED',
-      `Too many requests from ${whose}; the limit is ${perSecond} per second with bursts of ${burst}.`,
-      { retryAfterSeconds: result.resetSeconds },
-    );
+  /** Charges `key` with a request, and throws `RATE_LIMITED` if it is refused. Synchronous if `charge` is. */
+  admit(key: string, context: RequestContext, { whose, isWider, onRefused }: Admission): void | Promise<void> {
+    const settle = (verdict: RateVerdict): void => {
+      if (!(isWider && verdict.allowed && context.responseHeaders.includes('ratelimit')))
+        this.announce(verdict, context);
+      if (verdict.allowed) return;
+      onRefused?.(context);
+      const { perSecond, burst } = this.rate;
+      const message = `Too many requests from ${whose}; the limit is ${perSecond} per second with bursts of ${burst}.`;
+      throw new GrapevineError('RATE_LIMITED', message, { retryAfterSeconds: verdict.resetSeconds });
+    };
+    const verdict = this.charge(key);
+    return verdict instanceof Promise ? verdict.then(settle) : settle(verdict);
+  }
+
+  /** Sets the headers of draft-ietf-httpapi-ratelimit-headers, replacing those of an earlier limit. */
+  announce({ remaining, resetSeconds }: RateVerdict, context: RequestContext): void {
+    context.setResponseHeader('ratelimit-policy', this.policy);
+    context.setResponseHeader('ratelimit', `"${this.name}";r=${remaining};t=${resetSeconds}`);
   }
 
   #leaseOf(key: string): Lease {
-    const lease = this.#leases.get(key) ?? { points: 0, endsMs: 0, remaining: 0, refusedUntilMs: 0 };
+    const known = this.#leases.get(key);
+    if (known !== undefined) return known;
+    const lease = { points: 0, endsMs: 0, remaining: 0, used: 0, isRefilling: false, refusedUntilMs: 0 };
     this.#leases.set(key, lease);
     return lease;
   }
@@ -131,22 +149,39 @@ export class KeyedRateLimiter {
     return verdict(false, 0, msBeforeNext);
   }
 
-  async #consume(key: string): Promise<RateVerdict> {
-    const lease = this.#leaseOf(key);
-    const points = Math.max(1, Math.min(leasePoints, Math.floor(lease.remaining / leaseShare)));
-    const { allowed, remaining, msBeforeNext } = await this.#store.take(key, points);
-    lease.remaining = remaining;
-    if (!allowed) {
-      // Other processes that share the key may have taken the points; a single one may still be available.
-      if (points > 1) return this.#consume(key);
-      lease.refusedUntilMs = Date.now() + msBeforeNext;
+  async #refill(key: string, lease: Lease): Promise<RateVerdict> {
+    const askedMs = Date.now();
+    const spare = lease.isRefilling ? 0 : spareFor(lease);
+    if (spare > 0) lease.isRefilling = true;
+    try {
+      const { granted, remaining, msBeforeNext } = await this.#store.take(key, 1, spare);
+      const nowMs = Date.now();
+      lease.points += granted;
+      lease.remaining = remaining;
+      lease.endsMs = nowMs + msBeforeNext;
+      // The points may be those that an earlier request has taken in advance.
+      if (lease.points > 0) return spend(lease, nowMs);
+      lease.refusedUntilMs = askedMs + msBeforeNext;
       return this.#refuse(msBeforeNext);
+    } finally {
+      if (spare > 0) lease.isRefilling = false;
     }
-    // Points taken in a second that has ended are lost.
-    lease.points = (lease.endsMs > Date.now() ? lease.points : 0) + points - 1;
-    lease.endsMs = Date.now() + msBeforeNext;
-    return verdict(true, remaining + lease.points, msBeforeNext);
   }
+}
+
+/**
+ * Returns how many points to take in advance, because asking the store for each request would cost more than all other
+ * checks. They are paid for when they are taken, so the limit is never exceeded, but other processes cannot use them.
+ * So a process takes at most a quarter of what is left, and hardly more than it has used in this second.
+ */
+function spareFor({ remaining, used }: Lease): number {
+  return Math.floor(Math.min(maxSpare, remaining / 4, used + remaining / 128));
+}
+
+function spend(lease: Lease, nowMs: number): RateVerdict {
+  lease.points--;
+  lease.used++;
+  return verdict(true, lease.remaining + lease.points, lease.endsMs - nowMs);
 }
 
 function verdict(allowed: boolean, remaining: number, msBeforeNext: number): RateVerdict {
