@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { timeBreakersBy } from '../fixtures/breaker-timers.ts';
 import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
 import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { timeBreakersBy } from '../fixtures/breaker-timers.ts';
 import { until } from '../fixtures/until.ts';
 
 const routes = [
@@ -139,7 +139,8 @@ async function openStreams(t, gateway) {
     );
     streams.push(stream);
   }
-  return () => streams.every(({ instance, end }) => end === (instance === '0' ? ': the server goes away\n\n' : undefined));
+  return () =>
+    streams.every(({ instance, end }) => end === (instance === '0' ? ': the server goes away\n\n' : undefined));
 }
 
 const withEvents = (instance, statusOf) => (path, response) =>
@@ -151,7 +152,12 @@ test('streams leave an instance that fails its health checks, and stay at the la
   const failedChecks = [0, 0];
   let unhealthy = 0;
   const checked = (index) => withEvents(index, () => (index < unhealthy && ++failedChecks[index] ? 503 : 200));
-  const { gateway } = await start(t, [checked(0), checked(1)], {}, { healthCheck: { intervalMs: 100, timeoutMs: 60_000 } });
+  const { gateway } = await start(
+    t,
+    [checked(0), checked(1)],
+    {},
+    { healthCheck: { intervalMs: 100, timeoutMs: 60_000 } },
+  );
   const haveOnlyFirstLeft = await openStreams(t, gateway);
   unhealthy = 1;
   await until('the streams of the first instance have ended', haveOnlyFirstLeft);
@@ -170,4 +176,27 @@ test('streams leave an ejected instance when it has failed a trial', async (t) =
   gateway.clock.advance(10_000);
   assert.equal(await ask('/orders', 'ada'), 500);
   await until('its streams have ended', haveOnlyFirstLeft);
+});
+
+test('one caller does not eject an instance by sending its cookie only with requests that fail', async (t) => {
+  const statusOf = (path) => (path === '/bad' ? 500 : 200);
+  const { gateway, ask, states } = await start(t, [statusOf, statusOf], { sticky: 'cookie' });
+  const [cookie] = (await fetch(`${gateway.url}/good`)).headers.get('set-cookie').split(';');
+  for (let count = 0; count < 8; count++) {
+    assert.equal((await fetch(`${gateway.url}/bad`, { headers: { cookie } })).status, 500);
+    assert.equal(await ask('/good'), 200);
+  }
+  assert.deepEqual(await states(), ['closed 0', 'closed 0']);
+});
+
+test('requests are hedged at a service that lacks the path of the health check', async (t) => {
+  let requests = 0;
+  const statusOf = (path) => (path === '/readyz' ? 404 : ++requests % 2 === 0 ? 200 : undefined);
+  const extraRoutes = [{ ...routes[1], hedgeAfterMs: 10, timeoutMs: 10_000 }];
+  const { gateway, ask } = await start(t, [statusOf, statusOf], {}, { extraRoutes, healthCheck: { intervalMs: 100 } });
+  await until('both are unhealthy', async () => {
+    const { upstreams } = await (await fetch(`${gateway.adminUrl}/upstreams`)).json();
+    return upstreams.find(({ name }) => name === 'shop').instances.every(({ healthy }) => !healthy);
+  });
+  assert.equal(await ask('/page'), 200);
 });

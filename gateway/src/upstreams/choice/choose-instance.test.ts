@@ -132,3 +132,77 @@ test('a rare route avoids the instance at which it fails, and the other routes d
     assertAtMost(bad, 0.2);
     assertAtMost(45, shares[1]);
   }));
+
+test('instances that all fail their checks, as those without the path do, are still compared', (t) =>
+  afterChange(t, [good, fails(0.6)], (upstream) => {
+    upstream.failChecks();
+    assertAtMost(upstream.run({ ...load, callers: 1_000 }).bad, 1.7);
+  }));
+
+test('a caller whose requests always fail does not keep a recovered instance out', (t) =>
+  afterChange(t, [good, fails(1)], (upstream) => {
+    upstream.run({ seconds: 100, perSecond: 2 });
+    upstream.behaviours.fill(good);
+    const ejections = upstream.ejections();
+    const shape = (index) => (index % 10 > 0 ? { caller: 'mallory', outcome: failure } : undefined);
+    upstream.run({ seconds: 100, perSecond: 4, shape });
+    assert.equal(upstream.ejections(), ejections);
+  }));
+
+test('callers whose requests always fail do not eject the instance with the first priority', (t) =>
+  afterChange(t, [good, good], (upstream) => {
+    upstream.rank({ priority: 0, weight: 0 }, { priority: 1, weight: 0 });
+    const shape = (index) => (index % 7 > 0 ? { outcome: failure, caller: `bad-${index % 7}` } : undefined);
+    upstream.run({
+      seconds: 100,
+      perSecond: 2,
+      shape: (index) => (index < 14 * (index % 7) ? undefined : shape(index)),
+    });
+    assert.equal(upstream.ejections(), 0);
+  }));
+
+test('one caller with good and bad requests does not eject the instance with the first priority', (t) =>
+  afterChange(t, [good, good], (upstream) => {
+    upstream.rank({ priority: 0, weight: 0 }, { priority: 1, weight: 0 });
+    const shape = (index) => [{ caller: 'mallory', outcome: failure }, undefined, { caller: 'mallory' }][index % 4];
+    upstream.run({ ...load, shape });
+    assert.equal(upstream.ejections(), 0);
+  }));
+
+for (const callers of [1, 5]) {
+  test(`a standby takes over from an instance that fails the calls of ${callers} callers`, (t) =>
+    afterChange(t, [fails(1), good], (upstream) => {
+      upstream.rank({ priority: 0, weight: 0 }, { priority: 1, weight: 0 });
+      // Three ejections, with up to four failures each.
+      assertAtMost(upstream.run({ ...load, callers }).bad, 2.5);
+    }));
+}
+
+test('with weights too, a rare route avoids the instance at which it fails', (t) =>
+  afterChange(t, [good, (_random, { route }) => (route === 'rare' ? failure : good())], (upstream) => {
+    upstream.rank({ priority: 0, weight: 2 }, { priority: 0, weight: 3 });
+    const shape = (index) => (index % 50 === 0 ? { route: 'rare' } : undefined);
+    assertAtMost(upstream.run({ seconds: 20, perSecond: 200, shape }).bad, 0.25);
+  }));
+
+describe('an instance that sticky callers have ejected', () => {
+  const sticky = { seconds: 1, perSecond: 10, callers: 10, shape: (index) => ({ at: index % 2 }) };
+  const afterPause = (t, check) =>
+    afterChange(t, [good, fails(1)], (upstream) => {
+      upstream.run({ ...sticky, seconds: 0.6 });
+      upstream.run({ seconds: 11, perSecond: 2, shape: () => ({ at: 0 }) });
+      check(upstream);
+    });
+
+  test('is ejected again if it fails the same callers', (t) =>
+    afterPause(t, (upstream) => {
+      upstream.run({ ...sticky, seconds: 0.6 });
+      assert.equal(upstream.ejections(), 2);
+    }));
+
+  test('is not ejected again by one of them', (t) =>
+    afterPause(t, (upstream) => {
+      upstream.run({ ...sticky, shape: () => ({ at: 1, caller: 'mallory' }) });
+      assert.equal(upstream.ejections(), 1);
+    }));
+});

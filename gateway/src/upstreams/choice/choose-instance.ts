@@ -29,13 +29,18 @@ export function chooseInstance<Instance extends Candidate>(
   nowMs: number,
 ): Instance | undefined {
   if (instances.length <= 1) return instances[0];
-  const failedAt = peers.failedCallers.of(request.caller);
   const preferred = lowest(instances, tierOf);
-  const untried = failedAt === undefined ? preferred : lowest(preferred, ({ health }) => Number(failedAt.has(health)));
+  // Before the priority: only another instance can show whether the caller's requests fail everywhere.
+  const untried = lowest(preferred, ({ health }) =>
+    Number(peers.failedCallers.hasFailed(request.caller, health, nowMs)),
+  );
   const candidates = lowest(untried, (instance) => rankOf(instance).priority);
   const onTrial = request.isTimed ? candidates.find(({ health }) => health.awaitsTrial) : undefined;
-  const chosen = onTrial ?? (candidates.length === 1 ? candidates[0] : chooseByWeight(candidates, rankOf, random));
-  if (chosen !== undefined) return chosen;
+  if (onTrial !== undefined || candidates.length === 1) return onTrial ?? candidates[0];
+  const penaltyOf = ({ health }: Instance): number => penaltyFor(health.suspicionOf(request.route, nowMs));
+  const byWeight = chooseByWeight(candidates, rankOf, random, penaltyOf);
+  if (byWeight !== undefined) return byWeight;
+  // Two different ones: the second lies 1 to n - 1 places before the first, in a circle.
   const at = random.below(candidates.length);
   const [first, second] = [candidates[at], candidates.at(at - 1 - random.below(candidates.length - 1))];
   if (first === undefined || second === undefined) return undefined;
@@ -45,16 +50,19 @@ export function chooseInstance<Instance extends Candidate>(
 
 /** Returns when an instance is used: only if there is none with a lower number. */
 export function tierOf({ health, host }: Candidate): number {
-  if (health.refuses) return 4;
-  if (host.away) return 3;
-  if (!health.isInUse && !(health.awaitsTrial && health.passesChecks)) return 2;
+  if (health.refuses) return 5;
+  if (host.away) return 4;
+  const isPaused = health.breaker.state !== 'closed' && !health.awaitsTrial;
+  // An ejection counts even if all instances fail their checks.
+  if (isPaused || !health.passesChecks) return isPaused && !health.passesChecks ? 3 : 2;
   // Its host is being tested, which also happens for every quiet long poll.
   return host.doubtful ? 1 : 0;
 }
 
 export function lowest<Item>(items: readonly Item[], numberOf: (item: Item) => number): readonly Item[] {
-  const least = Math.min(...items.map(numberOf));
-  return items.filter((item) => numberOf(item) === least);
+  const numbers = items.map(numberOf);
+  const least = Math.min(...numbers);
+  return items.filter((_, index) => numbers[index] === least);
 }
 
 /** Returns how many times worse `a` is than `b`. Load counts squared, so requests do not pile up where they hang. */
@@ -65,8 +73,9 @@ function costRatio(a: Candidate, b: Candidate, request: JudgedRequest, nowMs: nu
   return (
     ((a.loadFor(request) + 1) / (b.loadFor(request) + 1)) ** 2 *
     clamp(slowness, 1 / maxSlowness, maxSlowness) *
-    suspicionPenalty ** clamp(suspicion, -maxSuspicion, maxSuspicion)
+    penaltyFor(suspicion)
   );
 }
 
+const penaltyFor = (suspicion: number): number => suspicionPenalty ** clamp(suspicion, -maxSuspicion, maxSuspicion);
 const clamp = (value: number, least: number, most: number): number => Math.min(most, Math.max(least, value));

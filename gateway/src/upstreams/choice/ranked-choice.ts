@@ -26,14 +26,19 @@ export function byPriority<Instance>(
 /** Used instead of a weight of 0, which means "a very small chance of being selected". */
 export const smallestWeight = 0.01;
 
-/** Returns a random instance by weight; undefined when all weights are equal, so that load and latency can decide. */
+/**
+ * Returns a random instance by its weight, divided by its penalty; undefined when all weights are equal, so that load and
+ * latency can decide.
+ */
 export function chooseByWeight<Instance>(
   instances: readonly Instance[],
   rankOf: (instance: Instance) => Rank,
   random: Pick<Random, 'float'>,
+  penaltyOf: (instance: Instance) => number = () => 1,
 ): Instance | undefined {
-  const weights = instances.map((instance) => Math.max(smallestWeight, rankOf(instance).weight));
-  if (weights.every((weight) => weight === weights[0])) return undefined;
+  const stated = instances.map((instance) => rankOf(instance).weight);
+  if (stated.every((weight) => weight === stated[0])) return undefined;
+  const weights = instances.map((instance) => Math.max(smallestWeight, rankOf(instance).weight) / penaltyOf(instance));
   let left = random.float() * weights.reduce((sum, weight) => sum + weight, 0);
   return instances.find((_, index) => {
     left -= weights[index] ?? 0;

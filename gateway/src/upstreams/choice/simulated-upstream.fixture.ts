@@ -5,7 +5,7 @@ import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { FailedCallers } from '../health/failed-callers.ts';
 import { type Call, InstanceHealth, type JudgedRequest } from '../health/instance-health.ts';
 import { chooseInstance } from './choose-instance.ts';
-import { unranked } from './ranked-choice.ts';
+import { byPriority, type Rank, unranked } from './ranked-choice.ts';
 
 interface Request extends Partial<JudgedRequest> {
   /** What it does at every instance. */
@@ -35,9 +35,13 @@ export function simulateUpstream({ mock }: TestContext, behaviours: Behaviour[],
   const instances = behaviours.map(() => {
     const host = { away: false, doubtful: false };
     const open = new Map<Call, Outcome>();
-    return { host, open, health: new InstanceHealth(defaults, host), loadFor: () => open.size };
+    return { host, open, rank: unranked, health: new InstanceHealth(defaults, host), loadFor: () => open.size };
   });
-  const peers = { all: instances.map(({ health }) => health), failedCallers: new FailedCallers<InstanceHealth>() };
+  const peers = {
+    all: instances.map(({ health }) => health),
+    isPredictable: false,
+    failedCallers: new FailedCallers<InstanceHealth>(),
+  };
   let nowMs = 0;
 
   function advance(ms: number): void {
@@ -57,23 +61,27 @@ export function simulateUpstream({ mock }: TestContext, behaviours: Behaviour[],
     }
   }
 
-  /** Sends at least two requests a second. Returns each instance's percentage of the requests, and the percentage that it has failed or delayed. */
+  /**
+   * Sends at least two requests a second. Returns each instance's percentage of the requests, and the percentage of all
+   * requests that instances have failed or delayed.
+   */
   function run({ seconds, perSecond, callers = 5, shape }: Load) {
     const counts = instances.map(() => 0);
     let [sent, bad] = [0, 0];
     for (; sent < seconds * perSecond; sent++, advance(1_000 / perSecond)) {
-        const usual = { route: 'orders', caller: `user-${sent % callers}`, isTimed: true, upgrade: false };
-        const shaped = shape?.(sent);
-        const request = { ...usual, isSticky: shaped?.at !== undefined, ...shaped };
-        const instance =
-          instances[request.at ?? instances.length] ??
-          chooseInstance(instances, request, { peers, random, rankOf: () => unranked }, nowMs);
-        if (instance === undefined) throw new Error('no instance was chosen');
-        const index = instances.indexOf(instance);
-        const outcome = request.outcome ?? behaviours[index]?.(random, request) ?? { ms: 0 };
-        instance.open.set(instance.health.begin(request, peers, nowMs), outcome);
-        counts[index] = (counts[index] ?? 0) + 1;
-        if (request.outcome === undefined && (outcome.fails || outcome.ms > 1_000)) bad++;
+      const usual = { route: 'orders', caller: `user-${sent % callers}`, isTimed: true, upgrade: false };
+      const shaped = shape?.(sent);
+      const request = { ...usual, ...shaped };
+      peers.isPredictable ||= request.at !== undefined;
+      const instance =
+        instances[request.at ?? instances.length] ??
+        chooseInstance(instances, request, { peers, random, rankOf: ({ rank }) => rank }, nowMs);
+      if (instance === undefined) throw new Error('no instance was chosen');
+      const index = instances.indexOf(instance);
+      const outcome = request.outcome ?? behaviours[index]?.(random, request) ?? { ms: 0 };
+      instance.open.set(instance.health.begin(request, peers, nowMs), outcome);
+      counts[index] = (counts[index] ?? 0) + 1;
+      if (request.outcome === undefined && (outcome.fails || outcome.ms > 1_000)) bad++;
     }
     return { shares: counts.map((count) => (100 * count) / sent), bad: (100 * bad) / sent };
   }
@@ -81,6 +89,13 @@ export function simulateUpstream({ mock }: TestContext, behaviours: Behaviour[],
   return {
     run,
     behaviours,
+    rank(...ranks: Rank[]) {
+      for (const [index, instance] of instances.entries()) instance.rank = ranks[index] ?? unranked;
+      peers.isPredictable = byPriority(ranks, (rank) => rank).length > 1;
+    },
+    failChecks() {
+      for (const health of peers.all) health.passesChecks = false;
+    },
     states: () => peers.all.map((health) => health.stateAt(nowMs)),
     ejections: () => peers.all.reduce((sum, { ejections }) => sum + ejections, 0),
     [Symbol.dispose]() {

@@ -10,7 +10,7 @@ import { FailedCallers } from '../health/failed-callers.ts';
 import { isBackpressure } from '../health/partial-failure.ts';
 import type { UpstreamInstance } from '../health/upstream-instance.ts';
 import { type ChoicePorts, chooseInstance, lowest, tierOf } from './choose-instance.ts';
-import { type Rank, unranked } from './ranked-choice.ts';
+import { byPriority, type Rank, unranked } from './ranked-choice.ts';
 import { RetryBudget } from './retry-budget.ts';
 import { isIdempotent, type RetryTarget, retryTargetAfter } from './retry-policy.ts';
 import { instanceFor, type Sticky } from './sticky.ts';
@@ -58,7 +58,7 @@ export class UpstreamGroup {
     this.#breakerResetMs = breakerResetMs;
     this.#ports = ports;
     this.#choice = {
-      peers: { all: [], failedCallers: new FailedCallers() },
+      peers: { all: [], isPredictable: false, failedCallers: new FailedCallers() },
       rankOf: (instance) => this.#ranks.get(instance) ?? unranked,
       random: ports.random,
     };
@@ -73,7 +73,9 @@ export class UpstreamGroup {
   setInstances(instances: readonly UpstreamInstance[], ranks: ReadonlyMap<UpstreamInstance, Rank>): void {
     this.#instances = instances;
     this.#ranks = ranks;
-    this.#choice.peers.all = instances.map(({ health }) => health);
+    const { peers, rankOf } = this.#choice;
+    peers.all = instances.map(({ health }) => health);
+    peers.isPredictable = this.sticky !== undefined || byPriority(instances, rankOf).length > 1;
   }
 
   /**
@@ -103,9 +105,10 @@ export class UpstreamGroup {
 
   /** Throws, or rejects, like `UpstreamInstance.send`. */
   #attempt(exchange: Exchange): Promise<UpstreamResponse> {
-    const response = this.#pick(exchange).send(exchange, this.#choice.peers);
-    const { hedgeAfterMs } = exchange.options;
-    return hedgeAfterMs === undefined ? response : this.#hedged(exchange, response, hedgeAfterMs);
+    const instance = this.#pick(exchange);
+    const { options } = exchange;
+    const mayHedge = options.hedgeAfterMs !== undefined && isIdempotent(options) && options.body === undefined;
+    return mayHedge ? this.#hedged(exchange, instance) : instance.send(exchange, this.#choice.peers);
   }
 
   #retryTarget(exchange: Exchange, outcome: { readonly status: number } | { readonly error: unknown }): RetryTarget {
@@ -124,23 +127,17 @@ export class UpstreamGroup {
   }
 
   /**
-   * Starts a second attempt at another instance when the first is slow and the request is idempotent. The first good
-   * response is used, and the other attempt is cancelled.
+   * Starts a second attempt at another instance when the first is slow. The first good response is used, and the other
+   * attempt is cancelled.
    */
-  async #hedged(exchange: Exchange, response: Promise<UpstreamResponse>, afterMs: number): Promise<UpstreamResponse> {
-    const { options } = exchange;
-    if (!isIdempotent(options) || options.body !== undefined) return response;
+  async #hedged(exchange: Exchange, first: UpstreamInstance): Promise<UpstreamResponse> {
+    const response = first.send(exchange, this.#choice.peers);
     const hedgeDelay = new AbortController();
-    const late = delay(afterMs, undefined, { signal: hedgeDelay.signal }).then(
-      () => 'late' as const,
-      () => 'early' as const,
-    );
-    const settled = response.then(
-      () => hedgeDelay.abort(),
-      () => hedgeDelay.abort(),
-    );
-    if ((await Promise.race([late, settled])) !== 'late' || exchange.cancelled) return response;
-    const others = this.#untried(exchange).filter(({ health }) => health.isInUse);
+    const stopWaiting = (): void => hedgeDelay.abort();
+    response.then(stopWaiting, stopWaiting);
+    const isLate = await delay(exchange.options.hedgeAfterMs, true, { signal: hedgeDelay.signal }).catch(() => false);
+    if (!isLate || exchange.cancelled) return response;
+    const others = this.#untried(exchange).filter(({ health }) => health.canReplace(first.health));
     const second = this.#choose(others, exchange);
     if (second === undefined || !this.#budget.withdraw(this.#ports.clock.monotonicMs())) return response;
     this.counts.hedges++;

@@ -22,6 +22,12 @@ const maxBufferedBytes = 64 * 1024;
 /** Time without data after which a request has stalled. */
 const stalledTicks = IdleTimeouts.timeoutTicks(1_000);
 
+/**
+ * How many times as long as for its upstream a response waits for its client. The kernel reports progress only when a
+ * third of its buffer is free, which can be 1.4 MB. With the default timeout, a client must read 5 kB a second.
+ */
+const clientPatience = 10;
+
 /** The instance that gets the request. */
 export interface AttemptOwner {
   readonly idleTimeouts: IdleTimeouts;
@@ -64,7 +70,7 @@ const decodedCodings = /^(?:chunked|identity)$/i;
  */
 export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStream {
   readonly response: Promise<UpstreamResponse>;
-  readonly timeoutTicks: number;
+  timeoutTicks: number;
   readonly #owner: AttemptOwner;
   readonly #request: AttemptedRequest;
   readonly #idleTimeoutMs: number;
@@ -171,7 +177,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   received(chunk: Buffer): void {
     this.#recordReceived();
     if (this.#reader !== undefined) {
-      if (!this.#reader.write(chunk)) this.#flow?.pause();
+      if (!this.#reader.write(chunk)) this.#pause();
       return;
     }
     this.#buffered.push(chunk);
@@ -200,10 +206,12 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     this.#buffered = [];
     if (this.#complete) reader.end(this.#trailers);
     else if (this.#isFinished) reader.abort();
-    else if (wantsMore) this.#flow?.resume();
+    else if (wantsMore) this.resume();
   }
 
   resume(): void {
+    this.timeoutTicks = IdleTimeouts.timeoutTicks(this.#idleTimeoutMs);
+    this.#recordActivity();
     this.#flow?.resume();
   }
 
@@ -274,8 +282,13 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   #startStreaming(): void {
     if (this.#isStreaming || this.#isFinished) return;
     this.#isStreaming = true;
-    this.#flow?.pause();
+    this.#pause();
     this.#respond(this);
+  }
+
+  #pause(): void {
+    this.timeoutTicks = IdleTimeouts.timeoutTicks(clientPatience * this.#idleTimeoutMs);
+    this.#flow?.pause();
   }
 
   #respond(body: UpstreamResponse['body']): void {

@@ -20,7 +20,6 @@ export interface ExchangeOptions extends AttemptedRequest {
   readonly route: string;
   /** The caller's principal, or without one its address. */
   readonly caller: string;
-  readonly isSticky: boolean;
   /** Whether the upstream decides how long the response takes, unlike for a long poll or an upload. */
   readonly isTimed: boolean;
   readonly method: string;

@@ -70,7 +70,6 @@ export class Forwarder {
     const { timeoutMs, deadlineMs } = route.config;
     const ownMs = Math.min(timeoutMs ?? Infinity, deadlineMs ?? Infinity);
     const group = this.#upstreams.group(upstream);
-    const affinity = affinityOf(request, group);
     const exchange = new Exchange({
       engine: route.engine,
       route: route.config.name,
@@ -87,8 +86,7 @@ export class Forwarder {
       deadlineMs:
         this.#clock.monotonicMs() + Math.min(callMs ?? Infinity, deadlineMs ?? callMs ?? this.#times.deadlineMs),
       hedgeAfterMs: group.sticky === undefined ? route.config.hedgeAfterMs : undefined,
-      affinity,
-      isSticky: affinity !== undefined,
+      affinity: affinityOf(request, group),
       isTimed: !route.config.longPoll && !(body instanceof StreamedBody),
       client: context,
       hasClientDeadline: clientMs !== undefined && clientMs <= ownMs,

@@ -4,26 +4,29 @@ import { forgetMs } from '@grapevine/shared/resilience/track-record.ts';
 const maxCallers = 1_024;
 
 /**
- * The instances of an upstream at which each caller has failed since its last success. Its next request goes to another
- * one, and its failures count once at each. So a caller whose requests always fail says nothing about any instance.
+ * The instances of an upstream at which each caller has recently failed, with no success since. Its next request goes to
+ * another one, and its failures count once at each. So a caller whose requests always fail says nothing about any
+ * instance.
  */
-export class FailedCallers<Instance> {
-  readonly #failures = new Map<string, Map<Instance, number>>();
+export class FailedCallers<Instance extends object> {
+  /** The times of the failures. Weak, because discovery replaces instances without end. */
+  readonly #failures = new Map<string, WeakMap<Instance, number>>();
 
-  /** Returns the instances, with the times of the failures; undefined if there are none. */
-  of(caller: string): ReadonlyMap<Instance, number> | undefined {
-    return this.#failures.size === 0 ? undefined : this.#failures.get(caller);
+  hasFailed(caller: string, instance: Instance, nowMs: number): boolean {
+    return this.#failures.size > 0 && nowMs - (this.#failures.get(caller)?.get(instance) ?? -Infinity) <= forgetMs;
   }
 
   succeeded(caller: string): void {
     if (this.#failures.size > 0) this.#failures.delete(caller);
   }
 
-  /** Returns false if the failure only repeats one that the instance's record still has. */
-  failed(caller: string, instance: Instance, nowMs: number): boolean {
-    if (nowMs - (this.of(caller)?.get(instance) ?? -Infinity) <= forgetMs) return false;
+  failed(caller: string, instance: Instance, nowMs: number): void {
     if (this.#failures.size >= maxCallers) this.#failures.clear();
-    this.#failures.getOrInsertComputed(caller, () => new Map()).set(instance, nowMs);
-    return true;
+    this.#failures.getOrInsertComputed(caller, () => new WeakMap()).set(instance, nowMs);
+  }
+
+  /** Lets the failures of all callers count again at this instance. */
+  forget(instance: Instance): void {
+    for (const failures of this.#failures.values()) failures.delete(instance);
   }
 }

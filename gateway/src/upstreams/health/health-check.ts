@@ -59,6 +59,7 @@ const earlyCheckTicks = IdleTimeouts.timeoutTicks(1_000);
 
 /** `rejected`: a status of 4xx, as from a service that lacks the path. */
 type ProbeResult = 'passed' | 'rejected' | 'failed' | 'timeout';
+const showsBroken = (result: ProbeResult): boolean => result === 'failed' || result === 'timeout';
 
 /** Regularly checks the health of an instance, whether or not it gets requests. */
 export class HealthCheck {
@@ -107,10 +108,11 @@ export class HealthCheck {
     // Stopped during the check.
     if (this.#timer === undefined) return;
     const { health } = this.#instance;
-    const hasSubstitute = result !== 'passed' && this.#ports.hasSubstitute();
-    health.checked(result === 'passed', hasSubstitute);
+    // The last instance keeps its requests while they succeed.
+    const shouldLeave = showsBroken(result) && this.#ports.hasSubstitute();
+    health.checked(result === 'passed', shouldLeave);
     // An instance that is only busy misses checks too, and its clients would make the others as busy.
-    if (result === 'failed' && !health.passesChecks && hasSubstitute) this.#instance.streams.dismiss();
+    if (result === 'failed' && !health.passesChecks && shouldLeave) this.#instance.streams.dismiss();
     this.#silentChecks = this.#hasNews() || result !== 'timeout' ? 0 : this.#silentChecks + 1;
     if (result === 'timeout') this.#leaveIfFrozen();
     const isUndecided = this.#silentChecks > 0 && this.#silentChecks < hungAfter;
@@ -137,7 +139,7 @@ export class HealthCheck {
    * several times.
    */
   async #isBroken(): Promise<boolean> {
-    return this.#timer !== undefined && ['failed', 'timeout'].includes(await this.#sharedProbe());
+    return this.#timer !== undefined && showsBroken(await this.#sharedProbe());
   }
 
   /** Starts a probe, or returns the one in progress, so that only one runs at a time. */

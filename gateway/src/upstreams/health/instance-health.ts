@@ -21,6 +21,8 @@ export interface HealthOptions extends Pick<GatewayConfig, 'breaker' | 'ejection
 /** The instances that are compared with each other: those of one upstream. */
 export interface Peers {
   all: readonly InstanceHealth[];
+  /** Whether a caller can tell which instance gets its next request: by stickiness, or by priorities. */
+  isPredictable: boolean;
   readonly failedCallers: FailedCallers<InstanceHealth>;
 }
 
@@ -29,8 +31,6 @@ export interface JudgedRequest {
   readonly route: string;
   /** The caller's principal, or without one its address. */
   readonly caller: string;
-  /** Whether the caller has chosen the instance. */
-  readonly isSticky: boolean;
   /** Whether the instance decides how long the response takes, unlike for a long poll or an upload. */
   readonly isTimed: boolean;
   readonly upgrade: boolean;
@@ -45,14 +45,14 @@ export interface Call {
 }
 
 /**
- * A call that waits for a second, and 20 times as long as the route takes elsewhere, counts like a failure. Those that
- * began within `stallMs` may have waited for the same short stall, and count once.
+ * A call that waits for a second, and 20 times as long as the route takes at the quickest instance, counts like a
+ * failure. Those that began within `stallMs` may have waited for the same short stall, and count once.
  */
 const late = { ms: 1_000, times: 20, stallMs: 500 };
 /** Longest ejection unless `baseMs` is longer, so that a recovered instance has its traffic back within a minute. */
 const maxEjectionMs = 30_000;
-/** Callers that must fail if they choose their instance. One person can be two: with a token and without. */
-const stickyCallers = 3;
+/** If callers can aim at an instance, several must fail. One person can be two: with a token and without. */
+const callersToEject = ({ peers }: Call): number => (peers.isPredictable ? 3 : 1);
 /** Reloads can rename routes without end. */
 const maxRoutes = 1_024;
 
@@ -105,6 +105,14 @@ export class InstanceHealth implements Disposable {
     return this.passesChecks && !this.#host.away && this.breaker.state === 'closed';
   }
 
+  /**
+   * Whether it is in use, or only fails its checks like `other`. At a service that lacks the path of the check, all
+   * instances fail it.
+   */
+  canReplace(other: InstanceHealth): boolean {
+    return (this.passesChecks || !other.passesChecks) && !this.#host.away && this.breaker.state === 'closed';
+  }
+
   /** Whether its pause has ended, and no trial request is open. */
   get awaitsTrial(): boolean {
     return this.breaker.state === 'half-open' && this.#trial === undefined;
@@ -142,9 +150,10 @@ export class InstanceHealth implements Disposable {
   waiting(call: Call, nowMs: number): void {
     const waitedMs = nowMs - call.startedMs;
     if (waitedMs < late.ms || call.isLate || !call.request.isTimed) return;
-    const isQuicker = (other: InstanceHealth): boolean =>
-      late.times * (other.recordOf(call.request.route).waitMs ?? Infinity) < waitedMs;
-    if (!this.#othersIn(call).some(isQuicker)) return;
+    const usualMs = (instance: InstanceHealth): number => instance.recordOf(call.request.route).waitMs ?? Infinity;
+    const elsewhereMs = Math.min(...this.#othersIn(call).map(usualMs));
+    // One measure for all instances. Otherwise slow requests would count only at the one that has lately had more.
+    if (elsewhereMs === Infinity || waitedMs <= late.times * Math.min(elsewhereMs, usualMs(this))) return;
     call.isLate = true;
     if (Math.abs(call.startedMs - this.#lateStartMs) < late.stallMs) return;
     this.#lateStartMs = call.startedMs;
@@ -152,11 +161,12 @@ export class InstanceHealth implements Disposable {
   }
 
   succeeded(call: Call, nowMs: number): void {
-    const { route, caller, isSticky } = call.request;
+    const { route, caller } = call.request;
     this.#end(call, nowMs, 0);
     if (call.isLate) return;
-    if (!isSticky) call.peers.failedCallers.succeeded(caller);
-    this.#beginProbation(nowMs);
+    // A caller who can aim could otherwise alternate between good and bad requests, and count as several.
+    if (!call.peers.isPredictable) call.peers.failedCallers.succeeded(caller);
+    this.#beginProbation(call, nowMs);
     this.breaker.record('succeeded');
     this.#record.succeeded(nowMs);
     this.recordOf(route).succeeded(nowMs);
@@ -171,11 +181,12 @@ export class InstanceHealth implements Disposable {
   failed(call: Call, nowMs: number): boolean {
     if (this.#trial === call) this.#trial = undefined;
     const wasOnTrial = this.breaker.state === 'half-open' && this.#cause === 'broken';
-    // The comparison judges the trial of an ejected instance.
+    // A failed trial reopens the breaker of a broken instance. For an ejected one, the comparison decides that.
     if (wasOnTrial || this.breaker.state === 'closed') this.breaker.record('failed');
     if (!call.isLate) this.#compare(call, nowMs);
-    const { volume, failureRatio } = this.#options.breaker;
     if (wasOnTrial) return true;
+    const { volume, failureRatio } = this.#options.breaker;
+    // Each check needs new failures, so that a caller cannot cause one with every request.
     if (++this.#failuresSinceCheck < volume * failureRatio) return false;
     const { requests, failures } = this.breaker.window;
     if (requests < volume || failures < requests * failureRatio) return false;
@@ -183,21 +194,20 @@ export class InstanceHealth implements Disposable {
     return true;
   }
 
-  /** Takes the result of a check that `failed` has asked for. */
+  /** Takes the result of a check that `failed` has asked for. A passed check does not end an ejection. */
   confirm(isBroken: boolean): void {
     if (isBroken) this.#open('broken');
     else if (this.#cause === 'broken') this.breaker.close();
   }
 
-  /** Takes the result of a regular check. */
-  checked(hasPassed: boolean, hasSubstitute: boolean): void {
+  /** Takes the result of a regular check. Only several in a row change the state, and may open the breaker. */
+  checked(hasPassed: boolean, opensBreaker: boolean): void {
     const { healthyAfter, unhealthyAfter } = this.#options.healthCheck;
     this.#contraryChecks = hasPassed === this.passesChecks ? 0 : this.#contraryChecks + 1;
     if (this.#contraryChecks < (hasPassed ? healthyAfter : unhealthyAfter)) return;
     this.#contraryChecks = 0;
     this.passesChecks = hasPassed;
-    // The last instance keeps its requests while they succeed.
-    this.confirm(!hasPassed && hasSubstitute);
+    this.confirm(opensBreaker);
   }
 
   /** It accepts connections again, so it is probably a new process. */
@@ -211,6 +221,7 @@ export class InstanceHealth implements Disposable {
     this.breaker[Symbol.dispose]();
   }
 
+  /** Records the wait of a call that has ended, unless it is shorter than `leastMs`. */
   #end(call: Call, nowMs: number, leastMs: number): void {
     this.waiting(call, nowMs);
     if (this.#trial === call) this.#trial = undefined;
@@ -222,16 +233,20 @@ export class InstanceHealth implements Disposable {
 
   /** Counts a failed or late call against the other instances, and ejects this one if it is much worse. */
   #compare(call: Call, nowMs: number): void {
-    const { route, caller, isSticky } = call.request;
-    if (this.breaker.state === 'open' || !call.peers.failedCallers.failed(caller, this, nowMs)) return;
-    if (!this.#beginProbation(nowMs) && this.#record.suspicionAt(nowMs) === 0) this.#ejectionsInARow = 0;
+    const { route, caller } = call.request;
+    const { failedCallers } = call.peers;
+    if (this.breaker.state === 'open' || failedCallers.hasFailed(caller, this, nowMs)) return;
+    failedCallers.failed(caller, this, nowMs);
+    if (!this.#beginProbation(call, nowMs) && this.#record.suspicionAt(nowMs) === 0) this.#ejectionsInARow = 0;
     const others = this.#othersIn(call);
     const ofRoute = others.map((other) => other.recordOf(route));
     const whole = others.map((other) => other.#record);
     this.recordOf(route).failed(ofRoute, nowMs);
     this.#record.failed(whole, nowMs);
-    const limit = Math.max(this.#options.ejection.failures, isSticky ? stickyCallers : 0);
-    if (!this.#record.isMuchWorse(whole, limit, nowMs)) return;
+    if (!this.#record.isMuchWorse(whole, this.#limitFor(call), nowMs)) return;
+    // A caller who fails elsewhere too would fail every trial that it gets.
+    if (others.some((other) => failedCallers.hasFailed(caller, other, nowMs))) return;
+    failedCallers.forget(this);
     this.ejections++;
     this.#ejectionsInARow++;
     this.#routes.clear();
@@ -240,14 +255,19 @@ export class InstanceHealth implements Disposable {
   }
 
   /**
-   * At the outcome of its trial, an ejected instance returns half a failure below the limit. A failure ejects it again,
-   * unless the others fail too. Successes bring its traffic back gradually.
+   * At the outcome of its trial, an ejected instance returns just below the limit: `callersToEject` failures eject it
+   * again, unless the others fail too. Successes bring its traffic back gradually. Returns whether the call was such a
+   * trial.
    */
-  #beginProbation(nowMs: number): boolean {
+  #beginProbation(call: Call, nowMs: number): boolean {
     if (this.breaker.state !== 'half-open' || this.#cause !== 'ejected') return false;
-    this.#record.retry(this.#options.ejection.failures - 0.5, nowMs);
+    this.#record.retry(this.#limitFor(call) - callersToEject(call) + 0.5, nowMs);
     this.breaker.close();
     return true;
+  }
+
+  #limitFor(call: Call): number {
+    return Math.max(this.#options.ejection.failures, callersToEject(call));
   }
 
   #open(cause: 'ejected' | 'broken'): void {
@@ -257,7 +277,7 @@ export class InstanceHealth implements Disposable {
   }
 
   #othersIn({ peers }: Call): InstanceHealth[] {
-    return peers.all.filter((other) => other !== this && other.isInUse);
+    return peers.all.filter((other) => other !== this && other.canReplace(this));
   }
 }
 
