@@ -28,6 +28,9 @@ const stalledTicks = IdleTimeouts.timeoutTicks(1_000);
  */
 const clientPatience = 10;
 
+/** Longest time between the head of a call and trailers that count as its outcome. A subscription may stay silent. */
+const trailersMs = 250;
+
 /** The instance that gets the request. */
 export interface AttemptOwner {
   readonly idleTimeouts: IdleTimeouts;
@@ -93,6 +96,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   #complete = false;
   #isFinished = false;
   #countsAsStream = false;
+  #onNews: (() => void) | undefined = undefined;
   #unwatchStream: (() => void) | undefined = undefined;
 
   /** `idleTimeoutMs`: longest time without any data. */
@@ -174,8 +178,20 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     this.#settle({ status: 101, headers: {}, body: socket });
   }
 
+  /** Calls `listener` once: at the first part of the body, at its end with the trailers, or if neither comes soon. */
+  afterHead(listener: (trailers: IncomingHttpHeaders | undefined) => void): void {
+    const timer = setTimeout(() => this.#onNews?.(), trailersMs);
+    this.#onNews = () => {
+      this.#onNews = undefined;
+      clearTimeout(timer);
+      listener(this.#trailers);
+    };
+    if (this.#isFinished || this.#bufferedBytes > 0) this.#onNews();
+  }
+
   received(chunk: Buffer): void {
     this.#recordReceived();
+    this.#onNews?.();
     if (this.#reader !== undefined) {
       if (!this.#reader.write(chunk)) this.#pause();
       return;
@@ -315,6 +331,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     this.#isFinished = true;
     this.#owner.idleTimeouts.delete(this);
     this.#unwatchStream?.();
+    this.#onNews?.();
     this.#owner.onFinished(this.#request);
   }
 }

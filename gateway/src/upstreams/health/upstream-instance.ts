@@ -155,7 +155,11 @@ export class UpstreamInstance implements AttemptOwner {
     const call = this.health.begin(options, peers, nowMs);
     attempt.onWaiting = () => this.health.waiting(call, this.#clock.monotonicMs());
     attempt.response.then(
-      (response) => this.#onResponse(response, options, call),
+      (response) => {
+        // Some servers of gRPC report even an immediate failure in trailers.
+        if (options.isCall) attempt.afterHead((trailers) => this.#onResponse({ ...response, trailers }, options, call));
+        else this.#onResponse(response, options, call);
+      },
       (error: Error) => this.#onError(error, options, call),
     );
     const request = exchange.requestAt(nowMs);
