@@ -26,8 +26,8 @@ const fail = (): never => {
 
 /**
  * A circuit breaker. It opens when too many calls fail, so that a failing peer gets no more of them. After a pause it
- * is half open, and the next outcome closes or reopens it. opossum has the states, the counts and the timers; this class
- * adds pauses that grow, and calls that have already ended. Its timers hold it in memory until it is disposed.
+ * is half open, and the next outcome closes or reopens it. opossum has the states, the counts and the timers; this
+ * class adds pauses that grow, and calls that have already ended. Its timers hold it in memory until it is disposed.
  */
 export class Breaker implements Disposable {
   readonly #circuit: CircuitBreaker<[() => unknown], unknown>;
@@ -54,6 +54,7 @@ export class Breaker implements Disposable {
           }),
     };
     this.#circuit = new CircuitBreaker((action) => action() as Promise<unknown>, options);
+    // opossum keeps `options`, and its own listener reads the pause from them.
     this.#circuit.prependListener('open', () => {
       options.resetTimeout = resetMs(this.#failedTrials++);
     });
@@ -91,6 +92,7 @@ export class Breaker implements Disposable {
     this.#isFailing = outcome === 'failed';
     if (this.#circuit.opened) return;
     if (!this.#isFailing && (wasFailing || this.#circuit.halfOpen)) this.close();
+    // opossum counts only the calls that it makes. A row needs no successes: `close` has emptied it.
     if (this.#isFailing || this.#row === undefined) this.run(this.#isFailing ? fail : succeed).catch(ignore);
   }
 

@@ -14,7 +14,7 @@ const waitWeight = 0.2;
 /** Added to every wait, in milliseconds: between 1 and 3 ms lies more noise than difference. */
 const waitFloorMs = 10;
 
-/** How much a failure suggests a bad peer, if the best one fails `share` of its calls: the log of a likelihood ratio. */
+/** How much a failure suggests a bad peer, if the best one fails `share` of its calls: a log-likelihood ratio. */
 const evidenceOf = (share: number): number => Math.log(1 + (badShare * (1 - share)) / share);
 const fullEvidence = evidenceOf(flawlessShare);
 /** What a success takes back, as a part of a failure: 14 successes make up for one. */
@@ -30,7 +30,9 @@ const credit = -Math.log(1 - badShare) / fullEvidence;
  */
 export class TrackRecord {
   #suspicion = 0;
+  /** When the suspicion last rose from 0. */
   #suspectedMs = 0;
+  /** The recent share of failed calls, by which the failures of other peers are weighed. */
   #share = 0;
   #calls = 0;
   #logWait: number | undefined;
@@ -72,7 +74,7 @@ export class TrackRecord {
     const best = Math.min(1, ...others.map((other) => other.#share));
     this.#suspicion += evidenceOf(Math.max(flawlessShare, best)) / fullEvidence;
     if (others.length === 0) return;
-    // Shares take a while to show that failures have begun everywhere.
+    // Suspicion that all peers have is taken from all: their shares take a while to show failures that are everywhere.
     const common = Math.min(this.#suspicion, ...others.map((other) => other.#suspicion));
     for (const record of [this, ...others]) record.#suspicion -= common;
   }

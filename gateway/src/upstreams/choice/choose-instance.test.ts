@@ -98,6 +98,16 @@ for (const [name, [behaviours, shape]] of Object.entries(soundInstances)) {
     }));
 }
 
+test('instances at which two calls in five are slow all stay in use', (t) =>
+  afterChange(
+    t,
+    Array(2).fill((random) => ({ ms: random.float() < 0.4 ? 3_000 : 30 })),
+    (upstream) => {
+      upstream.run({ seconds: 1_000, perSecond: 2, callers: 100 });
+      assert.equal(upstream.ejections(), 0);
+    },
+  ));
+
 test('if all instances fail every call, all stay in use', (t) =>
   afterChange(t, Array(3).fill(fails(1)), (upstream) => {
     for (const share of upstream.run(load).shares) assertAtMost(10, share);

@@ -27,8 +27,8 @@ export function byPriority<Instance>(
 export const smallestWeight = 0.01;
 
 /**
- * Returns a random instance by its weight, divided by its penalty; undefined when all weights are equal, so that load and
- * latency can decide.
+ * Returns a random instance by its weight, divided by its penalty; undefined when all weights are equal, so that load
+ * and latency can decide.
  */
 export function chooseByWeight<Instance>(
   instances: readonly Instance[],

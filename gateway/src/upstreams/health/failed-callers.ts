@@ -4,8 +4,8 @@ import { forgetMs } from '@grapevine/shared/resilience/track-record.ts';
 const maxCallers = 1_024;
 
 /**
- * The instances of an upstream at which each caller has recently failed, with no success since. Its next request goes to
- * another one, and its failures count once at each. So a caller whose requests always fail says nothing about any
+ * The instances of an upstream at which each caller has recently failed, with no success since. Its next request goes
+ * to another one, and its failures count once at each. So a caller whose requests always fail says nothing about any
  * instance.
  */
 export class FailedCallers<Instance extends object> {

@@ -57,8 +57,8 @@ const callersToEject = ({ peers }: Call): number => (peers.isPredictable ? 3 : 1
 const maxRoutes = 1_024;
 
 /**
- * Judges one instance. It has no clock and no I/O: it is told of calls, checks and connections, and opens and closes the
- * instance's breaker, which times the pauses.
+ * Judges one instance. It has no clock and no I/O: it is told of calls, checks and connections, and opens and closes
+ * the instance's breaker, which times the pauses.
  */
 export class InstanceHealth implements Disposable {
   readonly breaker: Breaker;
