@@ -22,6 +22,15 @@ const maxBufferedBytes = 64 * 1024;
 /** Time without data after which a request has stalled. */
 const stalledTicks = IdleTimeouts.timeoutTicks(1_000);
 
+/**
+ * How many times as long as for its upstream a response waits for its client. The kernel reports progress only when a
+ * third of its buffer is free, which can be 1.4 MB. With the default timeout, a client must read 5 kB a second.
+ */
+const clientPatience = 10;
+
+/** Longest time between the head of a call and trailers that count as its outcome. A subscription may stay silent. */
+const trailersMs = 250;
+
 /** The instance that gets the request. */
 export interface AttemptOwner {
   readonly idleTimeouts: IdleTimeouts;
@@ -64,7 +73,7 @@ const decodedCodings = /^(?:chunked|identity)$/i;
  */
 export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStream {
   readonly response: Promise<UpstreamResponse>;
-  readonly timeoutTicks: number;
+  timeoutTicks: number;
   readonly #owner: AttemptOwner;
   readonly #request: AttemptedRequest;
   readonly #idleTimeoutMs: number;
@@ -87,6 +96,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   #complete = false;
   #isFinished = false;
   #countsAsStream = false;
+  #onNews: (() => void) | undefined = undefined;
   #unwatchStream: (() => void) | undefined = undefined;
 
   /** `idleTimeoutMs`: longest time without any data. */
@@ -168,10 +178,22 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     this.#settle({ status: 101, headers: {}, body: socket });
   }
 
+  /** Calls `listener` once: at the first part of the body, at its end with the trailers, or if neither comes soon. */
+  afterHead(listener: (trailers: IncomingHttpHeaders | undefined) => void): void {
+    const timer = setTimeout(() => this.#onNews?.(), trailersMs);
+    this.#onNews = () => {
+      this.#onNews = undefined;
+      clearTimeout(timer);
+      listener(this.#trailers);
+    };
+    if (this.#isFinished || this.#bufferedBytes > 0) this.#onNews();
+  }
+
   received(chunk: Buffer): void {
     this.#recordReceived();
+    this.#onNews?.();
     if (this.#reader !== undefined) {
-      if (!this.#reader.write(chunk)) this.#flow?.pause();
+      if (!this.#reader.write(chunk)) this.#pause();
       return;
     }
     this.#buffered.push(chunk);
@@ -200,10 +222,12 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     this.#buffered = [];
     if (this.#complete) reader.end(this.#trailers);
     else if (this.#isFinished) reader.abort();
-    else if (wantsMore) this.#flow?.resume();
+    else if (wantsMore) this.resume();
   }
 
   resume(): void {
+    this.timeoutTicks = IdleTimeouts.timeoutTicks(this.#idleTimeoutMs);
+    this.#recordActivity();
     this.#flow?.resume();
   }
 
@@ -274,8 +298,13 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   #startStreaming(): void {
     if (this.#isStreaming || this.#isFinished) return;
     this.#isStreaming = true;
-    this.#flow?.pause();
+    this.#pause();
     this.#respond(this);
+  }
+
+  #pause(): void {
+    this.timeoutTicks = IdleTimeouts.timeoutTicks(clientPatience * this.#idleTimeoutMs);
+    this.#flow?.pause();
   }
 
   #respond(body: UpstreamResponse['body']): void {
@@ -302,6 +331,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     this.#isFinished = true;
     this.#owner.idleTimeouts.delete(this);
     this.#unwatchStream?.();
+    this.#onNews?.();
     this.#owner.onFinished(this.#request);
   }
 }
