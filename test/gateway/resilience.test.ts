@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
-import { timeBreakersBy } from '../fixtures/breaker-timers.ts';
 import {
   type RecordingUpstream,
   type RequestHandler,
@@ -9,6 +8,7 @@ import {
 import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { errorHeaders } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { timeBreakersBy } from '../fixtures/breaker-timers.ts';
 import { lastingPort } from '../fixtures/lasting-port.ts';
 import { until } from '../fixtures/until.ts';
 

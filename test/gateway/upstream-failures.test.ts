@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, test } from 'node:test';
-import { timeBreakersBy } from '../fixtures/breaker-timers.ts';
 import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
 import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { timeBreakersBy } from '../fixtures/breaker-timers.ts';
 import { lastingPort } from '../fixtures/lasting-port.ts';
 import { until } from '../fixtures/until.ts';
 

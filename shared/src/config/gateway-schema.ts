@@ -131,7 +131,9 @@ export const gateway = z
           .min(0.01)
           .max(1)
           .default(0.5)
-          .describe('Share of failed requests at which an instance is checked at once. A failed check opens its breaker.'),
+          .describe(
+            'Share of failed requests at which an instance is checked at once. A failed check opens its breaker.',
+          ),
         volume: z
           .int()
           .min(1)

@@ -66,7 +66,10 @@ before(async () => {
     GRAPEVINE_GATEWAY__LOAD__MAX_LOOP_DELAY_MS: '60000',
     GRAPEVINE_GATEWAY__EJECTION__BASE_MS: '500',
     GRAPEVINE_GATEWAY__EJECTION__FAILURES: '2',
-    GRAPEVINE_GATEWAY__UPSTREAMS: JSON.stringify({ web: await pair('bff-web', 1), mobile: await pair('bff-mobile', 2) }),
+    GRAPEVINE_GATEWAY__UPSTREAMS: JSON.stringify({
+      web: await pair('bff-web', 1),
+      mobile: await pair('bff-mobile', 2),
+    }),
   });
   child.stdout.resume();
   resources.defer(async () => void (child.kill('SIGKILL') && (await ended)));
