@@ -63,7 +63,7 @@ export async function openGeneration(
   const limiter = (name: string, rate: Rate): KeyedRateLimiter =>
     kept(shared.limiters, [name, rate, maxKeys], () => new KeyedRateLimiter(name, rate, maxKeys, openPoints));
   const addressLimiter = limiter('address', rateLimit.address);
-  const byAddress = new AddressRates(addressLimiter);
+  const byAddress = new AddressRates(addressLimiter, clock);
   const byPrincipal = limiter('principal', rateLimit.principal);
   const byRoute = new Map<Route, KeyedRateLimiter>();
   for (const route of routes.routes) {

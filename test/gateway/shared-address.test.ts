@@ -53,14 +53,24 @@ test('invented tokens use up the signature checks of their address, but not the 
   assert.deepEqual(await send([known]), { 200: 1 });
 });
 
-test('the checks of a rejected token are limited too, and it counts as new once it has passed', async (t) => {
-  const { gateway, send } = await start(t, { auth: { cacheEntries: 0 } });
-  const [early, hopeless] = await Promise.all(['a', 'b'].map((subject) => gateway.token({ subject, notBefore: 600 })));
-  await send([early, hopeless]);
-  gateway.clock.advance(600_000);
+test('a rejected token is checked as a new one once a second, so it passes when it has become valid', async (t) => {
+  const { gateway, send } = await start(t, { auth: { clockSkewSeconds: 0 } });
+  const early = await gateway.token({ notBefore: 1 });
+  assert.deepEqual(await send([early]), { 401: 1 });
+  await send(times(15, await gateway.token({ expiresIn: -600 })));
+  assert.deepEqual(await send([early]), { 429: 1 }, 'its signature is not checked');
+  gateway.clock.advance(1_000);
+  assert.deepEqual(await send([early]), { 200: 1 });
+});
+
+test('a rejected token counts as new once it has passed', async (t) => {
+  const { gateway, send } = await start(t, { auth: { cacheEntries: 0, clockSkewSeconds: 0 } });
+  const early = await gateway.token({ notBefore: 1 });
+  gateway.clock.advance(999 - (gateway.clock.wallMs() % 1_000));
+  assert.deepEqual(await send([early]), { 401: 1 });
+  gateway.clock.advance(1);
   assert.deepEqual(await send([early]), { 200: 1 });
   await send(times(15, await gateway.token({ expiresIn: -600 })));
-  assert.deepEqual(await send([hopeless]), { 429: 1 }, 'its signature is not checked');
   assert.deepEqual(await send([early]), { 200: 1 });
 });
 

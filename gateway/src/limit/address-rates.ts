@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { LRUCache } from 'lru-cache';
 import type { RequestContext } from '../request/request-context.ts';
 import { rateKeyOf } from './address-key.ts';
@@ -15,19 +16,23 @@ import type { KeyedRateLimiter } from './rate-limiter.ts';
  */
 type Count = 'verified' | 'anonymous' | 'checks' | 'sign-in';
 
-/** Rejected credentials to remember, at about 100 bytes each. One that is retried all the time is never forgotten. */
+/** Rejected credentials to remember, at about 100 bytes each. */
 const maxRejected = 10_000;
+/** After this time a rejected credential counts as new: its keys may have loaded, or its `nbf` may have passed. */
+const rejectedMs = 1_000;
 
 const admission = { whose: 'this address', isWider: true };
 
 /** Limits the requests of each address (IPv6: each /64 network). */
 export class AddressRates {
   readonly #limiter: KeyedRateLimiter;
-  /** By their hashes. */
-  readonly #rejected = new LRUCache<string, true>(upTo(maxRejected));
+  readonly #clock: Clock;
+  /** Until when credentials are known as rejected, by their hashes. */
+  readonly #rejected = new LRUCache<string, number>(upTo(maxRejected));
 
-  constructor(limiter: KeyedRateLimiter) {
+  constructor(limiter: KeyedRateLimiter, clock: Clock) {
     this.#limiter = limiter;
+    this.#clock = clock;
   }
 
   /** Like `KeyedRateLimiter.admit`. */
@@ -37,20 +42,21 @@ export class AddressRates {
 
   /**
    * Runs `verify`, the costly check of a credential, or throws `RATE_LIMITED` instead. A page that retries with an
-   * expired token takes only one of the checks for new credentials, and another page with its own expired token still
-   * learns that it must renew it.
+   * expired token takes only one check for new credentials a second, and another page with its own expired token
+   * still learns that it must renew it.
    */
   async check<Result>(context: RequestContext, credential: string, verify: () => Promise<Result>): Promise<Result> {
     const digest = hash('sha256', credential, 'base64');
-    const isNew = this.#rejected.get(digest) === undefined;
+    const isNew = (this.#rejected.get(digest) ?? 0) <= this.#clock.monotonicMs();
     await this.admit(isNew ? 'checks' : 'anonymous', context);
     try {
       const result = await verify();
       this.#rejected.delete(digest);
       return result;
     } catch (error) {
-      this.#rejected.set(digest, true);
-      if (isNew) await this.#limiter.charge(keyOf('anonymous', context));
+      if (!isNew) throw error;
+      this.#rejected.set(digest, this.#clock.monotonicMs() + rejectedMs);
+      await this.#limiter.charge(keyOf('anonymous', context));
       throw error;
     }
   }
