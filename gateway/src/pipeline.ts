@@ -63,7 +63,7 @@ interface PipelineParts {
 export function pipeline(
   config: GatewayConfig,
   { clock, random, logger, tracing, edgeKeys }: GatewayDependencies,
-  { pipelining, drain, requestMetrics, limited, countFailedPart }: SharedParts,
+  { pipelining, drain, requestMetrics, limited }: SharedParts,
   { routes, cells, identify, limit, cache, upstreams, forwarder, readiness }: PipelineParts,
 ): EdgeApp {
   const onError = problemSender(logger);
@@ -75,12 +75,7 @@ export function pipeline(
     chooseCell(cells, upstreams.upstreams),
   ].filter((step) => step !== undefined);
   const rates = [
-    limitPrincipal({
-      principal: limit.byPrincipal,
-      apiKeys: limit.byApiKey,
-      costPerRequest: config.rateLimit.costPerRequest,
-      limited,
-    }),
+    limitPrincipal(limit.byPrincipal, limit.byApiKey, config.rateLimit.costPerRequest, limited),
     limitRoute(limit.byRoute),
     limitAddress(limit.byAddress),
   ].filter((step) => step !== undefined);
@@ -108,10 +103,10 @@ export function pipeline(
     identityKeys(edgeKeys, upstreams.ownServices),
     cors(config.cors),
     serveSignIn(identify.signIn, logger),
-    listCells(cells, { admission: [...identification, ...rates], readiness, onError }),
+    listCells(cells, [...identification, ...rates], readiness, onError),
     match,
     ...admission,
-    compose(routes, config.deadlineMs, { app: partApp, countFailure: countFailedPart }),
+    compose(routes, config.deadlineMs, { app: partApp, failures: requestMetrics.failedParts }),
     ...forwarding,
   ].filter((step) => step !== undefined);
   return createEdgeApp(steps, onError);

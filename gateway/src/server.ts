@@ -11,17 +11,11 @@ import { createEdgeServer, setRequestTimeouts } from './listen/edge-server.ts';
 import { Http2Connections } from './listen/http2/http2-connections.ts';
 import { handleProtocolErrors } from './listen/protocol-errors.ts';
 import { problemSender } from './listen/steps/send-problem.ts';
-import { GatewayCertificates } from './listen/tls/gateway-certificates.ts';
+import { openCertificates } from './listen/tls/gateway-certificates.ts';
 import { handleUpgrades } from './listen/upgrades.ts';
-import {
-  exposeCache,
-  exposeCredentials,
-  exposeLimits,
-  exposeLoad,
-  exposeUpstreams,
-} from './observe/gateway-metrics.ts';
+import { exposeCredentials } from './observe/credential-metrics.ts';
+import { exposeCache, exposeLimits, exposeLoad, exposeUpstreams } from './observe/gateway-metrics.ts';
 import type { Readiness } from './observe/readiness.ts';
-import { exposeRevocations } from './observe/revocation-metrics.ts';
 import { openGeneration } from './open-generation.ts';
 import type { PreparedChange } from './reload/generation.ts';
 import { createSharedParts } from './shared-parts.ts';
@@ -55,9 +49,9 @@ const idleGraceMs = 1_000;
 export async function startGateway(dependencies: GatewayDependencies): Promise<Gateway> {
   const { config, logger, metrics } = dependencies;
   await using opened = new AsyncDisposableStack();
-  const certificates = opened.adopt(await GatewayCertificates.open(config, logger), (one) => one.stop());
+  const certificates = await openCertificates(config, logger, opened);
   watchCertificateExpiry(metrics, certificates.shown, { clock: dependencies.clock, logger });
-  const shared = createSharedParts(dependencies, certificates);
+  const shared = createSharedParts(dependencies, certificates.upstreams);
   const { pipelining, drain, fleet, revocations } = shared;
   opened.defer(() => fleet.close());
   let current = await openGeneration(config, dependencies, shared);
@@ -65,8 +59,7 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   opened.defer(() => revocations.stop());
   exposeUpstreams(metrics, () => current.parts.upstreams.status());
   exposeLimits(metrics, () => current.parts.rates());
-  exposeCredentials(metrics, () => current.parts.credentials.staleSources());
-  exposeRevocations(metrics, revocations);
+  exposeCredentials(metrics, () => current.parts.credentials.staleSources(), revocations);
   exposeCache(metrics, () => current.parts.cache.status());
 
   const app: EdgeApp = (request, response) => current.handle(request, response);
@@ -104,7 +97,8 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
     readiness: () => (drain.draining ? { status: 'draining' } : current.parts.readiness()),
     cache: () => current.parts.cache,
     reloadFiles: async () => {
-      await Promise.all([certificates.reload(), current.parts.credentials.reload(), shared.cellKeys.reload()]);
+      const sources = [certificates.edge, certificates.upstreams, current.parts.credentials, shared.cellKeys];
+      await Promise.all(sources.map((source) => source?.reload()));
     },
     prepare: async (next) => {
       const generation = await openGeneration(next, dependencies, shared);

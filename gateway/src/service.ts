@@ -14,7 +14,6 @@ import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
 import type { Logger } from 'pino';
 import { Registry } from 'prom-client';
 import { startAdmin } from './admin/admin.ts';
-import type { NotifyWorkers } from './cache/replication.ts';
 import type { GatewayDependencies } from './dependencies.ts';
 import { openCredentials } from './identify/open-credentials.ts';
 import { memoryPoints, type PointSource } from './limit/point-store.ts';
@@ -42,10 +41,7 @@ export function gatewayService(): Service {
 
 /** Throws `CONFIG_INVALID` for unusable key files, `PORT_TAKEN` when it cannot listen. */
 function startGatewayService(config: Config, logger: Logger, sources: ConfigSources): Promise<StartedService> {
-  const count = workerCount(config.gateway);
-  return count === 1
-    ? startSingleProcessService(config, logger, sources)
-    : startPrimary(count, config, logger, sources);
+  return (workerCount(config.gateway) === 1 ? startAlone : startPrimary)(config, logger, sources);
 }
 
 /** Platforms whose kernel distributes connections over all processes that listen on a port. */
@@ -56,15 +52,10 @@ function workerCount({ workers }: GatewayConfig): number {
   return sharingPlatforms.includes(platform()) ? availableParallelism() : 1;
 }
 
-async function startSingleProcessService(
-  config: Config,
-  logger: Logger,
-  sources: ConfigSources,
-): Promise<StartedService> {
+async function startAlone(config: Config, logger: Logger, sources: ConfigSources): Promise<StartedService> {
   await using opened = new AsyncDisposableStack();
   const { dependencies, keys } = await openDependencies(config, logger, opened);
-  const points = await openPoints(config.gateway, logger);
-  opened.defer(() => points.stop());
+  const points = opened.adopt(await openPoints(config.gateway, logger), (one) => one.stop());
   const gateway = await startSingleProcess(dependencies, points, config, sources);
   opened.defer(() => gateway.stop());
   const running = opened.move();
@@ -80,11 +71,12 @@ async function startWorker(primary: Primary, config: Config, logger: Logger): Pr
   const { dependencies, keys } = await openDependencies(config, logger, opened);
   opened.defer(async () => primary.handOver(await dependencies.metrics.getMetricsAsJSON()));
   const openPoints = pointsOfPrimary(primary.dialogue);
-  const notifyWorkers: NotifyWorkers = (message) => primary.dialogue.notify(message);
+  const notifyWorkers = (message: unknown): void => primary.dialogue.notify(message);
   const gateway = await startGateway({ ...dependencies, notifyWorkers, openPoints });
   opened.defer(() => gateway.stop());
   primary.serve({
-    report: async () => ({ ...gateway.status(), metrics: await dependencies.metrics.getMetricsAsJSON() }),
+    status: () => gateway.status(),
+    metrics: () => dependencies.metrics.getMetricsAsJSON(),
     purge: async (purge) => gateway.cache().purge(purge),
     prepare: ({ gateway: next }) => gateway.prepare(next),
     receive: (message) => gateway.cache().receive(message),
@@ -98,26 +90,20 @@ async function startWorker(primary: Primary, config: Config, logger: Logger): Pr
 }
 
 /** The primary handles no requests. It supervises its workers, counts rates for them and serves operators. */
-async function startPrimary(
-  count: number,
-  config: Config,
-  logger: Logger,
-  sources: ConfigSources,
-): Promise<StartedService> {
+async function startPrimary(config: Config, logger: Logger, sources: ConfigSources): Promise<StartedService> {
   const port = await freePort(config.gateway);
   const metrics = new Registry();
   metrics.setDefaultLabels({ service: serviceName, instance: instanceId({ ...config.gateway, port }) });
   await using opened = new AsyncDisposableStack();
-  const points = await openPoints(config.gateway, logger);
-  opened.defer(() => points.stop());
+  const points = opened.adopt(await openPoints(config.gateway, logger), (one) => one.stop());
   exposeCounting(metrics, points);
   const forWorkers = (one: Config): Config => ({ ...one, gateway: { ...one.gateway, port } });
+  const count = workerCount(config.gateway);
   const workers = await Workers.start(count, { config: forWorkers(config), points: points.open, metrics, logger });
   opened.defer(() => workers.stop());
   const apply = (next: Config): Promise<void> => workers.apply(forWorkers(next));
   const reload = new ConfigReload({ sources, config, apply, clock: systemClock, logger, metrics });
-  const watch = await watchConfig(reload, sources, logger);
-  opened.defer(() => watch.stop());
+  opened.adopt(await watchConfig(reload, sources, logger), (watch) => watch.stop());
   const admin = await startAdmin({
     config: reload,
     development: isDevelopment(config),

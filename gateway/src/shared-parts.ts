@@ -1,3 +1,4 @@
+import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import { LimitedPrincipals } from '@grapevine/shared/shares/limited-principals.ts';
 import type { ResponseCache } from './cache/response-cache.ts';
 import { RefCountedMap } from './collections/ref-counted.ts';
@@ -14,31 +15,12 @@ import type { LoadLimits } from './limit/load-limits.ts';
 import type { KeyedRateLimiter } from './limit/rate-limiter.ts';
 import { Drain } from './listen/steps/drain.ts';
 import { Pipelining } from './listen/steps/pipelining.ts';
-import type { GatewayCertificates } from './listen/tls/gateway-certificates.ts';
-import { exposeFailedParts } from './observe/composition-metrics.ts';
 import { GatewayMetrics } from './observe/gateway-metrics.ts';
 import type { Step } from './request/request-context.ts';
 import { Discovery } from './upstreams/choice/discovery.ts';
 import { UpstreamFleet } from './upstreams/choice/upstream-fleet.ts';
 
-/** Parts that all generations share. */
-export interface SharedParts {
-  readonly pipelining: Pipelining;
-  readonly drain: Drain;
-  readonly requestMetrics: GatewayMetrics;
-  readonly countFailedPart: ReturnType<typeof exposeFailedParts>;
-  readonly fleet: UpstreamFleet;
-  readonly discovery: Discovery;
-  readonly cellKeys: CellKeys;
-  readonly revocations: ClusterRevocations;
-  readonly authentications: RefCountedMap<Promise<Authentication>>;
-  readonly limiters: RefCountedMap<KeyedRateLimiter>;
-  readonly apiKeyRates: RefCountedMap<ApiKeyRates>;
-  readonly caches: RefCountedMap<ResponseCache>;
-  readonly limited: LimitedPrincipals;
-  readonly shares: RefCountedMap<Step>;
-  readonly loads: RefCountedMap<LoadLimits>;
-}
+export type SharedParts = Readonly<ReturnType<typeof createSharedParts>>;
 
 /** Credentials, with the verifiers and their caches. */
 export interface Authentication {
@@ -49,10 +31,11 @@ export interface Authentication {
   readonly signIn: SignIn | undefined;
 }
 
+/** Creates the parts that all generations share. */
 export function createSharedParts(
   { clock, random, logger, metrics, rotateAfterMs }: GatewayDependencies,
-  { upstreams: tls }: GatewayCertificates,
-): SharedParts {
+  tls: MutualTls | undefined,
+) {
   const closeAuthentication = async (authentication: Promise<Authentication>): Promise<void> => {
     const { credentials, signIn } = await authentication;
     await Promise.all([credentials.stop(), signIn?.keyFile.stop()]);
@@ -61,22 +44,21 @@ export function createSharedParts(
     pipelining: new Pipelining(),
     drain: new Drain(),
     requestMetrics: new GatewayMetrics(metrics),
-    countFailedPart: exposeFailedParts(metrics),
     fleet: new UpstreamFleet({ clock, random, tls }),
     discovery: new Discovery(logger),
     cellKeys: new CellKeys({ rotateAfterMs, clock, logger }),
     revocations: new ClusterRevocations({ clock, logger }),
-    authentications: new RefCountedMap((authentication) => {
+    authentications: new RefCountedMap<Promise<Authentication>>((authentication) => {
       // If it could not be opened, there is nothing to close, and the error was already reported.
       closeAuthentication(authentication).catch((error: unknown) =>
         logger.debug({ err: error }, 'could not close the credentials'),
       );
     }),
-    limiters: new RefCountedMap(),
-    apiKeyRates: new RefCountedMap(),
-    caches: new RefCountedMap(),
+    limiters: new RefCountedMap<KeyedRateLimiter>(),
+    apiKeyRates: new RefCountedMap<ApiKeyRates>(),
+    caches: new RefCountedMap<ResponseCache>(),
     limited: new LimitedPrincipals(metrics, clock),
-    shares: new RefCountedMap(),
-    loads: new RefCountedMap((load) => load.stop()),
+    shares: new RefCountedMap<Step>(),
+    loads: new RefCountedMap<LoadLimits>((load) => load.stop()),
   };
 }

@@ -46,8 +46,7 @@ export async function startSingleProcess(
   });
   opened.defer(() => admin.stop());
   opened.defer(() => gateway.stop());
-  const watch = await watchConfig(config, sources, logger);
-  opened.defer(() => watch.stop());
+  opened.adopt(await watchConfig(config, sources, logger), (watch) => watch.stop());
   const running = opened.move();
   return {
     name: 'gateway',

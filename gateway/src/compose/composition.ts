@@ -12,7 +12,7 @@ import { type Parameters, parametersOf, partTarget } from './part-target.ts';
 export interface CompositionPorts {
   /** Runs the gateway's steps for a part. */
   readonly app: EdgeApp;
-  readonly countFailure: (labels: { route: string; part: string; code: string }) => void;
+  readonly failures: { inc(labels: { route: string; part: string; code: string }): void };
 }
 
 /** One request on a composed route, with the requests for its parts. */
@@ -61,7 +61,7 @@ export class Composition {
     } catch (thrown) {
       if (thrown instanceof ClientDisconnected) throw thrown;
       const error = toGrapevineError(thrown);
-      this.#ports.countFailure({ route: this.#route.name, part: name, code: error.code });
+      this.#ports.failures.inc({ route: this.#route.name, part: name, code: error.code });
       if (part.optional) return error;
       const { code, message, retryAfterSeconds, cause } = error;
       const retry = retryAfterSeconds === undefined ? {} : { retryAfterSeconds };

@@ -6,7 +6,10 @@ import { callerOf } from './claims.ts';
 import { mainIssuerOf } from './tokens/issuers.ts';
 
 function callerWith(config: object, claims: Claims): Caller {
-  return callerOf({ sub: 'ada', ...claims }, mainIssuerOf({ issuer: 'grapevine', claims: schema.parse(config) }));
+  return callerOf(
+    { sub: 'ada', ...claims },
+    mainIssuerOf({ issuers: {}, issuer: 'grapevine', claims: schema.parse(config) }),
+  );
 }
 
 test('a grant contains the encoded principal, whichever claim names it', () => {

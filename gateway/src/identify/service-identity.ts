@@ -61,18 +61,15 @@ export function publicIdentityKeys({ verifying }: IdentityKeys): { readonly keys
 
 const keyPairs = new WeakMap<Uint8Array, KeyPair>();
 
-/** The pair is derived from an edge key, so that all gateways have the same one and rotate it without another file. */
 function keyPairOf(edgeKey: Uint8Array): KeyPair {
-  const known = keyPairs.get(edgeKey);
-  if (known !== undefined) return known;
+  return keyPairs.getOrInsertComputed(edgeKey, deriveKeyPair);
+}
+
+/** The pair is derived from an edge key, so that all gateways have the same one and rotate it without another file. */
+function deriveKeyPair(edgeKey: Uint8Array): KeyPair {
   const seed = new Uint8Array(hkdfSync('sha256', edgeKey, '', 'grapevine service-identity', 32));
   const privateKey = createPrivateKey({ key: Buffer.concat([pkcs8Prefix, seed]), format: 'der', type: 'pkcs8' });
   const { x = '' } = createPublicKey(privateKey).export({ format: 'jwk' });
   const kid = hash('sha256', x, 'base64url').slice(0, 16);
-  const pair = {
-    privateKey,
-    publicJwk: { kty: 'OKP', crv: 'Ed25519', x, kid, alg: serviceIdentity.algorithm, use: 'sig' },
-  };
-  keyPairs.set(edgeKey, pair);
-  return pair;
+  return { privateKey, publicJwk: { kty: 'OKP', crv: 'Ed25519', x, kid, alg: serviceIdentity.algorithm, use: 'sig' } };
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
+import { claims } from '@grapevine/shared/config/claims-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
@@ -20,7 +21,14 @@ async function startWatch(context: TestContext) {
   const revoked = new Set<string>();
   const tokenKeys = { version: 0, find: context.mock.fn((id: string) => keys.get(id)) };
   const revocations = { covers: context.mock.fn(({ subject }: { subject: string }) => revoked.has(subject)) };
-  const rules = { issuer: 'i', audience: 'a', clockSkewSeconds: 0, cacheEntries: 0 };
+  const rules = {
+    issuer: 'i',
+    audience: 'a',
+    clockSkewSeconds: 0,
+    cacheEntries: 0,
+    claims: claims.parse(undefined),
+    issuers: {},
+  };
   const streams = new StreamWatch(new TokenVerifier({ tokenKeys, revocations }, rules, clock), {} as never, clock);
   const ended: string[] = [];
   const open = async (subject: string, seconds: number): Promise<void> => {

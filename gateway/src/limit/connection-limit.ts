@@ -12,12 +12,9 @@ export function limitConnections(server: Server, config: GatewayConfig): () => n
   server.on('drop', () => void closed++);
   server.on('connection', (socket) => {
     const leave = limit.open(socket.remoteAddress);
-    if (leave === undefined) {
-      closed++;
-      socket.destroy();
-    } else {
-      socket.once('close', leave);
-    }
+    if (leave !== undefined) return void socket.once('close', leave);
+    closed++;
+    socket.destroy();
   });
   return () => closed;
 }

@@ -1,3 +1,4 @@
+import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import type { LimitedPrincipals } from '@grapevine/shared/shares/limited-principals.ts';
 import { type Cell, keyIn } from '../request/cell.ts';
 import type { RequestContext } from '../request/request-context.ts';
@@ -6,14 +7,7 @@ import { LoopDelay } from './loop-delay.ts';
 import { RouteShares } from './route-shares.ts';
 import { StreamShares } from './stream-shares.ts';
 
-export interface LoadOptions {
-  /** Open requests in this process. */
-  readonly maxInFlight: number;
-  /** Open WebSockets, event streams, streaming calls and long polls in this process. */
-  readonly maxStreams: number;
-  /** Longest delay of the event loop, in milliseconds. */
-  readonly maxLoopDelayMs: number;
-}
+type LoadOptions = GatewayConfig['load'];
 
 /** Which limit was reached. */
 export type ShedReason = 'in-flight' | 'streams' | 'cell' | 'route' | 'loop-delay';
@@ -59,7 +53,6 @@ export class LoadLimits {
    * called when it has finished. Throws `RATE_LIMITED` for a stream above its caller's share.
    */
   enter(context: RequestContext, asksForStream: boolean): ShedReason | undefined {
-    const { route, cell } = context;
     const refusal = asksForStream ? this.#streams.refusal(context, isPriority(context)) : undefined;
     if (refusal !== undefined) throw refusal;
     const reason = this.#reason(context, asksForStream);
@@ -67,8 +60,8 @@ export class LoadLimits {
       this.#shed[reason]++;
       return reason;
     }
-    this.#countInFlight(cell, 1);
-    if (route !== undefined) this.#count(route, cell, 1);
+    this.#countInFlight(context, 1);
+    this.#countOnRoute(context, 1);
     return undefined;
   }
 
@@ -82,16 +75,15 @@ export class LoadLimits {
     if (this.#streams.refusal(context, isPriority(context)) !== undefined) return false;
     if (this.#streams.open >= this.#options.maxStreams) return true;
     context.countsAsStream = true;
-    this.#countInFlight(context.cell, -1);
+    this.#countInFlight(context, -1);
     this.#streams.count(context, 1);
     return true;
   }
 
   leave(context: RequestContext): void {
-    const { route, cell } = context;
     if (context.countsAsStream) this.#streams.count(context, -1);
-    else this.#countInFlight(cell, -1);
-    if (route !== undefined) this.#count(route, cell, -1);
+    else this.#countInFlight(context, -1);
+    this.#countOnRoute(context, -1);
   }
 
   status(): LoadStatus {
@@ -129,7 +121,7 @@ export class LoadLimits {
     return isLate && this.#shares.isBusy(route);
   }
 
-  #countInFlight(cell: Cell | undefined, change: number): void {
+  #countInFlight({ cell }: RequestContext, change: number): void {
     this.#inFlight += change;
     if (cell !== undefined) this.#byCell.set(cell.name, (this.#byCell.get(cell.name) ?? 0) + change);
   }
@@ -138,7 +130,8 @@ export class LoadLimits {
     return this.#byRoute.get(keyIn(cell, route.name)) ?? 0;
   }
 
-  #count(route: Route, cell: Cell | undefined, change: number): void {
+  #countOnRoute({ route, cell }: RequestContext, change: number): void {
+    if (route === undefined) return;
     // Entries of 0 stay: there are only as many as route names, and a Map whose only entry comes and goes is rebuilt
     // constantly.
     this.#byRoute.set(keyIn(cell, route.name), this.#openOn(route, cell) + change);

@@ -23,7 +23,8 @@ function channelEnds(): Channel[] {
   const listeners: ((message: unknown) => void)[] = [];
   return [0, 1].map((end) => ({
     send: (message) => void setImmediate(() => listeners[1 - end](JSON.parse(JSON.stringify(message)))),
-    onMessage: (listener) => {
+    isConnected: () => true,
+    on: (_event, listener) => {
       listeners[end] = listener;
     },
   }));

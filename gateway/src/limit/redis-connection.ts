@@ -30,6 +30,8 @@ export class RedisConnection {
   readonly #config: RedisLimitsConfig;
   readonly #closing = new AbortController();
   readonly #first = Promise.withResolvers<void>();
+  /** Resolves with the first connection. */
+  readonly first = this.#first.promise;
   #client: Client | undefined;
   #failure: string | undefined;
 
@@ -42,11 +44,6 @@ export class RedisConnection {
     const connection = new RedisConnection(config);
     void connection.#stayConnected(await redisOptions(config, limits));
     return connection;
-  }
-
-  /** Resolves with the first connection. */
-  get first(): Promise<void> {
-    return this.#first.promise;
   }
 
   get isReady(): boolean {

@@ -59,7 +59,9 @@ export class RedisPoints implements PointSource {
    * or the certificates cannot be read.
    */
   static async open(config: RedisLimitsConfig, logger: Logger): Promise<RedisPoints> {
-    const connection = await connectTo(config);
+    const connection = await RedisConnection.open(config).catch((error: Error) => {
+      throw new GrapevineError('CONFIG_INVALID', `Cannot connect to Redis with these files: ${error.message}`);
+    });
     await Promise.race([connection.first, delay(firstConnectMs, undefined, { ref: false })]);
     return new RedisPoints(config, connection, logger);
   }
@@ -121,13 +123,4 @@ export class RedisPoints implements PointSource {
  */
 function shareOf({ perSecond, burst }: Rate, gateways: number): Rate {
   return { perSecond: Math.ceil(perSecond / gateways), burst: Math.ceil(burst / gateways) };
-}
-
-async function connectTo(config: RedisLimitsConfig): Promise<RedisConnection> {
-  try {
-    return await RedisConnection.open(config);
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new GrapevineError('CONFIG_INVALID', `Cannot connect to Redis with these files: ${reason}`);
-  }
 }

@@ -6,7 +6,7 @@ import type { EdgeApp } from './edge-app.ts';
 import { Http1Request, Http1Response } from './http1-exchange.ts';
 import type { Http2Connections } from './http2/http2-connections.ts';
 import { type EdgeServer, maxHeaderBytes } from './protocol-errors.ts';
-import type { EdgeCertificates } from './tls/edge-certificates.ts';
+import type { EdgeCertificates } from './tls/gateway-certificates.ts';
 import { isWebSocketUpgrade } from './upgrades.ts';
 
 /** Idle timeout while many connections are open. Longer than that of browsers, so that they close first. */

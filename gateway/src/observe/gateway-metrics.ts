@@ -1,7 +1,12 @@
-import { exposeCounter, exposeGauge, type Sample, samplesBy } from '@grapevine/shared/telemetry/scraped-metrics.ts';
+import {
+  exposeCounter,
+  exposeGauge,
+  type Sample,
+  samplesBy,
+  scrapedMetrics,
+} from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import { Counter, Histogram, type Registry } from 'prom-client';
 import type { CacheStatus } from '../cache/response-cache.ts';
-import type { StaleSources } from '../identify/open-credentials.ts';
 import type { LoadStatus } from '../limit/load-limits.ts';
 import type { CountedIn } from '../limit/point-store.ts';
 import type { RateStatus } from '../limit/rate-limiter.ts';
@@ -21,6 +26,8 @@ export function cellLabel(cell: string | undefined): { cell?: string } {
 export class GatewayMetrics {
   /** Requests and streams that are open now. */
   inFlight = 0;
+  /** The status of a composed response does not show its optional parts that failed. */
+  readonly failedParts: Counter<'route' | 'part' | 'code'>;
   readonly #requests: Histogram<'route' | 'status' | 'cell'>;
   readonly #refusals: Counter<'code' | 'cell'>;
   readonly #callers: Counter<'proof'>;
@@ -28,11 +35,8 @@ export class GatewayMetrics {
 
   constructor(registry: Registry) {
     const registers = [registry];
-    exposeGauge(registry, {
-      name: 'grapevine_gateway_in_flight',
-      help: 'Requests and streams that are open now.',
-      samples: () => [[{}, this.inFlight]],
-    });
+    const { gauge } = scrapedMetrics(registry);
+    gauge('grapevine_gateway_in_flight', 'Requests and streams that are open now.', () => this.inFlight);
     this.#requests = new Histogram({
       name: 'grapevine_gateway_request_seconds',
       help: 'Time from the head of a request to the end of its response; to its beginning for event streams and WebSockets.',
@@ -57,6 +61,12 @@ export class GatewayMetrics {
       name: 'grapevine_gateway_cost_total',
       help: 'Cost of operations as reported by upstreams, by route.',
       labelNames: ['route', 'cell'],
+      registers,
+    });
+    this.failedParts = new Counter({
+      name: 'grapevine_gateway_failed_parts_total',
+      help: 'Parts of composed routes that failed or missed the deadline, by route, part and error code.',
+      labelNames: ['route', 'part', 'code'],
       registers,
     });
   }
@@ -180,17 +190,6 @@ export function exposeCounting(registry: Registry, source: { readonly countedIn:
   });
 }
 
-/** Exposes the state of the sources of keys and revocations. */
-export function exposeCredentials(registry: Registry, staleSources: () => StaleSources): void {
-  exposeGauge(registry, {
-    name: 'grapevine_gateway_credentials_stale',
-    help: '1 while a source of keys or revocations is unreadable or invalid, so that its previous content still applies; else 0.',
-    aggregator: 'max',
-    labelNames: ['source'],
-    samples: () => samplesBy('source', staleSources()),
-  });
-}
-
 /** Exposes the state of the cache. */
 export function exposeCache(registry: Registry, status: () => CacheStatus): void {
   exposeCounter(registry, {
@@ -205,14 +204,7 @@ export function exposeCache(registry: Registry, status: () => CacheStatus): void
     labelNames: ['why'],
     samples: () => samplesBy('why', { evicted: status().evictions, invalidated: status().invalidations }),
   });
-  exposeGauge(registry, {
-    name: 'grapevine_gateway_cache_entries',
-    help: 'Responses in the cache.',
-    samples: () => [[{}, status().entries]],
-  });
-  exposeGauge(registry, {
-    name: 'grapevine_gateway_cache_bytes',
-    help: 'Approximate memory of the cached responses.',
-    samples: () => [[{}, status().bytes]],
-  });
+  const { gauge } = scrapedMetrics(registry);
+  gauge('grapevine_gateway_cache_entries', 'Responses in the cache.', () => status().entries);
+  gauge('grapevine_gateway_cache_bytes', 'Approximate memory of the cached responses.', () => status().bytes);
 }

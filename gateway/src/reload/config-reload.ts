@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { bffWarnings } from '@grapevine/shared/config/bff-routes.ts';
 import { type ConfigChange, configChanges } from '@grapevine/shared/config/changes.ts';
 import { type ConfigProblem, type ConfigSources, checkConfig } from '@grapevine/shared/config/load.ts';
@@ -63,8 +63,7 @@ export class ConfigReload {
     this.#options = options;
     this.#current = options.config;
     this.#issuers = issuersOf(options.config.gateway.auth);
-    const { text, options: written } = checkConfig(options.sources);
-    this.#written = { text, options: written };
+    this.#written = checkConfig(options.sources);
     this.#sinceMs = options.clock.wallMs();
     this.#count = this.#expose(options.metrics);
     this.#warn();
@@ -79,7 +78,7 @@ export class ConfigReload {
     return {
       ...this.#last,
       file: this.#options.sources.file,
-      hash: createHash('sha256').update(JSON.stringify(this.#current.gateway)).digest('hex').slice(0, 16),
+      hash: hash('sha256', JSON.stringify(this.#current.gateway)).slice(0, 16),
       inForceSince: new Date(this.#sinceMs).toISOString(),
       refused: this.#refused,
     };
@@ -95,15 +94,13 @@ export class ConfigReload {
   async #check(): Promise<ReloadReport> {
     const { logger } = this.#options;
     try {
-      const report = await this.#apply(...this.#read());
+      const report = await this.#apply();
       this.#last = report;
       this.#refused = undefined;
-      this.#count.inc({ outcome: report.applied.length > 0 ? 'applied' : 'unchanged' });
-      logger.info(
-        report,
-        report.applied.length > 0 ? 'the configuration has changed' : 'the configuration has not changed',
-      );
-      if (report.applied.length > 0) this.#warn();
+      const hasChanged = report.applied.length > 0;
+      this.#count.inc({ outcome: hasChanged ? 'applied' : 'unchanged' });
+      logger.info(report, hasChanged ? 'the configuration has changed' : 'the configuration has not changed');
+      if (hasChanged) this.#warn();
       return report;
     } catch (error) {
       const problems = problemsOf(error);
@@ -122,14 +119,11 @@ export class ConfigReload {
     for (const warning of bffWarnings(this.#current.gateway)) this.#options.logger.warn(warning);
   }
 
-  #read(): [Config, WrittenConfig] {
-    const { config, problems, text, options } = checkConfig(this.#options.sources);
-    if (config !== undefined) return [config, { text, options }];
-    throw invalid(problems);
-  }
-
-  async #apply(next: Config, written: WrittenConfig): Promise<ReloadReport> {
-    const { config: started, apply, clock } = this.#options;
+  async #apply(): Promise<ReloadReport> {
+    const { config: started, sources, apply, clock } = this.#options;
+    const written = checkConfig(sources);
+    const { config: next } = written;
+    if (next === undefined) throw invalid(written.problems);
     const changes = configChanges(gatewayPart(this.#current), gatewayPart(next));
     const applied = changes.filter(({ path }) => !waitsForStart(path));
     const lost = lostOptions(this.#written, written, applied);
@@ -137,18 +131,15 @@ export class ConfigReload {
     const problems = lost.length > 0 ? lost : changedIssuers(this.#issuers, issuers, written);
     if (problems.length > 0) throw invalid(problems);
     const waitingForRestart = changes.filter(({ path }) => waitsForStart(path));
-    const { version } = this.#last;
-    if (applied.length === 0) {
-      this.#written = written;
-      return { version, applied, waitingForRestart };
+    if (applied.length > 0) {
+      const effective = withOptionsAtStart(next, started);
+      await apply(effective);
+      this.#current = effective;
+      this.#issuers = new Map([...this.#issuers, ...issuers]);
+      this.#sinceMs = clock.wallMs();
     }
-    const effective = withOptionsAtStart(next, started);
-    await apply(effective);
-    this.#current = effective;
-    this.#issuers = new Map([...this.#issuers, ...issuers]);
     this.#written = written;
-    this.#sinceMs = clock.wallMs();
-    return { version: version + 1, applied, waitingForRestart };
+    return { version: this.#last.version + (applied.length > 0 ? 1 : 0), applied, waitingForRestart };
   }
 
   #expose(metrics: Registry): Counter<'outcome'> {
@@ -176,9 +167,7 @@ function invalid(problems: readonly ConfigProblem[]): GrapevineError {
 }
 
 function problemsOf(error: unknown): readonly ConfigProblem[] {
-  const { problems } = (error instanceof GrapevineError ? error.extensions : {}) as {
-    readonly problems?: readonly ConfigProblem[];
-  };
-  if (problems !== undefined) return problems;
+  const problems = error instanceof GrapevineError ? error.extensions['problems'] : undefined;
+  if (problems !== undefined) return problems as readonly ConfigProblem[];
   return [{ place: 'configuration', message: error instanceof Error ? error.message : String(error) }];
 }

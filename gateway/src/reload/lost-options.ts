@@ -1,5 +1,5 @@
 import type { ConfigChange } from '@grapevine/shared/config/changes.ts';
-import type { ConfigProblem } from '@grapevine/shared/config/load.ts';
+import type { CheckedConfig, ConfigProblem } from '@grapevine/shared/config/load.ts';
 
 /**
  * Options that decide who may call, how often, and where requests go. A running gateway never resets them to their
@@ -24,32 +24,16 @@ const guarded = [
   'gateway.upstreams.web',
   'gateway.upstreams.mobile',
 ];
-/**
- * Changes in these sections are rejected when the new file is the beginning of the old one: it was probably cut off.
- */
-const guardedSections = [
-  'gateway.auth',
-  'gateway.cells',
-  'gateway.ipAccess',
-  'gateway.rateLimit',
-  'gateway.routes',
-  'gateway.extraRoutes',
-  'gateway.upstreams',
-];
-
 /** Entries may be removed from these. */
 const collections = ['gateway.routes', 'gateway.extraRoutes', 'gateway.cells'];
+/** Changes in these are rejected when the new file is the beginning of the old one: it was probably cut off. */
+const guardedSections = [...collections, 'gateway.auth', 'gateway.ipAccess', 'gateway.rateLimit', 'gateway.upstreams'];
 
 /** The guarded lists of claims, from which entries may be removed too. Matches the beginning of a change's path. */
 const claimList = /^gateway\.auth\.(?:claims\.grants|(?:claims|issuers\.[^.]+\.claims|signIn)\.require)(?=\.|$)/;
 
 /** A configuration before defaults are added. */
-export interface WrittenConfig {
-  /** Contents of the file; empty without one. */
-  readonly text: string;
-  /** Options set by the file and the environment. */
-  readonly options: unknown;
-}
+export type WrittenConfig = Pick<CheckedConfig, 'text' | 'options'>;
 
 /**
  * Returns the reasons why `next` was probably not meant to replace `before`, given the changes; empty if there are

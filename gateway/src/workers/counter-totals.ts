@@ -1,8 +1,5 @@
 import type { MetricsAsJson } from './report.ts';
 
-/** Metrics that only increase, whose growth Prometheus computes. */
-const cumulativeTypes: readonly unknown[] = ['counter', 'histogram'];
-
 /** One series, as prom-client prints it. */
 interface Series {
   readonly labels: object;
@@ -16,8 +13,9 @@ interface Total extends Series {
   value: number;
 }
 
+/** Whether a metric only increases, so that Prometheus computes its growth. */
 export function isCumulative({ type }: MetricsAsJson[number]): boolean {
-  return cumulativeTypes.includes(type);
+  return ['counter', 'histogram'].includes(String(type));
 }
 
 /**

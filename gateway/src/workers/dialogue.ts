@@ -1,10 +1,12 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
 
-/** A connection between two processes of the gateway over Node's IPC. */
+/** What is used of a cluster's `Worker`: the connection between two processes of the gateway over Node's IPC. */
 export interface Channel {
+  isConnected(): boolean;
   /** `onSent` is called when the message has left this process. */
-  send(message: object, onSent?: () => void): void;
-  onMessage(listener: (message: unknown) => void): void;
+  send(message: object, onSent?: () => void): unknown;
+  on(event: 'message', listener: (message: unknown) => void): unknown;
 }
 
 /**
@@ -32,16 +34,11 @@ export interface DialogueHandlers {
   onNotice(notice: unknown): void;
 }
 
-interface Waiting {
-  readonly resolve: (answer: unknown) => void;
-  readonly reject: (error: Error) => void;
-}
-
 /** Sends questions and answers in both directions over one channel, and ignores other messages. */
 export class Dialogue {
   readonly #channel: Channel;
   readonly #handlers: DialogueHandlers;
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>();
   #lastId = 0;
   #over = false;
   #unsentNotices = 0;
@@ -49,7 +46,7 @@ export class Dialogue {
   constructor(channel: Channel, handlers: DialogueHandlers) {
     this.#channel = channel;
     this.#handlers = handlers;
-    channel.onMessage((message) => this.#receive(message));
+    channel.on('message', (message) => this.#receive(message));
   }
 
   /** Rejects when the other side fails or has ended. */
@@ -57,19 +54,22 @@ export class Dialogue {
     if (this.#over || this.#waiting.size >= maxWaiting)
       return Promise.reject(new Error('the other process does not respond'));
     const id = ++this.#lastId;
-    return new Promise((resolve, reject) => {
-      this.#waiting.set(id, { resolve, reject });
-      this.#channel.send({ dialogue: 'ask', id, question });
-    });
+    const answer = Promise.withResolvers<unknown>();
+    this.#waiting.set(id, answer);
+    this.#send({ dialogue: 'ask', id, question });
+    return answer.promise;
+  }
+
+  /** Like `ask`, but resolves with undefined after `timeoutMs`. */
+  askWithin(timeoutMs: number, question: object): Promise<unknown> {
+    return Promise.race([this.ask(question), delay(timeoutMs, undefined, { ref: false })]);
   }
 
   /** Sends a message that needs no answer. It is dropped if the other side is overloaded or has ended. */
   notify(notice: unknown): void {
     if (this.#over || this.#unsentNotices >= maxUnsentNotices) return;
     this.#unsentNotices++;
-    this.#channel.send({ dialogue: 'notice', notice }, () => {
-      this.#unsentNotices--;
-    });
+    this.#send({ dialogue: 'notice', notice }, () => this.#unsentNotices--);
   }
 
   /** The other side has ended. */
@@ -79,31 +79,31 @@ export class Dialogue {
     this.#waiting.clear();
   }
 
+  /** A process that has just ended cannot get messages. Its end is handled elsewhere. */
+  #send(message: object, onSent?: () => void): void {
+    if (!this.#over && this.#channel.isConnected()) this.#channel.send(message, onSent);
+  }
+
   #receive(message: unknown): void {
-    const parsed = messageSchema.safeParse(message);
-    if (!parsed.success) return;
-    const { data } = parsed;
-    if (data.dialogue === 'ask') {
-      void this.#reply(data.id, data.question);
-      return;
+    const { data } = messageSchema.safeParse(message);
+    if (data?.dialogue === 'ask') void this.#reply(data.id, data.question);
+    else if (data?.dialogue === 'notice') this.#handlers.onNotice(data.notice);
+    else if (data !== undefined) {
+      const waiting = this.#waiting.get(data.id);
+      this.#waiting.delete(data.id);
+      if (data.dialogue === 'tell') waiting?.resolve(data.answer);
+      else waiting?.reject(new Error(data.reason));
     }
-    if (data.dialogue === 'notice') {
-      this.#handlers.onNotice(data.notice);
-      return;
-    }
-    const waiting = this.#waiting.get(data.id);
-    this.#waiting.delete(data.id);
-    if (data.dialogue === 'tell') waiting?.resolve(data.answer);
-    else waiting?.reject(new Error(data.reason));
   }
 
   async #reply(id: number, question: unknown): Promise<void> {
     try {
-      const answer = await this.#handlers.answer(question);
-      if (!this.#over) this.#channel.send({ dialogue: 'tell', id, answer });
+      // JSON has no undefined, and `askWithin` uses it for a timeout.
+      const answer = (await this.#handlers.answer(question)) ?? null;
+      this.#send({ dialogue: 'tell', id, answer });
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      if (!this.#over) this.#channel.send({ dialogue: 'fail', id, reason });
+      this.#send({ dialogue: 'fail', id, reason });
     }
   }
 }

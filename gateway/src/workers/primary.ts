@@ -2,9 +2,8 @@ import cluster, { type Worker } from 'node:cluster';
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Config } from '@grapevine/shared/config/schema.ts';
-import { type ErrorCode, isErrorCode } from '@grapevine/shared/errors/catalogue.ts';
+import { isErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
 import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Logger } from 'pino';
@@ -15,8 +14,8 @@ import type { Purge } from '../cache/purge.ts';
 import type { OpenPointStore } from '../limit/point-store.ts';
 import { type Readiness, readinessOf } from '../observe/readiness.ts';
 import { CounterTotals, isCumulative } from './counter-totals.ts';
-import { type Channel, Dialogue } from './dialogue.ts';
-import { type MetricsAsJson, mergeStatus, type WorkerReport } from './report.ts';
+import { Dialogue } from './dialogue.ts';
+import { type MetricsAsJson, mergeStatus } from './report.ts';
 import { PointBroker, pointsQuestionSchema } from './shared-points.ts';
 import type { WorkerQuestion } from './worker.ts';
 
@@ -50,8 +49,7 @@ export interface WorkersOptions {
 }
 
 /** Runs the gateway's workers: starts them, replaces those that end, and combines their reports. */
-export class Workers implements Stoppable {
-  readonly name = 'gateway workers';
+export class Workers {
   readonly #logger: Logger;
   readonly #points: PointBroker;
   readonly #metrics: Registry;
@@ -98,8 +96,7 @@ export class Workers implements Stoppable {
    */
   async metrics(): Promise<string> {
     const present: MetricsAsJson[] = [];
-    for (const [worker, response] of await this.#askEach({ kind: 'report' })) {
-      const { metrics } = response as WorkerReport;
+    for (const [worker, metrics] of await this.#askEach<MetricsAsJson>({ kind: 'metrics' })) {
       this.#count(worker, metrics);
       present.push(metrics.filter((metric) => !isCumulative(metric)));
     }
@@ -109,8 +106,7 @@ export class Workers implements Stoppable {
 
   /** Throws `UNAVAILABLE` when no worker responds. */
   async status(): Promise<GatewayStatus> {
-    // Workers run the same program, so their reports have this type.
-    return mergeStatus((await this.#askAll({ kind: 'report' })) as readonly WorkerReport[]);
+    return (await this.#askAll<GatewayStatus>({ kind: 'status' })).reduce(mergeStatus);
   }
 
   async readiness(): Promise<Readiness> {
@@ -123,9 +119,7 @@ export class Workers implements Stoppable {
 
   /** Removes responses from the caches of all workers. Returns how many. */
   async purge(purge: Purge): Promise<number> {
-    const counts = await this.#askAll({ kind: 'purge', purge });
-    // Workers run the same program, which returns a number.
-    return counts.reduce((sum: number, count) => sum + (count as number), 0);
+    return (await this.#askAll<number>({ kind: 'purge', purge })).reduce((sum, count) => sum + count);
   }
 
   /**
@@ -173,10 +167,7 @@ export class Workers implements Stoppable {
     const answer = async (question: unknown): Promise<unknown> => {
       const parsed = questionSchema.parse(question);
       if (parsed.kind === 'points') return this.#points.take(parsed);
-      if (parsed.kind === 'counted') {
-        this.#count(worker, parsed.metrics);
-        return null;
-      }
+      if (parsed.kind === 'counted') return this.#count(worker, parsed.metrics);
       sentConfig = this.#config;
       return sentConfig;
     };
@@ -184,7 +175,7 @@ export class Workers implements Stoppable {
     const onNotice = (notice: unknown): void => {
       for (const [other, its] of this.#ready) if (other !== worker) its.notify(notice);
     };
-    const dialogue = new Dialogue(channelTo(worker), { answer, onNotice });
+    const dialogue = new Dialogue(worker, { answer, onNotice });
     const ended = Promise.all([once(worker, 'exit'), stderrClosed(worker)]).then(() => dialogue.end());
     await new Promise<void>((resolve, reject) => {
       worker.on('message', (message: unknown) => {
@@ -214,8 +205,7 @@ export class Workers implements Stoppable {
       await delay(pauseMs);
       if (this.#stopping) return;
       try {
-        await this.#startOne();
-        return;
+        return await this.#startOne();
       } catch (error) {
         this.#logger.error({ err: error }, 'a worker did not start');
       }
@@ -223,20 +213,19 @@ export class Workers implements Stoppable {
   }
 
   /** Returns the answers that arrive in time. Throws `UNAVAILABLE` when there are none. */
-  async #askAll(question: WorkerQuestion): Promise<readonly unknown[]> {
-    const responses = await this.#askEach(question);
-    if (responses.length > 0) return responses.map(([, response]) => response);
+  async #askAll<Answer>(question: WorkerQuestion): Promise<readonly Answer[]> {
+    const answers = await this.#askEach<Answer>(question);
+    if (answers.size > 0) return [...answers.values()];
     throw new GrapevineError('UNAVAILABLE', 'No worker of the gateway responds.', { retryAfterSeconds: 1 });
   }
 
-  /** Returns the workers that answer in time, each with its answer. */
-  async #askEach(question: WorkerQuestion): Promise<readonly (readonly [Worker, unknown])[]> {
+  /** Returns the answers of the workers that respond in time. They run the same program, so the type is known. */
+  async #askEach<Answer>(question: WorkerQuestion): Promise<ReadonlyMap<Worker, Answer>> {
     const asked = [...this.#ready].map(async ([worker, dialogue]) => {
-      const late = delay(reportMs, undefined, { ref: false });
-      return [worker, await Promise.race([dialogue.ask(question), late])] as const;
+      const answer = await dialogue.askWithin(reportMs, question).catch(() => undefined);
+      return answer === undefined ? [] : [[worker, answer as Answer] as const];
     });
-    const settled = await Promise.allSettled(asked);
-    return settled.flatMap((one) => (one.status === 'fulfilled' && one.value[1] !== undefined ? [one.value] : []));
+    return new Map((await Promise.all(asked)).flat());
   }
 
   /** Ignores reports that arrive after a worker has ended, because they have already been counted. */
@@ -247,11 +236,8 @@ export class Workers implements Stoppable {
 
 /** Tells a worker to prepare `config`. Rejects with the worker's error. */
 async function prepare(dialogue: Dialogue, config: Config): Promise<void> {
-  const question: WorkerQuestion = { kind: 'prepare', config };
-  const late = delay(prepareMs, 'late', { ref: false });
-  if ((await Promise.race([dialogue.ask(question), late])) === 'late') {
-    throw new Error(`a worker was not ready for it within ${prepareMs} ms`);
-  }
+  const answer = await dialogue.askWithin(prepareMs, { kind: 'prepare', config } satisfies WorkerQuestion);
+  if (answer === undefined) throw new Error(`a worker was not ready for it within ${prepareMs} ms`);
 }
 
 /**
@@ -259,16 +245,7 @@ async function prepare(dialogue: Dialogue, config: Config): Promise<void> {
  * start with the current configuration.
  */
 async function tell(dialogues: readonly Dialogue[], question: WorkerQuestion): Promise<void> {
-  const done = Promise.allSettled(dialogues.map((dialogue) => dialogue.ask(question)));
-  await Promise.race([done, delay(reportMs, undefined, { ref: false })]);
-}
-
-function channelTo(worker: Worker): Channel {
-  return {
-    // A worker that has just ended cannot get messages. Its end is handled elsewhere.
-    send: (message, onSent) => void (worker.isConnected() && worker.send(message, onSent)),
-    onMessage: (listener) => void worker.on('message', listener),
-  };
+  await Promise.allSettled(dialogues.map((dialogue) => dialogue.askWithin(reportMs, question)));
 }
 
 /** A worker's last output can arrive after it has ended. */
@@ -279,6 +256,6 @@ async function stderrClosed({ process: { stderr } }: Worker): Promise<void> {
 /** Returns the error that prevented a worker from starting, parsed from its output: `gateway: <message> [CODE]`. */
 function startFailure(errors: string): Error {
   const [, message, code] = /^[\w-]+: ([\s\S]*) \[([A-Z_]+)\]\n$/.exec(errors) ?? [];
-  if (message !== undefined && isErrorCode(code)) return new GrapevineError(code as ErrorCode, message);
+  if (message !== undefined && isErrorCode(code)) return new GrapevineError(code, message);
   return new Error(errors === '' ? 'a worker ended before it was ready' : errors);
 }

@@ -1,35 +1,21 @@
 import type { MetricObjectWithValues, MetricValue } from 'prom-client';
 import type { GatewayStatus } from '../admin/admin.ts';
-import type { LoadStatus } from '../limit/load-limits.ts';
 import type { RateStatus } from '../limit/rate-limiter.ts';
 import type { UpstreamStatus } from '../upstreams/choice/upstream-pool.ts';
 import { healthStates } from '../upstreams/health/instance-health.ts';
 
 export type MetricsAsJson = MetricObjectWithValues<MetricValue<string>>[];
 
-/** The status of one worker. */
-export interface WorkerReport extends GatewayStatus {
-  readonly metrics: MetricsAsJson;
-}
-
 const breakerOrder = ['closed', 'half-open', 'open'] as const;
 const worst = <State>(order: readonly State[], a: State, b: State): State =>
   order.indexOf(b) > order.indexOf(a) ? b : a;
 
-/** Merges the upstreams of all workers: adds loads and counts, and uses the worst state. */
-function mergeUpstreams(reports: readonly (readonly UpstreamStatus[])[]): readonly UpstreamStatus[] {
-  return reports.reduce((merged, report) => merged.map((one, index) => mergeUpstream(one, report[index])));
-}
-
+/** Adds loads and counts, and uses the worst state. */
 function mergeUpstream(a: UpstreamStatus, b: UpstreamStatus | undefined): UpstreamStatus {
   if (b === undefined) return a;
   return {
     ...a,
-    attempts: {
-      retries: a.attempts.retries + b.attempts.retries,
-      hedges: a.attempts.hedges + b.attempts.hedges,
-      withheld: a.attempts.withheld + b.attempts.withheld,
-    },
+    attempts: added(a.attempts, b.attempts),
     instances: a.instances.map((one, index) => {
       const other = b.instances[index] ?? one;
       return {
@@ -43,11 +29,7 @@ function mergeUpstream(a: UpstreamStatus, b: UpstreamStatus | undefined): Upstre
         ejections: one.ejections + other.ejections,
         inFlight: one.inFlight + other.inFlight,
         latencyMs: Math.max(one.latencyMs, other.latencyMs),
-        window: {
-          requests: one.window.requests + other.window.requests,
-          failures: one.window.failures + other.window.failures,
-          refused: one.window.refused + other.window.refused,
-        },
+        window: added(one.window, other.window),
       };
     }),
   };
@@ -57,9 +39,9 @@ function mergeUpstream(a: UpstreamStatus, b: UpstreamStatus | undefined): Upstre
  * Merges the rates of all workers, including those that only some have used. Most callers are known to all workers, so
  * the largest number of callers is used, not the sum.
  */
-function mergeRates(reports: readonly (readonly RateStatus[])[]): readonly RateStatus[] {
+function mergeRates(rates: readonly RateStatus[]): readonly RateStatus[] {
   const merged = new Map<string, RateStatus>();
-  for (const rate of reports.flat()) {
+  for (const rate of rates) {
     const id = `${rate.per} ${rate.perSecond} ${rate.burst}`;
     const { tracked = 0, refused = 0 } = merged.get(id) ?? {};
     merged.set(id, { ...rate, tracked: Math.max(tracked, rate.tracked), refused: refused + rate.refused });
@@ -67,21 +49,16 @@ function mergeRates(reports: readonly (readonly RateStatus[])[]): readonly RateS
   return [...merged.values()];
 }
 
-/** Merges the status of at least one worker. Each has its own cache. */
-export function mergeStatus(reports: readonly GatewayStatus[]): GatewayStatus {
+/** Merges the status of two workers. Each has its own cache, and the limits of the load apply to each. */
+export function mergeStatus(a: GatewayStatus, b: GatewayStatus): GatewayStatus {
+  const { inFlight, streams, shed } = added(a.load, b.load);
   return {
-    upstreams: mergeUpstreams(reports.map(({ upstreams }) => upstreams)),
-    rates: mergeRates(reports.map(({ rates }) => rates)),
-    load: reports.map(({ load }) => load).reduce(mergeLoad),
-    cache: reports.map(({ cache }) => cache).reduce(added),
-    loadingRevocations: reports.flatMap(({ loadingRevocations }) => loadingRevocations),
+    upstreams: a.upstreams.map((one, index) => mergeUpstream(one, b.upstreams[index])),
+    rates: mergeRates([...a.rates, ...b.rates]),
+    load: { ...a.load, inFlight, streams, shed, loopDelayMs: Math.max(a.load.loopDelayMs, b.load.loopDelayMs) },
+    cache: added(a.cache, b.cache),
+    loadingRevocations: [...a.loadingRevocations, ...b.loadingRevocations],
   };
-}
-
-/** Uses the longest delay. The limits apply to each worker. */
-function mergeLoad(a: LoadStatus, b: LoadStatus): LoadStatus {
-  const { inFlight, streams, shed } = added(a, b);
-  return { ...a, inFlight, streams, shed, loopDelayMs: Math.max(a.loopDelayMs, b.loopDelayMs) };
 }
 
 /** Adds two objects of the same shape, whose members are numbers or such objects. */

@@ -36,11 +36,8 @@ export class PointBroker {
 
   take({ name, perSecond, burst, maxKeys, key, points, spare }: PointsQuestion): Promise<PointsTaken> {
     const id = `${name} ${perSecond} ${burst}`;
-    let store = this.#stores.get(id);
-    if (store === undefined) {
-      store = this.#open(name, { perSecond, burst }, maxKeys);
-      this.#stores.set(id, store);
-    }
+    const store = this.#stores.get(id) ?? this.#open(name, { perSecond, burst }, maxKeys);
+    this.#stores.set(id, store);
     return store.take(key, points, spare);
   }
 }

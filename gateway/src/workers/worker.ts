@@ -1,12 +1,12 @@
 import cluster from 'node:cluster';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { z } from 'zod';
+import type { GatewayStatus } from '../admin/admin.ts';
 import { type Purge, purgeSchema } from '../cache/purge.ts';
 import type { CacheMessage } from '../cache/replication.ts';
 import type { PreparedChange } from '../reload/generation.ts';
 import { Dialogue } from './dialogue.ts';
-import type { MetricsAsJson, WorkerReport } from './report.ts';
+import type { MetricsAsJson } from './report.ts';
 
 /** Longest time for a worker that ends to report its last metrics to the primary. */
 const handOverMs = 1_000;
@@ -16,17 +16,16 @@ const handOverMs = 1_000;
  * workers change together.
  */
 const questionSchema = z.discriminatedUnion('kind', [
-  z.object({ kind: z.literal('report') }),
+  z.object({ kind: z.enum(['status', 'metrics', 'commit', 'abort']) }),
   z.object({ kind: z.literal('purge'), purge: purgeSchema }),
   z.object({ kind: z.literal('prepare'), config: z.unknown() }),
-  z.object({ kind: z.literal('commit') }),
-  z.object({ kind: z.literal('abort') }),
 ]);
 export type WorkerQuestion = z.infer<typeof questionSchema>;
 
 /** Handles the primary's questions. */
 export interface WorkerHandlers {
-  report(): Promise<WorkerReport>;
+  status(): GatewayStatus;
+  metrics(): Promise<MetricsAsJson>;
   /** Removes responses from the cache. Returns how many. */
   purge(purge: Purge): Promise<number>;
   prepare(config: Config): Promise<PreparedChange>;
@@ -43,11 +42,7 @@ export class Primary {
   constructor() {
     const { worker } = cluster;
     if (worker === undefined) throw new Error('this process is not a worker');
-    const channel = {
-      send: (message: object, onSent?: () => void) => void worker.send(message, onSent),
-      onMessage: (listener: (message: unknown) => void) => void worker.on('message', listener),
-    };
-    this.dialogue = new Dialogue(channel, {
+    this.dialogue = new Dialogue(worker, {
       answer: (question) => this.#handle(questionSchema.parse(question)),
       // Workers run the same program, so it is a message of their caches.
       onNotice: (notice) => this.#handlers?.receive(notice as CacheMessage),
@@ -67,16 +62,16 @@ export class Primary {
 
   /** Reports the metrics since the last report to the primary, before this worker ends. */
   async handOver(metrics: MetricsAsJson): Promise<void> {
-    const late = delay(handOverMs, undefined, { ref: false });
     // If the primary has ended, the metrics are lost.
-    await Promise.race([this.dialogue.ask({ kind: 'counted', metrics }), late]).catch(() => undefined);
+    await this.dialogue.askWithin(handOverMs, { kind: 'counted', metrics }).catch(() => undefined);
   }
 
   async #handle(question: WorkerQuestion): Promise<unknown> {
     if (this.#handlers === undefined) throw new Error('the worker is starting');
     switch (question.kind) {
-      case 'report':
-        return this.#handlers.report();
+      case 'status':
+      case 'metrics':
+        return this.#handlers[question.kind]();
       case 'purge':
         return this.#handlers.purge(question.purge);
       case 'prepare':
@@ -84,11 +79,8 @@ export class Primary {
         this.#prepared = await this.#handlers.prepare(question.config as Config);
         return null;
       case 'commit':
-        this.#prepared?.commit();
-        this.#prepared = undefined;
-        return null;
       case 'abort':
-        this.#prepared?.abort();
+        this.#prepared?.[question.kind]();
         this.#prepared = undefined;
         return null;
     }

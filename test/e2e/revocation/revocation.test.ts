@@ -115,16 +115,18 @@ test('a sign-out at another gateway revokes its session here', async () => {
     systemClock,
   );
   const other = new FollowedRevocations({
+    source: () => ({ bffs: [{ url: 'bff', healthy: true, probe: bff.send.bind(bff) }], isRequired: true }),
     sign: (one) => signer.sign(one),
+    onChange: () => {},
     clock: systemClock,
     logger: createLogger({ name: 'other', level: 'silent' }),
   });
   resources.defer(() => other.stop());
-  await other.start(() => ({ bffs: [{ url: 'bff', healthy: true, probe: bff.send.bind(bff) }], isRequired: true }));
-  const session = { tokenId: 'session:1', subject: 'ada', expiresMs: Date.now() + 600_000 };
-  await until('the cluster has the sign-out', () => other.revokeToken(session).then(() => true));
-  await untilRevoked(await tokenOf(dataDir, 'ada', { jti: session.tokenId }));
-  const [{ kind, author }] = (await clientWith(moderator).revocations({ id: session.tokenId })).items;
+  await other.start();
+  const [id, expiresMs] = ['session:1', Date.now() + 600_000];
+  await until('the cluster has the sign-out', () => other.revokeSession(id, 'ada', expiresMs).then(() => true));
+  await untilRevoked(await tokenOf(dataDir, 'ada', { jti: id }));
+  const [{ kind, author }] = (await clientWith(moderator).revocations({ id })).items;
   assert.deepEqual([kind, author], ['SESSION', 'ada']);
 });
 

@@ -2,6 +2,7 @@ import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { errorFromProblem } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { HttpRequestOptions, OutgoingRequest, ResponseSink } from '@grapevine/shared/http-client/exchange.ts';
+import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
 import type { z } from 'zod';
 
 export interface Bff {
@@ -92,13 +93,5 @@ async function post(bff: Bff, call: BffCall<unknown>): Promise<{ status: number;
     clearTimeout(timer);
     signal.removeEventListener('abort', abort);
     outgoing.cancel();
-  }
-}
-
-function jsonOrUndefined(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
   }
 }

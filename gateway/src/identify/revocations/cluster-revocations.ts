@@ -1,24 +1,21 @@
 import type { ClusterName } from '../../request/cell.ts';
-import { FollowedRevocations, type FollowPorts, type RevocationSource } from './followed-revocations.ts';
+import { FollowedRevocations, type FollowPorts } from './followed-revocations.ts';
 import type { Revocable, Revocations } from './revocations.ts';
 
 /** How to reach a cluster under the current configuration. */
-export interface FollowedCluster {
-  readonly source: () => RevocationSource;
-  readonly sign: FollowPorts['sign'];
-}
+export type FollowedCluster = Pick<FollowPorts, 'source' | 'sign'>;
 
 /** By cell; the only cluster of a gateway without cells has no name. */
 export type FollowedClusters = ReadonlyMap<string | undefined, FollowedCluster>;
 
 /** The revocations of every cluster behind the gateway. Each list applies to the credentials of its own cell. */
 export class ClusterRevocations implements Revocations {
-  readonly #ports: Omit<FollowPorts, 'sign'>;
+  readonly #ports: Pick<FollowPorts, 'clock' | 'logger'>;
   readonly #followed = new Map<string | undefined, FollowedRevocations>();
   readonly #listeners = new Set<() => void>();
   #clusters: FollowedClusters = new Map();
 
-  constructor(ports: Omit<FollowPorts, 'sign'>) {
+  constructor(ports: Pick<FollowPorts, 'clock' | 'logger'>) {
     this.#ports = ports;
   }
 
@@ -71,13 +68,14 @@ export class ClusterRevocations implements Revocations {
     const current = (): FollowedCluster => this.#clusters.get(cell) ?? first;
     const { clock, logger } = this.#ports;
     const followed = new FollowedRevocations({
+      source: () => current().source(),
       sign: (identity) => current().sign(identity),
+      onChange: () => this.#notify(),
       clock,
       logger: logger.child({ cell }),
     });
-    followed.onChange(() => this.#notify());
     this.#followed.set(cell, followed);
-    return followed.start(() => current().source());
+    return followed.start();
   }
 
   #notify(): void {

@@ -32,7 +32,10 @@ export interface RevocationSource {
 }
 
 export interface FollowPorts {
+  readonly source: () => RevocationSource;
   readonly sign: (identity: Identity) => string;
+  /** Called after new revocations. */
+  readonly onChange: () => void;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -66,9 +69,7 @@ const gatewayItself: Identity = { subject: 'gateway', scopes: ['cluster:revoke']
 export class FollowedRevocations implements Revocations {
   readonly #index = new RevocationIndex();
   readonly #ports: FollowPorts;
-  readonly #listeners = new Set<() => void>();
   readonly #stopping = new AbortController();
-  #source: () => RevocationSource = () => ({ bffs: undefined, isRequired: true });
   /** Ends the current pause between two requests. */
   #pausing = new AbortController();
   #state: FollowState = 'loading';
@@ -90,25 +91,18 @@ export class FollowedRevocations implements Revocations {
 
   /** Whether credentials must be rejected, because the list is not loaded. */
   get isLoading(): boolean {
-    return this.#state === 'loading' && this.#source().isRequired;
+    return this.#state === 'loading' && this.#ports.source().isRequired;
   }
 
   covers(credential: Revocable): boolean {
     return this.#index.covers(credential);
   }
 
-  /** Calls `listener` after new revocations, until the returned function is called. */
-  onChange(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => void this.#listeners.delete(listener);
-  }
-
   /**
    * Follows the log until `stop`. Resolves after the first attempt to load the list, so that a usual start rejects no
    * request.
    */
-  async start(source: () => RevocationSource): Promise<void> {
-    this.#source = source;
+  async start(): Promise<void> {
     const attempted = new AbortController();
     void this.#follow(() => attempted.abort());
     await pause(startMs, attempted.signal);
@@ -116,7 +110,7 @@ export class FollowedRevocations implements Revocations {
 
   /** Call this when the source has changed. With its first BFF, the list is loaded as at a start. */
   review(): void {
-    if (this.#state !== 'off' || this.#source().bffs === undefined) return;
+    if (this.#state !== 'off' || this.#ports.source().bffs === undefined) return;
     this.#enter('loading');
     this.#pausing.abort();
   }
@@ -130,18 +124,10 @@ export class FollowedRevocations implements Revocations {
    * Revokes a session of `subject`: in this process immediately, and in all others if the cluster has revocations.
    * Throws `UNAVAILABLE` or `TOO_MANY_REVOCATIONS` if the cluster may not have stored it.
    */
-  async revokeToken({
-    tokenId,
-    subject,
-    expiresMs,
-  }: {
-    tokenId: string;
-    subject: string;
-    expiresMs: number;
-  }): Promise<void> {
+  async revokeSession(tokenId: string, subject: string, expiresMs: number): Promise<void> {
     const { ofOperators, ofSessions } = revocationLimits;
     if (this.size < ofOperators + ofSessions) this.#add([{ kind: 'session', id: tokenId, expiresMs }]);
-    const { bffs } = this.#source();
+    const { bffs } = this.#ports.source();
     if (bffs === undefined) return;
     await callSomeBff(bffs, {
       path: gatewayPaths.signOut,
@@ -177,7 +163,7 @@ export class FollowedRevocations implements Revocations {
 
   /** Reads pages up to the end of the list. Waits for new revocations only if the last attempt succeeded. */
   async #catchUp(): Promise<void> {
-    const { bffs } = this.#source();
+    const { bffs } = this.#ports.source();
     if (bffs === undefined) return this.#enter('off');
     const waitMs = this.#state === 'following' ? revocationLimits.waitMs : 0;
     try {
@@ -202,7 +188,7 @@ export class FollowedRevocations implements Revocations {
 
   #add(revocations: readonly Revocation[]): void {
     const added = revocations.filter((revocation) => this.#index.add(revocation));
-    if (added.length > 0) for (const listener of this.#listeners) listener();
+    if (added.length > 0) this.#ports.onChange();
   }
 
   #enter(state: FollowState): void {

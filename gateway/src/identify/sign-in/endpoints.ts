@@ -184,9 +184,7 @@ async function revoke(
 ): Promise<void> {
   // A later sign-in may have made a cookie with the same id.
   const lastExpiryMs = Math.max(expiresMs, clock.wallMs() + config.sessionSeconds * 1_000);
-  await revocations.byCell
-    .get(identity.cell)
-    ?.revokeToken({ tokenId, subject: identity.subject, expiresMs: lastExpiryMs });
+  await revocations.byCell.get(identity.cell)?.revokeSession(tokenId, identity.subject, lastExpiryMs);
 }
 
 /**

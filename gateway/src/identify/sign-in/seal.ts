@@ -2,12 +2,6 @@ import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
 import { CompactEncrypt, compactDecrypt } from 'jose';
 import type { z } from 'zod';
 
-export interface Unsealed<Content> {
-  readonly content: Content;
-  /** The key that has opened it. */
-  readonly key: Uint8Array;
-}
-
 const algorithms = { keyManagementAlgorithms: ['dir'], contentEncryptionAlgorithms: ['A256GCM'] };
 
 /** Encrypts and authenticates JSON (JWE, RFC 7516). Lists of scopes compress to a fraction of their size. */
@@ -17,12 +11,12 @@ export function seal(content: object, keys: IdentityKeys): Promise<string> {
     .encrypt(keys.signing);
 }
 
-/** Returns undefined unless `text` was sealed with one of `keys`, and its content fits `schema`. */
+/** Returns the content and the one of `keys` that opens `text`; undefined if none does, or `schema` does not fit. */
 export async function unseal<Schema extends z.ZodType>(
   text: string,
   schema: Schema,
   keys: IdentityKeys,
-): Promise<Unsealed<z.output<Schema>> | undefined> {
+): Promise<{ readonly content: z.output<Schema>; readonly key: Uint8Array } | undefined> {
   for (const key of keys.verifying) {
     const opened = await compactDecrypt(text, key, algorithms).catch(() => undefined);
     if (opened === undefined) continue;

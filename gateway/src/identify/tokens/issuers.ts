@@ -1,47 +1,24 @@
-import { type ClaimsConfig, claims as claimsSchema } from '@grapevine/shared/config/claims-schema.ts';
-
-/** What the tokens of one issuer must contain, and what they grant. */
-export interface IssuerRules {
-  /** Expected `iss`. */
-  readonly issuer: string;
-  /** Expected `aud`, or several of which a token needs one. Without it, only tokens that have none are accepted. */
-  readonly audience?: string | readonly string[] | undefined;
-  /** True when absent. */
-  readonly requireAudience?: boolean;
-  /** True when absent. */
-  readonly requireKeyId?: boolean;
-  /** The claims that contain principal and scopes; those of our own tokens when absent. */
-  readonly claims?: ClaimsConfig;
-}
-
-/** The main issuer, and further ones by name. */
-export interface IssuersConfig extends IssuerRules {
-  readonly issuers?: Readonly<Record<string, IssuerRules>>;
-}
+import type { IssuerConfig } from '@grapevine/shared/config/issuers-schema.ts';
+import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 
 /**
  * The principals and token ids of a named issuer begin with `NAME:`. Those of the main issuer and of API keys have no
  * prefix, and their principals may not begin with one.
  */
-export interface Issuer extends IssuerRules {
+export interface Issuer extends IssuerConfig {
   /** Undefined for the main issuer. */
   readonly name: string | undefined;
-  readonly claims: ClaimsConfig;
   /** The names with which its principals may not begin. */
   readonly reservedNames: readonly string[];
 }
 
-const ownClaims = claimsSchema.parse(undefined);
-
-export function mainIssuerOf(config: IssuersConfig): Issuer {
-  return { claims: ownClaims, ...config, name: undefined, reservedNames: Object.keys(config.issuers ?? {}) };
+export function mainIssuerOf(config: GatewayConfig['auth']): Issuer {
+  return { ...config, name: undefined, reservedNames: Object.keys(config.issuers) };
 }
 
 /** Returns all issuers by their `iss`. */
-export function issuersOf(config: IssuersConfig): ReadonlyMap<string, Issuer> {
-  const named = Object.entries(config.issuers ?? {}).map(
-    ([name, rules]): Issuer => ({ claims: ownClaims, ...rules, name, reservedNames: [] }),
-  );
+export function issuersOf(config: GatewayConfig['auth']): ReadonlyMap<string, Issuer> {
+  const named = Object.entries(config.issuers).map(([name, rules]): Issuer => ({ ...rules, name, reservedNames: [] }));
   return new Map([mainIssuerOf(config), ...named].map((issuer) => [issuer.issuer, issuer]));
 }
 

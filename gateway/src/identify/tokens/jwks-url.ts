@@ -1,10 +1,9 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
 import { discoverJwksUrl, fetchDocument } from './issuer-documents.ts';
 import { type KeySet, type PinnedKey, parseForeignKeySet } from './key-set.ts';
-import type { TokenKeys } from './token-keys.ts';
+import type { KeySource } from './token-keys.ts';
 
 export interface JwksUrlOptions {
   /** URL of the key set, or with `discover` that of its issuer. */
@@ -31,8 +30,7 @@ const firstCooldownMs = 1_000;
  * key, so that key rotations are noticed immediately. While the issuer is unreachable or returns invalid data, the
  * previous keys remain valid. (jose's own remote set then has no keys, and does not limit the response size.)
  */
-export class JwksUrl implements TokenKeys, Stoppable {
-  readonly name = 'remote token keys';
+export class JwksUrl implements KeySource {
   readonly #options: JwksUrlOptions;
   readonly #stop = new AbortController();
   readonly #timer: NodeJS.Timeout;
@@ -46,8 +44,7 @@ export class JwksUrl implements TokenKeys, Stoppable {
 
   private constructor(options: JwksUrlOptions) {
     this.#options = options;
-    this.#timer = setInterval(() => void this.reload(), options.refreshMs);
-    this.#timer.unref();
+    this.#timer = setInterval(() => void this.reload(), options.refreshMs).unref();
   }
 
   /** Never fails: a gateway must start while an issuer is unreachable. Failures are logged. */

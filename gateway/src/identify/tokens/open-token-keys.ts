@@ -2,9 +2,7 @@ import type { IssuerConfig } from '@grapevine/shared/config/issuers-schema.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import type { Credentials } from '../credentials.ts';
 import { JwksUrl, type JwksUrlOptions } from './jwks-url.ts';
-import { allTokenKeys, JwksFile, type TokenKeys } from './token-keys.ts';
-
-type KeySource = JwksFile | JwksUrl;
+import { allTokenKeys, type KeySource, openJwksFile, type TokenKeys } from './token-keys.ts';
 
 /** The keys of all issuers. */
 export interface OpenTokenKeys extends Required<Pick<Credentials, 'tokenKeys' | 'issuerKeys'>> {
@@ -30,7 +28,7 @@ export async function openTokenKeys(
     { issuer, jwksFile: path, jwksUrl: url, requireKeyId }: IssuerConfig,
     section: string,
   ): Promise<TokenKeys> => {
-    const file = path === undefined ? undefined : keep(`${section}jwksFile`, await JwksFile.open({ path, logger }));
+    const file = path === undefined ? undefined : keep(`${section}jwksFile`, await openJwksFile(path, logger));
     if (file !== undefined && url === undefined) return file;
     const options = { url: url ?? issuer, discover: url === undefined, requireKeyId, refreshMs: auth.jwksRefreshMs };
     const remote = keep(`${section}jwksUrl`, await JwksUrl.open({ ...options, clock, logger }));

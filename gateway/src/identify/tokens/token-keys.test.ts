@@ -11,7 +11,7 @@ import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { exportJWK, generateKeyPair } from 'jose';
 import { pino } from 'pino';
 import { JwksUrl } from './jwks-url.ts';
-import { JwksFile } from './token-keys.ts';
+import { openJwksFile } from './token-keys.ts';
 
 const logger = pino({ level: 'silent' });
 const pair = await generateKeyPair('EdDSA');
@@ -28,7 +28,7 @@ describe('a file', () => {
 
   test('is reloaded when it changes; invalid contents change nothing', async () => {
     writeFileSync(path, setOf('a'));
-    const keys = await JwksFile.open({ path, logger });
+    const keys = await openJwksFile(path, logger);
     try {
       assert.ok(keys.find('a'));
       writeFileSync(path, setOf('b'));
@@ -48,7 +48,7 @@ describe('a file', () => {
   test('that is missing is named in the error', async () => {
     const absent = join(folder, 'absent.json');
     await assert.rejects(
-      JwksFile.open({ path: absent, logger }),
+      openJwksFile(absent, logger),
       (error) => error instanceof GrapevineError && error.message.includes(absent),
     );
   });

@@ -1,5 +1,4 @@
 import { WatchedFiles } from '@grapevine/shared/files/watched-files.ts';
-import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
 import { type KeySet, type PinnedKey, parseKeySet } from './key-set.ts';
 
@@ -30,60 +29,33 @@ export function allTokenKeys(first: TokenKeys, second: TokenKeys): TokenKeys {
   };
 }
 
-export interface JwksFileOptions {
-  readonly path: string;
-  readonly logger: Logger;
-  /** Milliseconds between two checks of the file; 1,000 when absent. */
-  readonly pollMs?: number;
+/** Keys that are reloaded when they change. */
+export interface KeySource extends TokenKeys {
+  /** Whether the source is unreadable or invalid, so that its previous keys still apply. The reason is logged. */
+  readonly isStale: boolean;
+  onChange(listener: () => void): void;
+  /** Checks the source now. Never throws. */
+  reload(): Promise<void>;
+  stop(): Promise<void>;
 }
 
-/**
- * A JWK set in a file, which is reloaded when it changes. If the file is missing or invalid, the previous keys stay and
- * the reason is logged.
- */
-export class JwksFile implements TokenKeys, Stoppable {
-  readonly name = 'token keys';
-  readonly #file: WatchedFiles<KeySet>;
-  #version = 0;
-
-  private constructor(file: WatchedFiles<KeySet>) {
-    this.#file = file;
-    file.onChange(() => this.#version++);
-  }
-
-  /** Throws `CONFIG_INVALID`, naming the file, when it cannot be read or used. */
-  static async open({ path, logger, ...options }: JwksFileOptions): Promise<JwksFile> {
-    const parse = ([text = '']: readonly string[]): Promise<KeySet> => parseKeySet(text, path);
-    return new JwksFile(await WatchedFiles.open({ what: 'token keys', paths: [path], parse, logger, ...options }));
-  }
-
-  get version(): number {
-    return this.#version;
-  }
-
-  /** Whether the file is missing or invalid. */
-  get isStale(): boolean {
-    return this.#file.isRefused;
-  }
-
-  find(id: string): PinnedKey | undefined {
-    return this.#file.value.get(id);
-  }
-
-  all(): readonly PinnedKey[] {
-    return [...this.#file.value.values()];
-  }
-
-  onChange(listener: () => void): void {
-    this.#file.onChange(listener);
-  }
-
-  /** Checks the file now. */
-  reload(): Promise<void> {
-    return this.#file.reload();
-  }
-
-  stop(): Promise<void> {
-    return this.#file.stop();
-  }
+/** Opens a JWK set in a file. Throws `CONFIG_INVALID`, naming the file, when it cannot be read or used. */
+export async function openJwksFile(path: string, logger: Logger): Promise<KeySource> {
+  const parse = ([text = '']: readonly string[]): Promise<KeySet> => parseKeySet(text, path);
+  const file = await WatchedFiles.open({ what: 'token keys', paths: [path], parse, logger });
+  let version = 0;
+  file.onChange(() => version++);
+  return {
+    get version() {
+      return version;
+    },
+    get isStale() {
+      return file.isRefused;
+    },
+    find: (id) => file.value.get(id),
+    all: () => [...file.value.values()],
+    onChange: (listener) => file.onChange(listener),
+    reload: () => file.reload(),
+    stop: () => file.stop(),
+  };
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { test } from 'node:test';
+import { claims } from '@grapevine/shared/config/claims-schema.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { decodeJwt, generateKeyPair, SignJWT } from 'jose';
 import { noRevocations } from '../revocations/revocations.ts';
@@ -10,7 +11,14 @@ import type { TokenKeys } from './token-keys.ts';
 import { TokenVerifier } from './token-verifier.ts';
 
 const secret = new Uint8Array(32).fill(7);
-const rules = { issuer: 'grapevine', audience: 'grapevine', clockSkewSeconds: 5, cacheEntries: 2 };
+const rules = {
+  issuer: 'grapevine',
+  audience: 'grapevine',
+  clockSkewSeconds: 5,
+  cacheEntries: 2,
+  claims: claims.parse(undefined),
+  issuers: {},
+};
 
 /** Counts how often a key is requested to check a signature. */
 class CountingKeys implements TokenKeys {

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { tokenDigest } from '@grapevine/shared/identity/token-digest.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { LRUCache } from 'lru-cache';
@@ -7,15 +8,9 @@ import { callerOf, tokenIdOf } from '../claims.ts';
 import type { Credentials } from '../credentials.ts';
 import { type Revocable, rejectRevoked } from '../revocations/revocations.ts';
 import { invalidToken } from './invalid-token.ts';
-import { type Issuer, type IssuersConfig, issuersOf, mainIssuerOf } from './issuers.ts';
+import { type Issuer, issuersOf, mainIssuerOf } from './issuers.ts';
 import { claimedIssuer, signedClaims } from './signed-claims.ts';
 import type { TokenKeys } from './token-keys.ts';
-
-export interface TokenRules extends IssuersConfig {
-  readonly clockSkewSeconds: number;
-  /** Size of the cache of verified tokens; 0 turns it off. */
-  readonly cacheEntries: number;
-}
 
 export interface VerifiedToken {
   readonly identity: Caller;
@@ -52,14 +47,14 @@ type TokenCredentials = Pick<Credentials, 'tokenKeys' | 'issuerKeys' | 'revocati
  */
 export class TokenVerifier {
   readonly #credentials: TokenCredentials;
-  readonly #rules: TokenRules;
+  readonly #rules: GatewayConfig['auth'];
   readonly #mainIssuer: Issuer;
   readonly #issuers: ReadonlyMap<string, Issuer>;
   readonly #clock: Clock;
   /** Absent if the cache is turned off. */
   readonly #verified: LRUCache<string, VerifiedToken> | undefined;
 
-  constructor(credentials: TokenCredentials, rules: TokenRules, clock: Clock) {
+  constructor(credentials: TokenCredentials, rules: GatewayConfig['auth'], clock: Clock) {
     this.#credentials = credentials;
     this.#rules = rules;
     this.#mainIssuer = mainIssuerOf(rules);

@@ -17,16 +17,12 @@ export function ipAccess(access: GatewayConfig['ipAccess']): Step {
     const peer = context.address;
     if (socket instanceof TLSSocket) context.scheme = 'https';
     if (trusted.contains(peer)) {
-      context.address = clientAddress(peer, headerText(headers['x-forwarded-for']), trusted);
-      if (headerText(headers['x-forwarded-proto'])?.toLowerCase() === 'https') context.scheme = 'https';
+      context.address = clientAddress(peer, headers['x-forwarded-for']?.toString(), trusted);
+      if (headers['x-forwarded-proto']?.toString().toLowerCase() === 'https') context.scheme = 'https';
     }
     if (deny.contains(context.address) || (!allow.isEmpty && !allow.contains(context.address))) {
       throw new GrapevineError('ADDRESS_REFUSED', 'Requests from this address are not allowed.');
     }
     next();
   };
-}
-
-function headerText(value: string | readonly string[] | undefined): string | undefined {
-  return typeof value === 'string' ? value : value?.join(',');
 }

@@ -7,19 +7,16 @@ import type { AddressRates } from '../address-rates.ts';
 import type { ApiKeyRates } from '../api-key-rates.ts';
 import type { KeyedRateLimiter } from '../rate-limiter.ts';
 
-export interface PrincipalRates {
-  readonly principal: KeyedRateLimiter;
-  readonly apiKeys: ApiKeyRates;
-  /** Highest cost of an operation that counts as one request. */
-  readonly costPerRequest: number;
-  readonly limited: LimitedPrincipals;
-}
-
 /**
  * Runs after authorization. It limits each principal, wherever it calls from, or each API key that has its own rate.
- * The cost that the upstream reports is charged to the same limit.
+ * The cost that the upstream reports is charged to the same limit, as one request for each `costPerRequest`.
  */
-export function limitPrincipal({ principal, apiKeys, costPerRequest, limited }: PrincipalRates): Step {
+export function limitPrincipal(
+  principal: KeyedRateLimiter,
+  apiKeys: ApiKeyRates,
+  costPerRequest: number,
+  limited: LimitedPrincipals,
+): Step {
   const limiterOf = ({ apiKey }: RequestContext): KeyedRateLimiter =>
     apiKey?.rate === undefined ? principal : apiKeys.limiterOf(apiKey.rate);
   const keyOf = ({ identity, apiKey, cell }: RequestContext): string =>

@@ -1,3 +1,4 @@
+import type { Server } from 'node:http';
 import { constants, createServer, type Http2Server, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
@@ -53,10 +54,7 @@ const streamWindowBytes = 256 * 1024;
 const portClosedMs = 100;
 
 /** Timeouts in milliseconds, as the server for HTTP/1.1 has them. They can change at any time. */
-export interface ConnectionTimeouts {
-  readonly keepAliveTimeout: number;
-  readonly requestTimeout: number;
-}
+type ConnectionTimeouts = Readonly<Pick<Server, 'keepAliveTimeout' | 'requestTimeout'>>;
 
 /** A request whose body has not arrived completely. */
 interface OpenUpload {
@@ -113,8 +111,7 @@ export class Http2Connections {
   /** Starts to close idle connections and to reject slow requests. */
   watch(timeouts: ConnectionTimeouts): void {
     const intervalMs = Math.min(checkMs, timeouts.requestTimeout);
-    this.#checks = setInterval(() => this.#check(timeouts, intervalMs), intervalMs);
-    this.#checks.unref();
+    this.#checks = setInterval(() => this.#check(timeouts, intervalMs), intervalMs).unref();
   }
 
   /** Takes a connection over, with the bytes that its client has sent so far. */

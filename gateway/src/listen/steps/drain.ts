@@ -33,11 +33,6 @@ export class Drain {
     return this.#draining;
   }
 
-  /** Number of open requests and streams. */
-  get open(): number {
-    return this.#open.size;
-  }
-
   /** Closes the connections of all open requests. */
   closeConnections(): void {
     for (const { request } of this.#open) request.socket.destroy();

@@ -23,10 +23,7 @@ export class Pipelining {
     const previous = this.#latest.get(socket);
     const current = { request, response, started: previous === undefined || previous.response.closed };
     this.#latest.set(socket, current);
-    if (current.started) {
-      next();
-      return;
-    }
+    if (current.started) return next();
     previous?.response.once('close', () => {
       current.started = true;
       // If the connection has closed meanwhile, there is no client for the response.

@@ -20,16 +20,9 @@ export function problemSender(logger: Logger): (thrown: unknown, request: EdgeRe
     const isExpected = context.isStopping && error.code === 'UNAVAILABLE';
     if (error.status >= 500 && !isExpected) {
       const level = error.code === 'INTERNAL' ? 'error' : 'warn';
-      logger[level](
-        {
-          requestId: context.requestId,
-          cell: context.cell?.name,
-          upstream: context.tried.at(-1)?.url,
-          code: error.code,
-          err: error.cause,
-        },
-        error.message,
-      );
+      const { requestId, cell, tried } = context;
+      const fields = { requestId, cell: cell?.name, upstream: tried.at(-1)?.url, code: error.code, err: error.cause };
+      logger[level](fields, error.message);
     }
     const { 'content-type': type = '', 'connect-protocol-version': connectVersion } = request.headers;
     const protocol = rpcProtocolOf(request.headers);

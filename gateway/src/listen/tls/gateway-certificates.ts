@@ -1,55 +1,55 @@
+import { createSecureContext, type SecureContextOptions } from 'node:tls';
+import type { EdgeTlsConfig } from '@grapevine/shared/config/edge-tls-schema.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
+import { WatchedFiles } from '@grapevine/shared/files/watched-files.ts';
 import type { ShownCertificates } from '@grapevine/shared/http/certificate-expiry.ts';
 import { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
-import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import { decodePem, requireCertificates, requireKeyPair } from '@grapevine/shared/http/pem.ts';
 import type { Logger } from 'pino';
-import { type EdgeCertificates, openEdgeCertificates } from './edge-certificates.ts';
+
+/** The gateway's certificate, and the CA for client certificates. */
+export type EdgeCertificates = WatchedFiles<SecureContextOptions>;
 
 /** All certificates that the gateway shows. Changed files are reloaded; invalid ones are ignored. */
-export class GatewayCertificates implements Stoppable {
-  readonly name = 'certificates';
-  /** The certificates for connections from clients; undefined if they use HTTP. */
+interface GatewayCertificates {
+  /** For connections from clients; undefined if they use HTTP. */
   readonly edge: EdgeCertificates | undefined;
-  /**
-   * The certificates for upstreams with https URLs; undefined if those are checked against the system's authorities.
-   */
+  /** For upstreams with https URLs; undefined if those are checked against the system's authorities. */
   readonly upstreams: MutualTls | undefined;
-
-  private constructor(edge: EdgeCertificates | undefined, upstreams: MutualTls | undefined) {
-    this.edge = edge;
-    this.upstreams = upstreams;
-  }
-
-  /** Throws `CONFIG_INVALID` when a file cannot be read, or when the files do not match. */
-  static async open({ tls, upstreamTls }: GatewayConfig, logger: Logger): Promise<GatewayCertificates> {
-    const edge = tls === undefined ? undefined : await openEdgeCertificates(tls, logger);
-    try {
-      const upstreams = upstreamTls === undefined ? undefined : await MutualTls.open({ files: upstreamTls, logger });
-      return new GatewayCertificates(edge, upstreams);
-    } catch (error) {
-      await edge?.stop();
-      throw error;
-    }
-  }
-
   /** The configured ones, by the options that name them. */
-  get shown(): Record<string, ShownCertificates> {
-    const { edge, upstreams } = this;
-    const toClients: ShownCertificates | undefined = edge && {
-      get credentials() {
-        return edge.value;
-      },
-      onChange: (listener) => void edge.onChange(listener),
-    };
-    return { ...(toClients && { 'gateway.tls': toClients }), ...(upstreams && { 'gateway.upstreamTls': upstreams }) };
-  }
+  readonly shown: Record<string, ShownCertificates>;
+}
 
-  /** Checks the files for changes immediately. Never throws. */
-  async reload(): Promise<void> {
-    await Promise.all([this.edge?.reload(), this.upstreams?.reload()]);
-  }
+/** Disposing `opened` stops watching them. Throws `CONFIG_INVALID` when files cannot be read, or do not match. */
+export async function openCertificates(
+  { tls, upstreamTls: files }: GatewayConfig,
+  logger: Logger,
+  opened: AsyncDisposableStack,
+): Promise<GatewayCertificates> {
+  const edge = tls && opened.adopt(await openEdgeCertificates(tls, logger), (one) => one.stop());
+  const upstreams = files && opened.adopt(await MutualTls.open({ files, logger }), (one) => one.stop());
+  const toClients: ShownCertificates | undefined = edge && {
+    get credentials() {
+      return edge.value;
+    },
+    onChange: (listener) => void edge.onChange(listener),
+  };
+  const shown = {
+    ...(toClients && { 'gateway.tls': toClients }),
+    ...(upstreams && { 'gateway.upstreamTls': upstreams }),
+  };
+  return { edge, upstreams, shown };
+}
 
-  async stop(): Promise<void> {
-    await Promise.all([this.edge?.stop(), this.upstreams?.stop()]);
-  }
+function openEdgeCertificates(tls: EdgeTlsConfig, logger: Logger): Promise<EdgeCertificates> {
+  const { certFile, keyFile, clientCaFile, minVersion } = tls;
+  const paths = [certFile, keyFile, ...(clientCaFile === undefined ? [] : [clientCaFile])];
+  const parse = ([cert = '', key = '', ca]: readonly string[]): SecureContextOptions => {
+    if (ca !== undefined) requireCertificates(ca);
+    requireKeyPair(cert, key);
+    const credentials = { cert, key, minVersion, ...(ca === undefined ? {} : { ca }) };
+    createSecureContext(credentials);
+    return credentials;
+  };
+  return WatchedFiles.open({ what: 'certificates', paths, parse, decode: decodePem, logger });
 }

@@ -5,24 +5,22 @@ import type { Cell } from '../../request/cell.ts';
 import type { Step } from '../../request/request-context.ts';
 import type { Readiness } from '../readiness.ts';
 
-interface CellListParts {
-  /** The steps that find the caller and its cell, and limit its rate. */
-  readonly admission: readonly Step[];
-  readonly readiness: () => Readiness;
-  readonly onError: ErrorHandler;
-}
-
 /**
  * Tells operators which cells there are, and their state; also while their own cell is down. Returns undefined without
- * cells.
+ * cells. The steps of `admission` find the caller and its cell, and limit its rate.
  */
-export function listCells(cells: readonly Cell[], parts: CellListParts): Step | undefined {
+export function listCells(
+  cells: readonly Cell[],
+  admission: readonly Step[],
+  readiness: () => Readiness,
+  onError: ErrorHandler,
+): Step | undefined {
   if (cells.length === 0) return undefined;
   const respond: Step = ({ context }, response) => {
     const { identity, cell } = context;
     if (identity === undefined || cell === undefined) throw new Error('the request has no caller');
     requireScope(identity, 'cluster:read');
-    const states = parts.readiness().cells;
+    const states = readiness().cells;
     const list: CellList = {
       cell: cell.name,
       cells: cells.map(({ name, hosts }) => ({ name, hosts, status: states?.[name]?.status ?? 'starting' })),
@@ -30,7 +28,7 @@ export function listCells(cells: readonly Cell[], parts: CellListParts): Step | 
     const headers = ['content-type', 'application/json', 'cache-control', 'no-store'];
     response.writeHead(200, [...context.responseHeaders, ...headers]).end(JSON.stringify(list));
   };
-  const app = createEdgeApp([...parts.admission, respond], parts.onError);
+  const app = createEdgeApp([...admission, respond], onError);
   return (request, response, next) =>
     request.url === cellsPath && request.method === 'GET' && request.context.upgrade === undefined
       ? app(request, response)

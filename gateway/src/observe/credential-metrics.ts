@@ -1,10 +1,19 @@
-import { exposeGauge, type Sample } from '@grapevine/shared/telemetry/scraped-metrics.ts';
+import { exposeGauge, type Sample, samplesBy } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Registry } from 'prom-client';
+import type { StaleSources } from '../identify/open-credentials.ts';
 import type { ClusterRevocations } from '../identify/revocations/cluster-revocations.ts';
 import { followStates } from '../identify/revocations/followed-revocations.ts';
 import { cellLabel } from './gateway-metrics.ts';
 
-export function exposeRevocations(registry: Registry, { byCell }: ClusterRevocations): void {
+/** Exposes the state of the sources of keys and revocations. */
+export function exposeCredentials(registry: Registry, stale: () => StaleSources, { byCell }: ClusterRevocations): void {
+  exposeGauge(registry, {
+    name: 'grapevine_gateway_credentials_stale',
+    help: '1 while a source of keys or revocations is unreadable or invalid, so that its previous content still applies; else 0.',
+    aggregator: 'max',
+    labelNames: ['source'],
+    samples: () => samplesBy('source', stale()),
+  });
   exposeGauge(registry, {
     name: 'grapevine_gateway_revocations',
     help: 'Revocations of the cluster that the gateway applies, without those of its file.',
