@@ -1,6 +1,6 @@
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { InstanceHealth, JudgedRequest, Peers } from '../health/instance-health.ts';
-import { chooseByWeight, type Rank } from './ranked-choice.ts';
+import { chooseByWeight, lowest, type Rank } from './ranked-choice.ts';
 
 export interface Candidate {
   readonly health: InstanceHealth;
@@ -57,12 +57,6 @@ export function tierOf({ health, host }: Candidate): number {
   if (isPaused || !health.passesChecks) return isPaused && !health.passesChecks ? 3 : 2;
   // Its host is being tested, which also happens for every quiet long poll.
   return host.doubtful ? 1 : 0;
-}
-
-export function lowest<Item>(items: readonly Item[], numberOf: (item: Item) => number): readonly Item[] {
-  const numbers = items.map(numberOf);
-  const least = Math.min(...numbers);
-  return items.filter((_, index) => numbers[index] === least);
 }
 
 /** Returns how many times worse `a` is than `b`. Load counts squared, so requests do not pile up where they hang. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { byPriority, chooseByWeight, type Rank } from './ranked-choice.ts';
+import { chooseByWeight, lowest, type Rank } from './ranked-choice.ts';
 
 const ranks: Readonly<Record<string, Rank>> = {
   spare: { priority: 20, weight: 100 },
@@ -11,8 +11,9 @@ const ranks: Readonly<Record<string, Rank>> = {
 };
 const rankOf = (name: string): Rank => ranks[name] ?? assert.fail(name);
 
-test('instances are grouped by priority, the lowest first', () => {
-  assert.deepEqual(byPriority(Object.keys(ranks), rankOf), [['large', 'small', 'unwanted'], ['spare']]);
+test('all instances with the lowest priority are found', () => {
+  const preferred = lowest(Object.keys(ranks), (name) => rankOf(name).priority);
+  assert.deepEqual(preferred, ['large', 'small', 'unwanted']);
 });
 
 test('instances are chosen by weight; those of weight 0 almost never', () => {

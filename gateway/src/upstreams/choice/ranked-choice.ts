@@ -14,13 +14,11 @@ export interface Rank {
 /** The rank of instances without an SRV record. */
 export const unranked: Rank = { priority: 0, weight: 0 };
 
-/** Returns the instances grouped by priority, the lowest first. */
-export function byPriority<Instance>(
-  instances: readonly Instance[],
-  rankOf: (instance: Instance) => Rank,
-): readonly (readonly Instance[])[] {
-  const levels = Map.groupBy(instances, (instance) => rankOf(instance).priority);
-  return [...levels].sort(([a], [b]) => a - b).map(([, level]) => level);
+/** Returns all items that have the lowest number. */
+export function lowest<Item>(items: readonly Item[], numberOf: (item: Item) => number): readonly Item[] {
+  const numbers = items.map(numberOf);
+  const least = Math.min(...numbers);
+  return items.filter((_, index) => numbers[index] === least);
 }
 
 /** Used instead of a weight of 0, which means "a very small chance of being selected". */

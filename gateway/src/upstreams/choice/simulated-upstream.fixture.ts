@@ -5,7 +5,7 @@ import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { FailedCallers } from '../health/failed-callers.ts';
 import { type Call, InstanceHealth, type JudgedRequest } from '../health/instance-health.ts';
 import { chooseInstance } from './choose-instance.ts';
-import { byPriority, type Rank, unranked } from './ranked-choice.ts';
+import { type Rank, unranked } from './ranked-choice.ts';
 
 interface Request extends Partial<JudgedRequest> {
   /** What it does at every instance. */
@@ -91,7 +91,7 @@ export function simulateUpstream({ mock }: TestContext, behaviours: Behaviour[],
     behaviours,
     rank(...ranks: Rank[]) {
       for (const [index, instance] of instances.entries()) instance.rank = ranks[index] ?? unranked;
-      peers.isPredictable = byPriority(ranks, (rank) => rank).length > 1;
+      peers.isPredictable = new Set(ranks.map(({ priority }) => priority)).size > 1;
     },
     failChecks() {
       for (const health of peers.all) health.passesChecks = false;

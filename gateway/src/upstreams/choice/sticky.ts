@@ -9,7 +9,7 @@ import { rateKeyOf } from '../../limit/address-key.ts';
 import type { EdgeRequest, RequestContext } from '../../request/request-context.ts';
 import type { Affinity } from '../engines/exchange.ts';
 import type { UpstreamResponse } from '../engines/upstream-response.ts';
-import { byPriority, type Rank, smallestWeight } from './ranked-choice.ts';
+import { lowest, type Rank, smallestWeight } from './ranked-choice.ts';
 
 export type Sticky = NonNullable<UpstreamOptions['sticky']>;
 
@@ -39,7 +39,7 @@ export function instanceFor<Instance extends Identified>(
   rankOf: (instance: Instance) => Rank,
 ): Instance | undefined {
   if ('instanceId' in affinity) return instances.find(({ id }) => id === affinity.instanceId);
-  const [preferred = []] = byPriority(instances, rankOf);
+  const preferred = lowest(instances, (instance) => rankOf(instance).priority);
   const scores = preferred.map((instance) => {
     const fraction = hash('sha256', `${instance.id}${affinity.caller}`, 'buffer').readUIntBE(0, 6) / 2 ** 48;
     return Math.max(smallestWeight, rankOf(instance).weight) / -Math.log(fraction);

@@ -1,13 +1,11 @@
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
-import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { Random } from '@grapevine/shared/ports/random.ts';
 import { RefCountedMap, type Reference } from '../../collections/ref-counted.ts';
 import { IdleTimeouts } from '../engines/idle-timeouts.ts';
-import { HealthCheck, type HealthCheckOptions, type Probe } from '../health/health-check.ts';
+import { HealthCheck, type Probe } from '../health/health-check.ts';
 import { type InstanceOptions, UpstreamInstance } from '../health/upstream-instance.ts';
+import type { GroupPorts } from './upstream-group.ts';
 
 export interface FleetOptions extends InstanceOptions {
-  readonly healthCheck: HealthCheckOptions & InstanceOptions['healthCheck'];
   readonly probe: Probe | 'none';
   /** Whether it gets the certificates for upstreams. */
   readonly hasMutualTls: boolean;
@@ -22,9 +20,7 @@ export interface GatewayIdentity {
   readonly sign: () => string;
 }
 
-export interface FleetPorts {
-  readonly random: Random;
-  readonly clock: Clock;
+export interface FleetPorts extends GroupPorts {
   readonly tls: MutualTls | undefined;
 }
 
@@ -39,17 +35,13 @@ interface Member {
  * connections, breaker and health survive a reload.
  */
 export class UpstreamFleet {
-  readonly #clock: Clock;
-  readonly #tls: MutualTls | undefined;
-  readonly #random: Random;
+  readonly #ports: FleetPorts;
   readonly #idleTimeouts = new IdleTimeouts();
   /** The checks of a retired instance continue, because it may hang with open calls. */
   readonly #members = new RefCountedMap<Member>(({ instance, check }) => instance.retire(() => check?.stop()));
 
-  constructor({ clock, tls, random }: FleetPorts) {
-    this.#clock = clock;
-    this.#tls = tls;
-    this.#random = random;
+  constructor(ports: FleetPorts) {
+    this.#ports = ports;
   }
 
   /**
@@ -72,12 +64,12 @@ export class UpstreamFleet {
   }
 
   #open(upstream: string, url: string, options: FleetOptions): Member {
-    const tls = options.hasMutualTls ? this.#tls : undefined;
+    const { clock, random } = this.#ports;
     const { probe, healthCheck, identity } = options;
-    const shared = { clock: this.#clock, idleTimeouts: this.#idleTimeouts };
-    const instance = new UpstreamInstance(url, options, { ...shared, tls, signIdentity: identity?.sign });
+    const tls = options.hasMutualTls ? this.#ports.tls : undefined;
     const hasSubstitute = (): boolean => this.#hasSubstitute(upstream, url);
-    const ports = { random: this.#random, hasSubstitute, ...(identity && { signIdentity: identity.sign }) };
+    const ports = { clock, random, tls, hasSubstitute, idleTimeouts: this.#idleTimeouts, signIdentity: identity?.sign };
+    const instance = new UpstreamInstance(url, options, ports);
     const check = probe === 'none' ? undefined : new HealthCheck(instance, probe, healthCheck, ports);
     return { upstream, instance, check };
   }

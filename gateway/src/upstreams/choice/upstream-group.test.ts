@@ -18,8 +18,7 @@ function instance(t, name, { healthy = true, isTested = false }) {
 
 /** Returns the names of the instances that get some of many requests. */
 async function chosenOf(...instances) {
-  const retry = { attempts: 1, budgetRatio: 0.2, backoffMs: 1 };
-  const group = new UpstreamGroup('service', retry, 2_000, { clock: systemClock, random: new SeededRandom(1) });
+  const group = new UpstreamGroup('service', config, { clock: systemClock, random: new SeededRandom(1) });
   group.setInstances(instances, new Map());
   const responses = await Promise.all(Array.from({ length: 20 }, () => group.send({ tried: [], options: {} })));
   return [...new Set(responses.map(({ name }) => name))];

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
@@ -9,20 +10,13 @@ import type { UpstreamResponse } from '../engines/upstream-response.ts';
 import { FailedCallers } from '../health/failed-callers.ts';
 import { isBackpressure } from '../health/partial-failure.ts';
 import type { UpstreamInstance } from '../health/upstream-instance.ts';
-import { type ChoicePorts, chooseInstance, lowest, tierOf } from './choose-instance.ts';
-import { byPriority, type Rank, unranked } from './ranked-choice.ts';
+import { type ChoicePorts, chooseInstance, tierOf } from './choose-instance.ts';
+import { lowest, type Rank, unranked } from './ranked-choice.ts';
 import { RetryBudget } from './retry-budget.ts';
 import { isIdempotent, type RetryTarget, retryTargetAfter } from './retry-policy.ts';
 import { instanceFor, type Sticky } from './sticky.ts';
 
-export interface RetryOptions {
-  /** Attempts per request, including the first. */
-  readonly attempts: number;
-  /** Sustained retries per request. */
-  readonly budgetRatio: number;
-  /** Mean delay before the same instance is retried, in milliseconds. It doubles with each retry. */
-  readonly backoffMs: number;
-}
+export type GroupOptions = Pick<GatewayConfig, 'retry' | 'breaker'>;
 
 export interface GroupPorts {
   readonly clock: Clock;
@@ -43,26 +37,23 @@ export class UpstreamGroup {
   readonly sticky: Sticky | undefined;
   #instances: readonly UpstreamInstance[] = [];
   #ranks: ReadonlyMap<UpstreamInstance, Rank> = new Map();
-  readonly #retry: RetryOptions;
-  readonly #breakerResetMs: number;
+  readonly #options: GroupOptions;
   readonly #ports: GroupPorts;
   readonly #choice: ChoicePorts<UpstreamInstance>;
   readonly #budget: RetryBudget;
   readonly counts = { retries: 0, hedges: 0, withheld: 0 } satisfies RetryCounts;
 
-  /** `breakerResetMs`: how long a breaker stays open, for the `Retry-After` of responses. */
-  constructor(name: string, retry: RetryOptions, breakerResetMs: number, ports: GroupPorts, sticky?: Sticky) {
+  constructor(name: string, options: GroupOptions, ports: GroupPorts, sticky?: Sticky) {
     this.name = name;
     this.sticky = sticky;
-    this.#retry = retry;
-    this.#breakerResetMs = breakerResetMs;
+    this.#options = options;
     this.#ports = ports;
     this.#choice = {
       peers: { all: [], isPredictable: false, failedCallers: new FailedCallers() },
       rankOf: (instance) => this.#ranks.get(instance) ?? unranked,
       random: ports.random,
     };
-    this.#budget = new RetryBudget(retry.budgetRatio, ports.clock.monotonicMs());
+    this.#budget = new RetryBudget(options.retry.budgetRatio, ports.clock.monotonicMs());
   }
 
   get instances(): readonly UpstreamInstance[] {
@@ -75,7 +66,8 @@ export class UpstreamGroup {
     this.#ranks = ranks;
     const { peers, rankOf } = this.#choice;
     peers.all = instances.map(({ health }) => health);
-    peers.isPredictable = this.sticky !== undefined || byPriority(instances, rankOf).length > 1;
+    const priorities = new Set(instances.map((instance) => rankOf(instance).priority));
+    peers.isPredictable = this.sticky !== undefined || priorities.size > 1;
   }
 
   /**
@@ -112,7 +104,7 @@ export class UpstreamGroup {
   }
 
   #retryTarget(exchange: Exchange, outcome: { readonly status: number } | { readonly error: unknown }): RetryTarget {
-    if (exchange.cancelled || exchange.tried.length >= this.#retry.attempts) return 'none';
+    if (exchange.cancelled || exchange.tried.length >= this.#options.retry.attempts) return 'none';
     const retryTarget = retryTargetAfter(outcome, exchange.options);
     const others = this.#untried(exchange).length > 0;
     if (retryTarget === 'none' || (retryTarget === 'other-instance' && !others)) return 'none';
@@ -141,7 +133,7 @@ export class UpstreamGroup {
     const second = this.#choose(others, exchange);
     if (second === undefined || !this.#budget.withdraw(this.#ports.clock.monotonicMs())) return response;
     this.counts.hedges++;
-    const winner = await firstSuccess([response, second.send(exchange, this.#choice.peers)]);
+    const winner = await firstSuccess(response, second.send(exchange, this.#choice.peers));
     exchange.cancelOthers(winner);
     return winner;
   }
@@ -149,8 +141,7 @@ export class UpstreamGroup {
   /** Full jitter, so that requests that failed together are not retried together. */
   async #backOff({ tried, options }: Exchange): Promise<void> {
     const { clock, random } = this.#ports;
-    const longest =
-      2 * backoffMs({ firstMs: this.#retry.backoffMs, maxMs: Number.POSITIVE_INFINITY }, tried.length - 1);
+    const longest = 2 * backoffMs({ firstMs: this.#options.retry.backoffMs, maxMs: Infinity }, tried.length - 1);
     const left = options.deadlineMs - clock.monotonicMs();
     await delay(Math.min(left, longest * random.float()));
   }
@@ -164,9 +155,11 @@ export class UpstreamGroup {
       (exchange.tried.length > 0 ? this.#choose(this.#untried(exchange), exchange) : undefined) ??
       this.#choose(this.instances.filter(accepts), exchange);
     if (chosen !== undefined) return chosen;
-    if (this.instances.length === 0) throw noInstances(this.name);
+    if (this.instances.length === 0) throw refusal('UNAVAILABLE', `No instance of the service ${this.name} was found.`);
     for (const { health } of this.instances) health.breaker.refuse();
-    throw this.instances.every(({ health }) => health.refuses) ? breakerOpen(this.#breakerResetMs) : overloaded();
+    if (!this.instances.every(({ health }) => health.refuses)) throw overloaded();
+    const message = 'The service behind the gateway keeps failing. The gateway will try it again later.';
+    throw refusal('UNAVAILABLE', message, Math.ceil(this.#options.breaker.resetMs / 1_000));
   }
 
   #choose(instances: readonly UpstreamInstance[], { options }: Exchange): UpstreamInstance | undefined {
@@ -197,37 +190,19 @@ function accepts({ hasCapacity, health }: UpstreamInstance): boolean {
   return hasCapacity && !health.refuses;
 }
 
-/** Returns the error for a request while a breaker is open. Clients may retry when it closes. */
-function breakerOpen(resetMs: number): RequestNotSent {
-  const message = 'The service behind the gateway keeps failing. The gateway will try it again later.';
-  return new RequestNotSent('other-instance', 'UNAVAILABLE', message, {
-    retryAfterSeconds: Math.ceil(resetMs / 1_000),
-  });
+function refusal(code: 'UNAVAILABLE' | 'OVERLOADED', message: string, retryAfterSeconds = 1): RequestNotSent {
+  return new RequestNotSent('other-instance', code, message, { retryAfterSeconds });
 }
 
-/** Returns the error for a request while too many are open. */
 function overloaded(): RequestNotSent {
-  const message = 'Too many requests are open at the service behind the gateway.';
-  return new RequestNotSent('other-instance', 'OVERLOADED', message, { retryAfterSeconds: 1 });
+  return refusal('OVERLOADED', 'Too many requests are open at the service behind the gateway.');
 }
 
-/** Returns the error for a request when no instance was found. */
-function noInstances(name: string): RequestNotSent {
-  return new RequestNotSent('other-instance', 'UNAVAILABLE', `No instance of the service ${name} was found.`, {
-    retryAfterSeconds: 1,
-  });
-}
-
-/** Returns the first response that is not a server error, or else the last one. */
-async function firstSuccess(responses: readonly Promise<UpstreamResponse>[]): Promise<UpstreamResponse> {
-  const successes = responses.map(async (response) => {
-    const { status } = await response;
-    if (status >= 500) throw new Error('a server error');
+/** Returns the first response that is not a server error, or else that of the hedge. */
+function firstSuccess(first: Promise<UpstreamResponse>, hedge: Promise<UpstreamResponse>): Promise<UpstreamResponse> {
+  const successes = [first, hedge].map(async (response) => {
+    if ((await response).status >= 500) throw new Error('a server error');
     return response;
   });
-  try {
-    return await Promise.any(successes);
-  } catch {
-    return responses[responses.length - 1] ?? Promise.reject(new Error('nothing to wait for'));
-  }
+  return Promise.any(successes).catch(() => hedge);
 }

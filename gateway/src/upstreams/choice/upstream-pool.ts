@@ -1,23 +1,17 @@
 import type { NamedUpstream } from '@grapevine/shared/config/all-upstreams.ts';
-import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { InstanceStatus } from '../health/upstream-instance.ts';
 import type { InstanceSource, OpenUpstream } from './discovery.ts';
 import type { FleetOptions, GatewayIdentity, UpstreamFleet } from './upstream-fleet.ts';
-import { type RetryCounts, type RetryOptions, UpstreamGroup } from './upstream-group.ts';
+import { type GroupOptions, type GroupPorts, type RetryCounts, UpstreamGroup } from './upstream-group.ts';
 
 export interface PoolOptions extends Omit<FleetOptions, 'speaksHttp2' | 'probe' | 'hasMutualTls' | 'identity'> {
-  /** `path` is for upstreams without a health check of their own. */
-  readonly healthCheck: FleetOptions['healthCheck'] & { readonly path: string };
-  readonly retry: RetryOptions;
+  readonly retry: GroupOptions['retry'];
   /** The upstreams that get requests by HTTP/2, and those that use mutual TLS, by their names in routes. */
   readonly http2Upstreams: readonly string[];
   readonly tlsUpstreams: readonly string[];
 }
 
-export interface PoolPorts {
-  readonly clock: Clock;
-  readonly random: Random;
+export interface PoolPorts extends GroupPorts {
   readonly identityFor: (cell: string | undefined) => GatewayIdentity;
 }
 
@@ -45,7 +39,7 @@ export class UpstreamPool implements Disposable {
     this.#groups = new Map(
       upstreams.map(({ name, nameInRoutes, cell, isBff, instances, healthCheck, sticky }) => {
         const probe = healthCheck ?? { path: common.healthCheck.path };
-        const group = new UpstreamGroup(name, retry, common.breaker.resetMs, ports, sticky);
+        const group = new UpstreamGroup(name, { retry, breaker: common.breaker }, ports, sticky);
         const speaksHttp2 = http2Upstreams.includes(nameInRoutes) || (probe !== 'none' && 'grpc' in probe);
         const hasMutualTls = tlsUpstreams.includes(nameInRoutes);
         const identity = isBff ? ports.identityFor(cell) : undefined;

@@ -31,18 +31,18 @@ const clientPatience = 10;
 /** Longest time between the head of a call and trailers that count as its outcome. A subscription may stay silent. */
 const trailersMs = 250;
 
-/** The instance that gets the request. */
+/** The instance that gets the request. It does not count the attempts of its health checks. */
 export interface AttemptOwner {
   readonly idleTimeouts: IdleTimeouts;
   /** Whether its host can be reached. */
   readonly host: HostWatch;
   readonly life: SignsOfLife;
   /** A request that should be quick has waited for a second. */
-  onStalled(): void;
+  onStalled?(): void;
   /** The attempt has become a stream, which may stay open for any time. */
-  onStream(request: AttemptedRequest): void;
+  onStream?(request: AttemptedRequest): void;
   /** The connection is free again, or closed. */
-  onFinished(request: AttemptedRequest): void;
+  onFinished?(request: AttemptedRequest): void;
 }
 
 /** The parts of a request that its attempts need. */
@@ -72,13 +72,12 @@ const decodedCodings = /^(?:chunked|identity)$/i;
  * client if no retry helps.
  */
 export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStream {
-  readonly response: Promise<UpstreamResponse>;
+  readonly #response = Promise.withResolvers<UpstreamResponse>();
+  readonly response = this.#response.promise;
   timeoutTicks: number;
   readonly #owner: AttemptOwner;
   readonly #request: AttemptedRequest;
   readonly #idleTimeoutMs: number;
-  #resolve: (response: UpstreamResponse) => void = () => {};
-  #reject: (error: Error) => void = () => {};
   #outgoing: OutgoingRequest | undefined = undefined;
   /** The response with which `response` settled. */
   settledResponse: UpstreamResponse | undefined = undefined;
@@ -102,10 +101,6 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   /** `idleTimeoutMs`: longest time without any data. */
   constructor(owner: AttemptOwner, request: AttemptedRequest, idleTimeoutMs: number) {
     super();
-    this.response = new Promise((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-    });
     this.#owner = owner;
     this.#request = request;
     this.#idleTimeoutMs = idleTimeoutMs;
@@ -159,12 +154,9 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
 
   /** The attempt lasts until the connection closes. */
   upgraded(headers: ReceivedHeaders, socket: Duplex): void {
-    this.#owner.idleTimeouts.delete(this);
-    this.#countAsStream();
-    this.#isStreaming = true;
     this.#watchStream(() => socket.destroy(), socket);
     socket.once('close', () => this.#finish());
-    this.#settle({ status: 101, headers: combinedHeaders(headers), body: socket });
+    this.#switchTo(socket, combinedHeaders(headers));
   }
 
   /**
@@ -172,10 +164,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
    * instance.
    */
   linked(socket: LinkedSocket): void {
-    this.#owner.idleTimeouts.delete(this);
-    this.#countAsStream();
-    this.#isStreaming = true;
-    this.#settle({ status: 101, headers: {}, body: socket });
+    this.#switchTo(socket, {});
   }
 
   /** Calls `listener` once: at the first part of the body, at its end with the trailers, or if neither comes soon. */
@@ -212,7 +201,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   failed(error: Error, sent: boolean): void {
     this.#finish();
     if (this.#isStreaming) this.#reader?.abort();
-    else this.#reject(explainFailure(error, sent));
+    else this.#response.reject(explainFailure(error, sent));
   }
 
   pipeTo(reader: ResponseReader): void {
@@ -236,7 +225,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     if (this.#isFinished) return;
     this.#finish();
     this.#outgoing?.cancel();
-    if (!this.#isStreaming) this.#reject(new ClientDisconnected('the client went away'));
+    if (!this.#isStreaming) this.#response.reject(new ClientDisconnected('the client went away'));
   }
 
   /** Ends the attempt before its timeout if the host has vanished or the instance is frozen. */
@@ -245,7 +234,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     if (!host.vanished && !life.isFrozen) {
       host.suspect();
       if (!this.#isStreaming) this.onWaiting?.();
-      if (!this.#countsAsStream && idleTimeouts.tick - this.lastActiveTick === stalledTicks) this.#owner.onStalled();
+      if (!this.#countsAsStream && idleTimeouts.tick - this.lastActiveTick === stalledTicks) this.#owner.onStalled?.();
       return;
     }
     const message = host.vanished
@@ -267,6 +256,13 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     );
   }
 
+  #switchTo(socket: Duplex | LinkedSocket, headers: IncomingHttpHeaders): void {
+    this.#owner.idleTimeouts.delete(this);
+    this.#countAsStream();
+    this.#isStreaming = true;
+    this.#settle({ status: 101, headers, body: socket });
+  }
+
   /** Streams have no timeout. Calls `end` if the host vanishes or the instance freezes. */
   #watchStream(end: () => void, socket?: Duplex): void {
     const leaveHost = this.#owner.host.whenVanished(end);
@@ -280,7 +276,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   #countAsStream(): void {
     if (this.#countsAsStream || this.#isFinished) return;
     this.#countsAsStream = true;
-    this.#owner.onStream(this.#request);
+    this.#owner.onStream?.(this.#request);
   }
 
   /** The upstream has sent something. */
@@ -313,7 +309,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
 
   #settle(response: UpstreamResponse): void {
     this.settledResponse = response;
-    this.#resolve(response);
+    this.#response.resolve(response);
   }
 
   #bufferedBody(): Buffer {
@@ -332,7 +328,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     this.#owner.idleTimeouts.delete(this);
     this.#unwatchStream?.();
     this.#onNews?.();
-    this.#owner.onFinished(this.#request);
+    this.#owner.onFinished?.(this.#request);
   }
 }
 

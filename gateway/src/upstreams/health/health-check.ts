@@ -1,6 +1,8 @@
+import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { errorFromProblem } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Release } from '@grapevine/shared/process/release.ts';
 import { z } from 'zod';
@@ -22,11 +24,6 @@ const probeRequest: AttemptedRequest = {
 /** What a check asks for: a path, or the status of a service by gRPC. */
 export type Probe = { readonly path: string } | { readonly grpc: string };
 
-export interface HealthCheckOptions {
-  readonly intervalMs: number;
-  readonly timeoutMs: number;
-}
-
 const unknownRelease: Release = { version: 'unknown', commit: 'unknown' };
 const releaseSchema = z.object({ version: z.string().max(64), commit: z.string().max(64) });
 
@@ -42,7 +39,7 @@ export interface HealthCheckPorts {
    * Returns a signed identity of the gateway itself. A BFF that rejects it would reject every caller. Other services
    * get none.
    */
-  readonly signIdentity?: () => string;
+  readonly signIdentity: (() => string) | undefined;
 }
 
 /** Share of the interval before the first check: a gateway with a wrong key must not appear ready for long. */
@@ -65,7 +62,7 @@ const showsBroken = (result: ProbeResult): boolean => result === 'failed' || res
 export class HealthCheck {
   readonly #instance: UpstreamInstance;
   readonly #target: Probe;
-  readonly #options: HealthCheckOptions;
+  readonly #options: GatewayConfig['healthCheck'];
   readonly #ports: HealthCheckPorts;
   readonly #idleTimeouts = new IdleTimeouts();
   #timer: NodeJS.Timeout | undefined;
@@ -77,7 +74,7 @@ export class HealthCheck {
   #silentChecks = 0;
   #http2Bytes = 0;
 
-  constructor(instance: UpstreamInstance, target: Probe, options: HealthCheckOptions, ports: HealthCheckPorts) {
+  constructor(instance: UpstreamInstance, target: Probe, options: GatewayConfig['healthCheck'], ports: HealthCheckPorts) {
     this.#instance = instance;
     this.#target = target;
     this.#options = options;
@@ -96,8 +93,7 @@ export class HealthCheck {
   #schedule(share = 1): void {
     const spread = 1 + jitter * (2 * this.#ports.random.float() - 1);
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => void this.#check(), this.#options.intervalMs * share * spread);
-    this.#timer.unref();
+    this.#timer = setTimeout(() => void this.#check(), this.#options.intervalMs * share * spread).unref();
   }
 
   async #check(): Promise<void> {
@@ -153,15 +149,8 @@ export class HealthCheck {
   async #probe(): Promise<ProbeResult> {
     const target = this.#target;
     const { timeoutMs } = this.#options;
-    const owner = {
-      idleTimeouts: this.#idleTimeouts,
-      host: this.#instance.host,
-      life: this.#instance.life,
-      onStalled: () => {},
-      onStream: () => {},
-      onFinished: () => {},
-    };
-    const attempt = new Attempt(owner, probeRequest, timeoutMs);
+    const { host, life } = this.#instance;
+    const attempt = new Attempt({ idleTimeouts: this.#idleTimeouts, host, life }, probeRequest, timeoutMs);
     this.#attempt = attempt;
     const identity = this.#ports.signIdentity?.();
     const headers = ['user-agent', 'grapevine-gateway', ...(identity === undefined ? [] : [identityHeader, identity])];
@@ -220,26 +209,19 @@ export class HealthCheck {
 }
 
 /** Returns what a BFF reports about its code. Other services report nothing. */
-function releaseIn({ body }: UpstreamResponse): Release {
-  if (!Buffer.isBuffer(body)) return unknownRelease;
-  try {
-    return releaseSchema.safeParse(JSON.parse(body.toString('utf8'))).data ?? unknownRelease;
-  } catch {
-    return unknownRelease;
-  }
+function releaseIn(response: UpstreamResponse): Release {
+  return releaseSchema.safeParse(jsonIn(response)).data ?? unknownRelease;
 }
 
 /**
  * Returns the error of a BFF that rejects the gateway, because its clock, keys or certificates do not fit the
  * gateway's, or those of its nodes.
  */
-function distrustIn({ body }: UpstreamResponse): string | undefined {
-  if (!Buffer.isBuffer(body)) return undefined;
-  try {
-    const problem = errorFromProblem(JSON.parse(body.toString('utf8')));
-    return problem?.code === 'INTERNAL_AUTH_FAILED' ? problem.message : undefined;
-  } catch {
-    // Other services may return anything.
-    return undefined;
-  }
+function distrustIn(response: UpstreamResponse): string | undefined {
+  const problem = errorFromProblem(jsonIn(response));
+  return problem?.code === 'INTERNAL_AUTH_FAILED' ? problem.message : undefined;
+}
+
+function jsonIn({ body }: UpstreamResponse): unknown {
+  return Buffer.isBuffer(body) ? jsonOrUndefined(body.toString()) : undefined;
 }

@@ -14,9 +14,7 @@ import type { FailedCallers } from './failed-callers.ts';
 export const healthStates = ['sound', 'suspect', 'ejected', 'broken', 'unhealthy', 'unreachable'] as const;
 export type HealthState = (typeof healthStates)[number];
 
-export interface HealthOptions extends Pick<GatewayConfig, 'breaker' | 'ejection'> {
-  readonly healthCheck: Pick<GatewayConfig['healthCheck'], 'healthyAfter' | 'unhealthyAfter'>;
-}
+export type HealthOptions = Pick<GatewayConfig, 'breaker' | 'ejection' | 'healthCheck'>;
 
 /** The instances that are compared with each other: those of one upstream. */
 export interface Peers {
