@@ -74,7 +74,12 @@ export class HealthCheck {
   #silentChecks = 0;
   #http2Bytes = 0;
 
-  constructor(instance: UpstreamInstance, target: Probe, options: GatewayConfig['healthCheck'], ports: HealthCheckPorts) {
+  constructor(
+    instance: UpstreamInstance,
+    target: Probe,
+    options: GatewayConfig['healthCheck'],
+    ports: HealthCheckPorts,
+  ) {
     this.#instance = instance;
     this.#target = target;
     this.#options = options;
