@@ -78,11 +78,10 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   readonly #owner: AttemptOwner;
   readonly #request: AttemptedRequest;
   readonly #idleTimeoutMs: number;
+  readonly #onWaiting: (() => void) | undefined;
   #outgoing: OutgoingRequest | undefined = undefined;
   /** The response with which `response` settled. */
   settledResponse: UpstreamResponse | undefined = undefined;
-  /** Called regularly while the response is overdue. */
-  onWaiting: (() => void) | undefined = undefined;
   #status = 0;
   #headers: IncomingHttpHeaders = {};
   #trailers: IncomingHttpHeaders | undefined = undefined;
@@ -98,12 +97,13 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   #onNews: (() => void) | undefined = undefined;
   #unwatchStream: (() => void) | undefined = undefined;
 
-  /** `idleTimeoutMs`: longest time without any data. */
-  constructor(owner: AttemptOwner, request: AttemptedRequest, idleTimeoutMs: number) {
+  /** `idleTimeoutMs`: longest time without any data. `onWaiting` is called regularly while the head is overdue. */
+  constructor(owner: AttemptOwner, request: AttemptedRequest, idleTimeoutMs: number, onWaiting?: () => void) {
     super();
     this.#owner = owner;
     this.#request = request;
     this.#idleTimeoutMs = idleTimeoutMs;
+    this.#onWaiting = onWaiting;
     this.timeoutTicks = IdleTimeouts.timeoutTicks(idleTimeoutMs);
     owner.idleTimeouts.add(this);
     if (request.isLongPoll) this.#countAsStream();
@@ -169,13 +169,14 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
 
   /** Calls `listener` once: at the first part of the body, at its end with the trailers, or if neither comes soon. */
   afterHead(listener: (trailers: IncomingHttpHeaders | undefined) => void): void {
-    const timer = setTimeout(() => this.#onNews?.(), trailersMs);
-    this.#onNews = () => {
+    const onNews = (): void => {
       this.#onNews = undefined;
       clearTimeout(timer);
       listener(this.#trailers);
     };
-    if (this.#isFinished || this.#bufferedBytes > 0) this.#onNews();
+    const timer = setTimeout(onNews, trailersMs);
+    this.#onNews = onNews;
+    if (this.#isFinished || this.#bufferedBytes > 0) onNews();
   }
 
   received(chunk: Buffer): void {
@@ -233,7 +234,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     const { host, life, idleTimeouts } = this.#owner;
     if (!host.vanished && !life.isFrozen) {
       host.suspect();
-      if (!this.#isStreaming) this.onWaiting?.();
+      if (!this.#isStreaming) this.#onWaiting?.();
       if (!this.#countsAsStream && idleTimeouts.tick - this.lastActiveTick === stalledTicks) this.#owner.onStalled?.();
       return;
     }

@@ -151,9 +151,8 @@ export class UpstreamInstance implements AttemptOwner {
     const { options } = exchange;
     const nowMs = this.#clock.monotonicMs();
     this.#inFlight++;
-    const attempt = exchange.startAttempt(this, nowMs);
     const call = this.health.begin(options, peers, nowMs);
-    attempt.onWaiting = () => this.health.waiting(call, this.#clock.monotonicMs());
+    const attempt = exchange.startAttempt(this, nowMs, () => this.health.waiting(call, this.#clock.monotonicMs()));
     attempt.response.then(
       (response) => {
         // Some servers of gRPC report even an immediate failure in trailers.
