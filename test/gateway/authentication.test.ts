@@ -196,7 +196,8 @@ describe('scopes', () => {
     ['messages:read', 'GET', '/mobile/v1/%63luster/consistency', 403],
     ['messages:read', 'POST', '/web/graphql', 200],
     ['messages:write', 'POST', '/web/graphql', 200],
-    ['cluster:read', 'POST', '/web/graphql', 403],
+    ['cluster:read', 'POST', '/web/graphql', 200],
+    ['orders:read', 'POST', '/web/graphql', 403],
     ['', 'POST', '/web/graphql', 403],
     ['messages:READ admin *', 'GET', '/mobile/v1/topics', 403],
   ];

@@ -7,11 +7,10 @@ import { fewDrafts, type PublishResult, publishRequestSchema } from '@grapevine/
 import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { decodeToken, joinTokens } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { topicScopes } from '@grapevine/shared/contracts/scopes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
-import { draftAs } from '@grapevine/shared/identity/publish-rules.ts';
-import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
+import { draftAs, usableTopics } from '@grapevine/shared/identity/publish-rules.ts';
+import { readerOf } from '@grapevine/shared/identity/reader-of.ts';
 import { z } from 'zod';
 import type { GraphContext } from '../graphql/graph-context.ts';
 import { createLoaders, type Loaders } from '../graphql/loaders.ts';
@@ -94,7 +93,8 @@ async function publish(inputs: readonly Input[], context: GraphContext): Promise
   context.reportToken(token);
   // The first message with a key may have just arrived from another node. With the token, only a node that has it
   // responds.
-  const { messages: earlier } = createLoaders(context.cluster, asReader(context.caller), written);
+  const isRepeated = results.some(({ duplicate }) => duplicate);
+  const earlier = isRepeated ? createLoaders(context.cluster, asReader(context.caller), written).messages : undefined;
   const payloads = results.map(async (result, i): Promise<PublishPayload> => {
     const message = await messageOf(result, messages[i], context.caller.identity, earlier);
     const { heldBy, idMayChange } = result;
@@ -130,11 +130,11 @@ async function messageOf(
   result: PublishResult,
   draft: Draft | undefined,
   identity: Identity,
-  earlier: Loaders['messages'],
+  earlier: Loaders['messages'] | undefined,
 ): Promise<Message> {
   if (draft === undefined || result.duplicate) {
-    const first = await earlier.load(result.id);
-    if (first !== undefined) return requireAccess(first, identity);
+    const first = await earlier?.load(result.id);
+    if (first !== undefined) return first;
     throw new GrapevineError('NOT_YET', 'The first message with this idempotency key is not readable yet.');
   }
   const { id, origin, seq, hlc, contentType = draft.contentType } = result;
@@ -145,19 +145,7 @@ async function messageOf(
 
 /** Authors get their own earlier messages also with a credential that only allows writing. */
 function asReader(caller: Caller): Caller {
-  return { ...caller, identity: { subject: caller.identity.subject, scopes: ['messages:read'] } };
-}
-
-/**
- * Returns `message`. Throws `FORBIDDEN` if this credential of its author allows neither reading nor writing its topic.
- */
-function requireAccess(message: Message, identity: Identity): Message {
-  const { topic } = message;
-  if (topicScopes.some((scope) => topicAccess(identity, scope).allows(topic))) return message;
-  throw new GrapevineError(
-    'FORBIDDEN',
-    'This idempotency key was used for a message in a topic outside the permissions of this credential.',
-  );
+  return { ...caller, identity: readerOf(caller.identity, usableTopics(caller.identity)) };
 }
 
 /** Removes nulls, which GraphQL sends for absent values. */

@@ -3,6 +3,7 @@ import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-nam
 import { requireTopicPattern } from '@grapevine/shared/contracts/messages/topic-pattern.ts';
 import type { Topic, TopicsResponse } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
+import { readerOf } from '@grapevine/shared/identity/reader-of.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import { builder, type FieldRules } from './builder.ts';
@@ -94,9 +95,8 @@ builder.queryFields((t) => ({
 
 /** Nodes list the topics that a caller may read, so a caller with fewer permissions gets a filtered list. */
 function limitedTo(caller: Caller, pattern: string): Caller {
-  const { patterns } = topicAccess(caller.identity, 'messages:read').within([pattern]);
-  const scopes = patterns.map((one) => `messages:read:${one}` as const);
-  return { ...caller, identity: { subject: caller.identity.subject, scopes } };
+  const topics = topicAccess(caller.identity, 'messages:read').within([pattern]);
+  return { ...caller, identity: readerOf(caller.identity, topics) };
 }
 
 function cursorOf(topic: Topic | undefined): string | null {

@@ -413,6 +413,26 @@ describe('erased messages', () => {
     assert.deepEqual(other.node.views.erasedCounts('ann'), { all: 3, own: 2 });
     assert.deepEqual(other.node.views.erasedCounts('bob'), { all: 3, own: 1 });
   });
+
+  it('have one record, however often and at whichever node they are erased', async () => {
+    const [{ node, publish }, other] = await startNodes(2);
+    await Promise.all([node, other.node].map(untilReady));
+    const [{ id }] = (await publish({ messages: [{ topic: 'news', body: 'a' }] })).results;
+    const erase = (at, acks) => at.erase('ann', [id], { acks, timeoutMs: acks > 2 ? 1 : patienceMs });
+    const atOnce = await Promise.all([1, 1, 2].map((acks) => erase(node, acks)));
+    const later = [await erase(other.node, 2), await erase(node, 3)];
+    const entries = [node, other.node].map((one) => Number(one.head(one.origin)?.size ?? 0));
+    assert.deepEqual(entries, [2, 0]);
+    assert.equal(new Set([...atOnce, ...later].map(({ token }) => token)).size, 1);
+    assert.deepEqual(
+      [atOnce[2], ...later].map(({ acknowledged, results }) => [acknowledged, results[0].heldBy]),
+      [
+        [true, 2],
+        [true, 2],
+        [false, 2],
+      ],
+    );
+  });
 });
 
 describe("an end user's erasure", () => {

@@ -3,7 +3,6 @@ import type { MissingLog } from '@grapevine/shared/contracts/cluster/forget.ts';
 import type { DiskUsage } from '@grapevine/shared/contracts/cluster/node-space.ts';
 import type { RepairReport, RepairRequest } from '@grapevine/shared/contracts/cluster/repair.ts';
 import { signStatement } from '@grapevine/shared/contracts/cluster/statement.ts';
-import type { PublishRequest } from '@grapevine/shared/contracts/messages/publish.ts';
 import type {
   CatchUp,
   Fork,
@@ -26,8 +25,9 @@ import type { ForkWatch } from '../integrity/forks/fork-watch.ts';
 import { headToJson } from '../integrity/forks/signed-head.ts';
 import { MessageSchemas } from '../message-schemas/message-schemas.ts';
 import type { Admission } from '../publishing/admission.ts';
+import { ErasureWriter } from '../publishing/erasure-writer.ts';
 import { namesJobAuthor, withoutFalseAuthor } from '../publishing/job-author.ts';
-import type { Publisher, PublishOutcome, WriteConcern } from '../publishing/publisher.ts';
+import type { Publication, Publisher, PublishOutcome, WriteConcern } from '../publishing/publisher.ts';
 import type { Replica } from '../replication/core/replica.ts';
 import { type OwnReport, reportMembers, reportMembership } from '../replication/membership-report.ts';
 import type { EntryDraft } from '../replication/wire/entry-draft.ts';
@@ -40,11 +40,8 @@ import type { Pruning } from '../storage/pruning/pruning.ts';
 import type { DataDamage } from '../storage/store/damage.ts';
 import type { LogStore } from '../storage/store/log-store.ts';
 import type { WriteKind } from '../storage/store/reserve-shares.ts';
-import { endRecord } from '../storage/views/ended-repetitions.ts';
-import { type Versions, versionsRecord } from '../storage/views/erased-versions.ts';
-import { erasureKind } from '../storage/views/erasure-kind.ts';
+import type { Versions } from '../storage/views/erased-versions.ts';
 import type { LoggedRevocations } from '../storage/views/logged-revocations.ts';
-import { erasureRecord, withCopies } from '../storage/views/requested-erasures.ts';
 import type { TopicSchemas } from '../storage/views/topic-schemas.ts';
 import type { Views } from '../storage/views/views.ts';
 import type { NodeFacade } from './node-facade.ts';
@@ -94,6 +91,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
   diskUsage: DiskUsage | undefined;
   readonly #parts: ClusterNodeParts;
   readonly #publisher: Publisher;
+  readonly #erasures: ErasureWriter;
   /** The start on the monotonic clock. */
   readonly #startedMs: number;
 
@@ -117,11 +115,12 @@ export class ClusterNode implements NodeFacade, Stoppable {
     this.driver = new ReplicaDriver(parts, publishing, (peer) => this.integrity.forks.suspect(peer));
     this.replica = this.driver.replica;
     this.#publisher = this.driver.publisher;
+    this.#erasures = new ErasureWriter(views, this.#publisher);
     this.integrity = parts.integrity(this);
     this.driver.start();
   }
 
-  async publish(author: string, request: PublishRequest): Promise<PublishOutcome> {
+  async publish(author: string, request: Publication): Promise<PublishOutcome> {
     this.#requireWritable();
     if (this.schemas.loading !== undefined) await this.schemas.loading;
     const { admission } = this;
@@ -138,13 +137,8 @@ export class ClusterNode implements NodeFacade, Stoppable {
     concern: WriteConcern,
     versions: readonly Versions[] = [],
   ): Promise<PublishOutcome> {
-    const messages = withCopies(this.views, ids);
-    const ends = messages.flatMap(({ id }) => endRecord(this.views, requester, id) ?? []);
-    const records = [...ends, ...versions.map(versionsRecord)];
-    const kind = erasureKind(this.views, messages);
-    // The erasure follows them in the same log, so every node that has it has them too.
-    await Promise.all(records.map((record) => this.#writeRecord(record, { acks: 1, timeoutMs: 0 }, kind)));
-    return this.#writeRecord(erasureRecord(requester, messages), concern, kind);
+    this.#requireWritable();
+    return this.#erasures.erase(requester, ids, concern, versions);
   }
 
   /**
@@ -255,9 +249,9 @@ export class ClusterNode implements NodeFacade, Stoppable {
     return this.driver.stop();
   }
 
-  async #writeRecord(record: EntryDraft, concern: WriteConcern, kind = kindByTopic([record])): Promise<PublishOutcome> {
+  async #writeRecord(record: EntryDraft, concern: WriteConcern): Promise<PublishOutcome> {
     this.#requireWritable();
-    return this.#publisher.writeRecord(record, concern, kind);
+    return this.#publisher.writeRecord(record, concern, kindByTopic([record]));
   }
 
   get #isStalled(): boolean {

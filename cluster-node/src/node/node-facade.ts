@@ -1,7 +1,6 @@
 import type { Checkpoint, FullStatement } from '@grapevine/shared/contracts/cluster/audit.ts';
 import type { MissingLog } from '@grapevine/shared/contracts/cluster/forget.ts';
 import type { RepairReport, RepairRequest } from '@grapevine/shared/contracts/cluster/repair.ts';
-import type { PublishRequest } from '@grapevine/shared/contracts/messages/publish.ts';
 import type {
   Fork,
   HeadsResponse,
@@ -12,7 +11,7 @@ import type {
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Head, SignedHead } from '@grapevine/shared/log/head.ts';
 import type { MessageSchemas } from '../message-schemas/message-schemas.ts';
-import type { PublishOutcome, WriteConcern } from '../publishing/publisher.ts';
+import type { Publication, PublishOutcome, WriteConcern } from '../publishing/publisher.ts';
 import type { Revocations } from '../revocations/revocations.ts';
 import type { Bodies } from '../storage/archive/bodies.ts';
 import type { Comparison } from '../storage/comparison/comparison.ts';
@@ -36,11 +35,12 @@ export interface NodeFacade {
    * Publishes the messages in order, all or none. Throws `OVERLOADED` if the queue is full, `PAYLOAD_TOO_LARGE` for a
    * body over the limit, `SCHEMA_MISMATCH`, and `UNAVAILABLE` if the node does not accept writes.
    */
-  publish(author: string, request: PublishRequest): Promise<PublishOutcome>;
+  publish(author: string, request: Publication): Promise<PublishOutcome>;
   /**
    * Requests that all nodes erase the messages `ids` and their copies (`Views.copiesOf`), also nodes that receive them
    * later. Once this resolves, this node does not return them any more. Nodes that have or receive any of `versions`
-   * erase them too. Throws like `publish`.
+   * erase them too. If all of `ids` are erased already, it only waits for the copies of that request. Throws like
+   * `publish`.
    */
   erase(
     requester: string,

@@ -4,7 +4,7 @@ import { publishRequestSchema } from '@grapevine/shared/contracts/messages/publi
 import { Publisher } from './publisher.ts';
 
 /** A publisher whose replica stores everything at once. `steps` has the bodies that reached the replica together. */
-function startPublisher() {
+function startPublisher(byIdempotencyKey = () => undefined) {
   const steps: string[][] = [];
   let size = 0;
   const place = () => ({ id: `id-${size}`, seq: size++, hlc: '0'.repeat(16) });
@@ -14,7 +14,7 @@ function startPublisher() {
   };
   const publisher = new Publisher({
     origin: '0'.repeat(32),
-    views: { byIdempotencyKey: () => undefined },
+    views: { byIdempotencyKey },
     maxBodyBytes: 10,
     after: () => () => {},
     step: ({ type, orders, order }) => {
@@ -28,7 +28,7 @@ function startPublisher() {
       author,
       publishRequestSchema.parse({ messages: messages.map((one) => ({ topic: 't', ...one })) }),
     );
-  return { publish, steps };
+  return { publisher, publish, steps };
 }
 
 test('publishes of one moment reach the replica together and in order, with keys or without, and each key once', async () => {
@@ -54,4 +54,22 @@ test('a publish that cannot be stored never reaches the replica, and leaves its 
   await assert.rejects(publish('a'.repeat(10_000), valid), { code: 'INVALID_ARGUMENT' });
   assert.equal((await publish('ann', valid)).results[0].duplicate, false);
   assert.deepEqual(steps, [['a']]);
+});
+
+test('a key whose message is in a topic that the caller may not know refuses the whole publish', async () => {
+  const stored = { id: 'first', entry: { topic: 'salaries', origin: 'f'.repeat(32), seq: 0, hlc: 0n } };
+  const { publisher, publish, steps } = startPublisher((_author, key) =>
+    key === 'stored' || (key === 'raced' && steps.length > 1) ? stored : undefined,
+  );
+  const reuse = (idempotencyKey) => {
+    const messages = ['new', idempotencyKey].map((key) => ({ topic: 'orders', body: key, idempotencyKey: key }));
+    const request = publishRequestSchema.parse({ messages, acks: 2 });
+    return publisher.publish('shop', { ...request, mayRepeat: (topic) => topic === 'orders' });
+  };
+  const refusal = { code: 'FORBIDDEN', extensions: { message: 1 } };
+  const pending = publish('shop', { topic: 'salaries', body: 'secret', idempotencyKey: 'pending' });
+  await Promise.all([assert.rejects(reuse('pending'), refusal), assert.rejects(reuse('stored'), refusal), pending]);
+  assert.deepEqual(steps, [['secret']]);
+  // Another node has accepted the key at the same time, and its message owns it.
+  await assert.rejects(reuse('raced'), refusal);
 });

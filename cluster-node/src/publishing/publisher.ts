@@ -7,6 +7,7 @@ import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import type { PublishOrder, ReplicaEffect, ReplicaEvent } from '../replication/core/events.ts';
 import type { EntryDraft } from '../replication/wire/entry-draft.ts';
 import type { WriteKind } from '../storage/store/reserve-shares.ts';
+import type { StoredEntry } from '../storage/views/stored-entry.ts';
 import type { Views } from '../storage/views/views.ts';
 import type { Admission } from './admission.ts';
 
@@ -15,16 +16,17 @@ type WriteEffect = Extract<ReplicaEffect, { type: 'settled' | 'rejected' }>;
 /** The result of a publish of new messages. */
 type SettledOutcome = Omit<Extract<WriteEffect, { type: 'settled' }>, 'type' | 'ticket'>;
 
-type KnownMessage = Pick<PublishResult, 'id' | 'origin' | 'seq' | 'hlc'>;
+export type KnownEntry = Pick<PublishResult, 'id' | 'origin' | 'seq' | 'hlc'>;
 
 /** A message that is being written: one of the drafts of a publish. */
 interface PendingMessage {
   readonly written: Promise<SettledOutcome>;
   readonly index: number;
+  readonly topic: string;
 }
 
 /** Messages that were published before, and how many nodes have them. */
-type Repeated = SettledOutcome & { readonly messages: readonly KnownMessage[] };
+type Repeated = SettledOutcome & { readonly messages: readonly KnownEntry[] };
 
 /** What publishing the messages of a request takes. */
 interface Plan {
@@ -33,7 +35,7 @@ interface Plan {
   /** The indexes in `drafts` by claim; see `claimOf`. */
   readonly claims: Map<string, number>;
   /** Messages of earlier requests whose idempotency keys this one repeats. */
-  readonly earlier: (KnownMessage | PendingMessage)[];
+  readonly earlier: (KnownEntry | PendingMessage)[];
   /** For each message of the request, the one that its result describes. */
   readonly sources: { readonly list: 'drafts' | 'earlier'; readonly index: number; readonly duplicate: boolean }[];
 }
@@ -41,6 +43,16 @@ interface Plan {
 type Keyed = Pick<Draft, 'idempotencyKey'>;
 type Result = PublishResult & { readonly idMayChange: boolean };
 export type WriteConcern = Pick<PublishRequest, 'acks' | 'timeoutMs'>;
+
+/** A request that has passed `publishRequestSchema`. */
+export interface Publication extends PublishRequest {
+  /**
+   * Whether a reused idempotency key may return its first message, which is in `topic`. If not, the publish fails with
+   * `FORBIDDEN`. Default: true for every topic.
+   */
+  readonly mayRepeat?: (topic: string) => boolean;
+}
+type Terms = WriteConcern & Pick<Publication, 'mayRepeat'>;
 
 export interface PublishOutcome {
   readonly results: readonly PublishResult[];
@@ -95,10 +107,8 @@ export class Publisher {
     this.#parts = parts;
   }
 
-  /**
-   * Publishes the messages whose idempotency keys are new, all or none. `request` has passed `publishRequestSchema`.
-   */
-  publish(author: string, request: PublishRequest, admission?: Admission): Promise<PublishOutcome> {
+  /** Publishes the messages whose idempotency keys are new, all or none. */
+  publish(author: string, request: Publication, admission?: Admission): Promise<PublishOutcome> {
     const draftOf = (message: Draft, index: number): EntryDraft => this.#draftOf(author, message, index);
     const messages = request.messages.map((message) => this.#parts.schemas?.withStoredType(message) ?? message);
     const written = this.#write(author, messages, request, 'new', draftOf, admission);
@@ -109,6 +119,13 @@ export class Publisher {
   /** Writes a record of the nodes, which is not a message, and waits for other nodes like `publish`. */
   writeRecord(record: EntryDraft, concern: WriteConcern, kind: WriteKind = 'new'): Promise<PublishOutcome> {
     return this.#write(record.author, [record], concern, kind, () => record);
+  }
+
+  /** Waits until `acks` nodes have entries that are on this node's disk, or until `timeoutMs` has passed. */
+  async awaitCopies(entries: readonly KnownEntry[], concern: WriteConcern): Promise<PublishOutcome> {
+    const { heldBy, acknowledged } = await this.#awaitHolders(entries, concern);
+    const results = entries.map((entry) => ({ ...entry, duplicate: false, heldBy, idMayChange: false }));
+    return outcomeOf(results, acknowledged);
   }
 
   /**
@@ -140,18 +157,18 @@ export class Publisher {
   async #write<Message extends Keyed>(
     author: string,
     messages: readonly Message[],
-    concern: WriteConcern,
+    concern: Terms,
     kind: WriteKind,
     draftOf: (message: Message, index: number) => EntryDraft,
     admission?: Admission,
   ): Promise<PublishOutcome> {
-    const { drafts, claims, earlier, sources } = this.#plan(author, messages, draftOf);
+    const { drafts, claims, earlier, sources } = this.#plan(author, messages, concern, draftOf);
     const admitted = admission?.admit(drafts);
     if (admitted !== undefined && 'refused' in admitted)
       throw namingMessages(admitted.error, admitted.refused, sources);
     const written = this.#submit(drafts, kind, concern);
     if (admitted !== undefined) written.then(admitted.end, admitted.end);
-    this.#claim(claims, written);
+    this.#claim(claims, drafts, written);
     const both = Promise.all([written, this.#awaitEarlier(earlier, concern)]);
     const [settled, repeated] = await this.#withTimeout(concern, both);
     const results = sources.map(({ list, index, duplicate }, i): Result => {
@@ -171,6 +188,7 @@ export class Publisher {
   #plan<Message extends Keyed>(
     author: string,
     messages: readonly Message[],
+    terms: Terms,
     draftOf: (message: Message, index: number) => EntryDraft,
   ): Plan {
     const plan: Plan = { drafts: [], claims: new Map(), earlier: [], sources: [] };
@@ -184,7 +202,9 @@ export class Publisher {
           sources.push({ list: 'drafts', index, duplicate: true });
           continue;
         }
-        const owner = this.#pending.get(claim) ?? this.#stored(author, idempotencyKey);
+        const pending = this.#pending.get(claim);
+        if (pending !== undefined) requireRepeatable(terms, pending.topic, i);
+        const owner = pending ?? this.#stored(author, idempotencyKey, terms, i);
         if (owner !== undefined) {
           sources.push({ list: 'earlier', index: earlier.length, duplicate: true });
           earlier.push(owner);
@@ -247,7 +267,7 @@ export class Publisher {
     return { ...(await this.#awaitHolders(messages, concern)), messages };
   }
 
-  #awaitHolders(places: readonly KnownMessage[], { acks, timeoutMs }: WriteConcern): Promise<SettledOutcome> {
+  #awaitHolders(places: readonly KnownEntry[], { acks, timeoutMs }: WriteConcern): Promise<SettledOutcome> {
     const ticket = this.#nextTicket++;
     const settled = this.#settled(ticket);
     const hlc = places.map((place) => hlcFromHex(place.hlc)).reduce((newest, one) => (one > newest ? one : newest));
@@ -262,12 +282,13 @@ export class Publisher {
   async #withOwners(
     author: string,
     messages: readonly Keyed[],
-    { acks, timeoutMs }: WriteConcern,
+    terms: Terms,
     results: readonly Result[],
     acknowledged: boolean,
   ): Promise<PublishOutcome> {
+    const { acks, timeoutMs } = terms;
     const owners = results.map((result, i) => {
-      const owner = this.#stored(author, messages[i]?.idempotencyKey);
+      const owner = this.#stored(author, messages[i]?.idempotencyKey, terms, i);
       return owner === undefined || owner.id === result.id ? undefined : owner;
     });
     const lostTo = owners.filter((owner) => owner !== undefined);
@@ -280,13 +301,13 @@ export class Publisher {
     return outcomeOf(owned, acknowledged && held.acknowledged);
   }
 
-  /** The message that owns the author's idempotency key, as far as this node knows. */
-  #stored(author: string, idempotencyKey: string | undefined): KnownMessage | undefined {
+  /** The message that owns the author's idempotency key, as far as this node knows. Throws like `requireRepeatable`. */
+  #stored(author: string, idempotencyKey: string | undefined, terms: Terms, index: number): KnownEntry | undefined {
     const stored =
       idempotencyKey === undefined ? undefined : this.#parts.views.byIdempotencyKey(author, idempotencyKey);
     if (stored === undefined) return undefined;
-    const { origin, seq, hlc } = stored.entry;
-    return { id: stored.id, origin, seq, hlc: hlcToHex(hlc) };
+    requireRepeatable(terms, stored.entry.topic, index);
+    return knownEntry(stored);
   }
 
   #settled(ticket: number): Promise<SettledOutcome> {
@@ -294,8 +315,8 @@ export class Publisher {
   }
 
   /** Makes later publishes with the same keys wait for this one. */
-  #claim(claims: Plan['claims'], written: Promise<SettledOutcome>): void {
-    for (const [claim, index] of claims) this.#pending.set(claim, { written, index });
+  #claim(claims: Plan['claims'], drafts: Plan['drafts'], written: Promise<SettledOutcome>): void {
+    for (const [claim, index] of claims) this.#pending.set(claim, { written, index, topic: at(drafts, index).topic });
     const release = (): void => {
       for (const claim of claims.keys()) this.#pending.delete(claim);
     };
@@ -330,7 +351,7 @@ export class Publisher {
     return promise;
   }
 
-  #placed({ placements }: SettledOutcome, index: number): KnownMessage {
+  #placed({ placements }: SettledOutcome, index: number): KnownEntry {
     const { id, seq, hlc } = at(placements, index);
     return { id, origin: this.#parts.origin, seq, hlc };
   }
@@ -344,6 +365,17 @@ function namingMessages(error: GrapevineError, refused: readonly number[], sourc
   const { code, message, retryAfterSeconds = 1 } = error;
   const messages = sources.flatMap(({ list, index }, i) => (list === 'drafts' && refused.includes(index) ? [i] : []));
   return new GrapevineError(code, message, { retryAfterSeconds, extensions: { message: messages[0], messages } });
+}
+
+export function knownEntry({ id, entry: { origin, seq, hlc } }: StoredEntry): KnownEntry {
+  return { id, origin, seq, hlc: hlcToHex(hlc) };
+}
+
+/** Throws `FORBIDDEN` for the message at `index` unless its idempotency key may return a message of `topic`. */
+function requireRepeatable({ mayRepeat }: Terms, topic: string, index: number): void {
+  if (mayRepeat?.(topic) !== false) return;
+  const detail = 'This idempotency key was used for a message in a topic outside the permissions of this credential.';
+  throw new GrapevineError('FORBIDDEN', detail, { extensions: { message: index } });
 }
 
 /** Idempotency keys belong to their authors. */

@@ -1,5 +1,6 @@
 import { auditScopes } from '../contracts/cluster/audit.ts';
 import { operations } from '../contracts/operations.ts';
+import { scopes } from '../contracts/scopes.ts';
 import type { RouteInput } from './route-schema.ts';
 
 const pages = ['GET', 'HEAD'] as const;
@@ -16,19 +17,14 @@ const jobReaders = [...operations.readJobs.scope];
 const jobCancellers = [...operations.cancelJob.scope];
 const revokers = [...operations.revoke.scope];
 const revocationReaders = [...operations.listRevocations.scope];
-const webUsers = [
-  operations.readPage.scope,
-  ...publishers,
-  ...(['cluster:inspect', 'cluster:revoke', 'cluster:audit'] as const),
-];
 const schemaUsers = [...operations.readSchema.scope];
-/** Each field of the GraphQL schema also requires its own scope. */
+/** Each field of the GraphQL schema requires its own scope, so the route admits every caller that has any. */
 const webApi: RouteInput = {
   name: 'web',
   path: '/web/**',
   upstream: 'web',
   webSockets: true,
-  scopes: { read: webUsers, write: webUsers },
+  scopes: [...scopes],
 };
 /** Short calls are most of the traffic, and `dispatch` forwards them in less processor time. */
 const mobileCalls = { upstream: 'mobile', engine: 'dispatch' } as const;

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { expected } from './input/expected.ts';
-import { topicPatternSchema } from './messages/topic-pattern.ts';
+import { matchesTopic, topicPatternSchema } from './messages/topic-pattern.ts';
 
 /** Permissions of principals. A route requires one of these. */
 export const scopes = [
@@ -42,28 +42,54 @@ export type GrantedScope = Scope | `${TopicScope}:${string}`;
  */
 export const maxScopesLength = 8_000;
 
+/** The parts of a granted scope. The pattern is `*` if the scope has no limit. */
+export interface Grant {
+  readonly scope: Scope;
+  readonly pattern: string;
+}
+
+/** The name of a scope has one colon. Topics may have any number, so all that follows the second is the pattern. */
+const grantSyntax = /^([^:]+:[^:]+)(?::(.+))?$/s;
+
+/** Returns undefined if `text` is not a granted scope. */
+export function parseScope(text: GrantedScope): Grant;
+export function parseScope(text: string): Grant | undefined;
+export function parseScope(text: string): Grant | undefined {
+  const [, name, pattern] = grantSyntax.exec(text) ?? [];
+  const scope = scopes.find((one) => one === name);
+  if (scope === undefined) return undefined;
+  if (pattern === undefined) return { scope, pattern: '*' };
+  return isTopicScope(scope) && topicPatternSchema.safeParse(pattern).success ? { scope, pattern } : undefined;
+}
+
+/** Returns the shortest text that `parseScope` reads as this grant. */
+export function printScope({ scope, pattern }: Grant): GrantedScope {
+  return isTopicScope(scope) && pattern !== '*' ? `${scope}:${pattern}` : scope;
+}
+
 export function isGrantedScope(text: string): text is GrantedScope {
-  if ((scopes as readonly string[]).includes(text)) return true;
-  const scope = topicScopes.find((one) => text.startsWith(`${one}:`));
-  return scope !== undefined && topicPatternSchema.safeParse(text.slice(scope.length + 1)).success;
+  return parseScope(text) !== undefined;
 }
 
 export const grantedScopeSchema = z
   .string()
   .refine(isGrantedScope, expected(`one of ${scopes.join(', ')}, or ${topicScopes[0]}:PATTERN for some topics`));
 
-/** Whether `granted` contains `scope`, for all topics if `scope` is limited to some. */
-export function includesScope(granted: readonly GrantedScope[], scope: GrantedScope): boolean {
-  return granted.some((one) => scope === one || scope.startsWith(`${one}:`));
+/** Whether one of `granted` allows all that `wanted` allows. */
+export function includesScope(granted: readonly GrantedScope[], wanted: GrantedScope): boolean {
+  if (granted.includes(wanted)) return true;
+  const { scope, pattern } = parseScope(wanted);
+  // A pattern that matches the text of another selects all of that one's topics: `a*` matches `ab*`, and `ab` does not.
+  return granted.map((one) => parseScope(one)).some((one) => one.scope === scope && matchesTopic(one.pattern, pattern));
 }
 
 /**
- * Returns the scopes without duplicates and without those that another one includes, in a fixed order, so that
- * principals with the same permissions have equal lists.
+ * Returns the scopes without duplicates and without limited ones that are also granted without a limit, in a fixed
+ * order, so that principals with the same permissions have equal lists.
  */
-export function distinctScopes(granted: Iterable<GrantedScope>): readonly GrantedScope[] {
-  const all = new Set([...granted].map((scope) => (scope.endsWith(':*') ? scope.slice(0, -2) : scope) as GrantedScope));
-  const unlimited = scopes.filter((scope) => all.has(scope));
-  const limited = [...all].filter((scope) => !includesScope(unlimited, scope));
-  return [...unlimited, ...limited.sort()];
+export function distinctScopes(granted: readonly GrantedScope[]): readonly GrantedScope[] {
+  const grants = granted.map((one) => parseScope(one));
+  const unlimited = scopes.filter((scope) => grants.some((one) => one.scope === scope && one.pattern === '*'));
+  const limited = new Set(grants.filter(({ scope }) => !unlimited.includes(scope)).map(printScope));
+  return [...unlimited, ...[...limited].sort()];
 }

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { previousRelease } from '../contracts/previous-release.ts';
-import { type GrantedScope, grantedScopeSchema } from '../contracts/scopes.ts';
+import { type GrantedScope, grantedScopeSchema, parseScope } from '../contracts/scopes.ts';
 import { type TopicAccess, topicAccess } from './topic-access.ts';
 
 const payloadSchema = z.strictObject({
@@ -33,10 +33,9 @@ export function encodePayload({ sub, scp, aud, iat }: IdentityPayload): string {
  * True for `messages:share`, and for `messages:post` in any of its topics. A process of release 0.3.0 that saw only
  * the latter would store a shared key as the private one of its author. Without both, it refuses the message.
  */
-function concernsSharedKeys(scope: GrantedScope, shared: TopicAccess): boolean {
-  if (scope.startsWith('messages:share')) return true;
-  if (!scope.startsWith('messages:post')) return false;
-  return shared.overlaps(scope.slice('messages:post:'.length) || '*');
+function concernsSharedKeys(granted: GrantedScope, shared: TopicAccess): boolean {
+  const { scope, pattern } = parseScope(granted);
+  return scope === 'messages:share' || (scope === 'messages:post' && shared.overlaps(pattern));
 }
 
 /** Throws if `text` is not a payload. */

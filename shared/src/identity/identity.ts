@@ -16,6 +16,8 @@ export interface Identity {
   /** The principal, which becomes the author of messages that it publishes. */
   readonly subject: string;
   readonly scopes: readonly GrantedScope[];
+  /** Set if this process has changed the scopes, so that they do not tell it any more. It is not sent to others. */
+  readonly isEndUser?: boolean;
 }
 
 /**

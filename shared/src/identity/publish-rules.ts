@@ -11,7 +11,7 @@ import { GrapevineError } from '../errors/grapevine-error.ts';
 import { entryLimits } from '../log/entry.ts';
 import { isInternalTopic } from '../log/internal-topics.ts';
 import type { Identity } from './identity.ts';
-import { topicAccess } from './topic-access.ts';
+import { TopicAccess, topicAccess } from './topic-access.ts';
 
 /** Headers with this prefix say when, to which group and in whose name a message is delivered. */
 const reservedHeaderPrefix = 'grapevine-';
@@ -24,6 +24,15 @@ const bridgeTopicPrefix = 'bridge/';
  */
 export function mayPost(identity: Identity, topic: string): boolean {
   return topicAccess(identity, 'messages:post').allows(topic) && !isSystemTopic(topic);
+}
+
+/**
+ * Returns the topics that the caller may read or publish to. If it reuses an idempotency key, it gets its first message
+ * only from one of these.
+ */
+export function usableTopics(identity: Identity): TopicAccess {
+  const scopes = ['messages:read', 'messages:write', 'messages:post'] as const;
+  return new TopicAccess(scopes.flatMap((scope) => topicAccess(identity, scope).patterns));
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { GrantedScope, TopicScope } from '../contracts/scopes.ts';
+import { type GrantedScope, parseScope, type TopicScope } from '../contracts/scopes.ts';
 
 /** A topic, or all topics whose names start with `start`. */
 export interface TopicRange {
@@ -83,9 +83,8 @@ export function topicAccess(identity: ScopeHolder, scope: TopicScope): TopicAcce
   if (identity.scopes.includes(scope)) return everyTopic;
   let access = known[scope].get(identity);
   if (access === undefined) {
-    const prefix = `${scope}:`;
-    const limited = identity.scopes.filter((one) => one.startsWith(prefix));
-    access = new TopicAccess(limited.map((one) => one.slice(prefix.length)));
+    const grants = identity.scopes.map((one) => parseScope(one)).filter((grant) => grant.scope === scope);
+    access = new TopicAccess(grants.map(({ pattern }) => pattern));
     known[scope].set(identity, access);
   }
   return access;

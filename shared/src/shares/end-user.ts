@@ -1,6 +1,11 @@
-import type { GrantedScope } from '../contracts/scopes.ts';
+import { type GrantedScope, parseScope, type Scope } from '../contracts/scopes.ts';
 
-const endUserScope = /^messages:(read|post|share)(:|$)/;
+const endUserScopes: readonly Scope[] = ['messages:read', 'messages:post', 'messages:share'];
+
+interface Principal {
+  readonly scopes: readonly GrantedScope[];
+  readonly isEndUser?: boolean;
+}
 
 /** Verified identities are reused for many requests. */
 const known = new WeakMap<object, boolean>();
@@ -9,11 +14,13 @@ const known = new WeakMap<object, boolean>();
  * Whether the shares of end users apply to a principal: it can at most read, post and share keys. One that
  * reads all topics and can do nothing else is a service, such as an exporter.
  */
-export function isEndUser(identity: { readonly scopes: readonly GrantedScope[] }): boolean {
-  return known.getOrInsertComputed(identity, () => hasScopesOfEndUser(identity.scopes));
+export function isEndUser(identity: Principal): boolean {
+  return identity.isEndUser ?? known.getOrInsertComputed(identity, () => hasScopesOfEndUser(identity.scopes));
 }
 
 function hasScopesOfEndUser(scopes: readonly GrantedScope[]): boolean {
-  if (!scopes.every((scope) => endUserScope.test(scope))) return false;
-  return !scopes.includes('messages:read') || scopes.some((scope) => !scope.startsWith('messages:read'));
+  const grants = scopes.map((one) => parseScope(one));
+  if (!grants.every(({ scope }) => endUserScopes.includes(scope))) return false;
+  const onlyReads = grants.every(({ scope }) => scope === 'messages:read');
+  return !(onlyReads && grants.some(({ pattern }) => pattern === '*'));
 }

@@ -5,7 +5,7 @@ import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { repetitionOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Identity, requireScope } from '@grapevine/shared/identity/identity.ts';
-import { draftAs, isSharedKey } from '@grapevine/shared/identity/publish-rules.ts';
+import { draftAs, isSharedKey, usableTopics } from '@grapevine/shared/identity/publish-rules.ts';
 import { traced } from '@grapevine/shared/telemetry/tracing/current-span.ts';
 import type { NodeFacade } from '../../node/node-facade.ts';
 import { keyOfTopic } from '../../storage/views/state-records.ts';
@@ -45,12 +45,13 @@ async function publish(
 ): Promise<{ readonly status: 201 | 202; readonly body: PublishResponse }> {
   const messages = request.messages.map((draft, index) => draftAs(identity, draft, index));
   requireNoCronKey(service.views, identity, messages);
+  const mayRepeat = (topic: string): boolean => usableTopics(identity).allows(topic);
   // The span covers the time in the queue, the flush and the wait for other nodes.
   const { acknowledged, results, token } = await traced(
     'publish',
     'internal',
     { 'grapevine.messages': messages.length },
-    () => service.publish(identity.subject, { ...request, messages }),
+    () => service.publish(identity.subject, { ...request, messages, mayRepeat }),
   );
   return { status: acknowledged ? 201 : 202, body: { results: [...results], token } };
 }

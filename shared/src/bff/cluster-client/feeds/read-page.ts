@@ -1,7 +1,8 @@
 import { limits } from '../../../contracts/limits.ts';
 import { namedTopics } from '../../../contracts/messages/selection.ts';
-import { type GrantedScope, maxScopesLength } from '../../../contracts/scopes.ts';
+import { maxScopesLength } from '../../../contracts/scopes.ts';
 import type { Identity } from '../../../identity/identity.ts';
+import { readerOf } from '../../../identity/reader-of.ts';
 import type { FeedKind } from './feed-kinds.ts';
 import type { FeedSource } from './feed-source.ts';
 import type { Subscriber } from './subscriber.ts';
@@ -50,13 +51,9 @@ export async function readPage<Event extends FeedEvent>(
   };
 }
 
-/**
- * Returns an identity that may read only the subscriber's topics. A node returns only what the identity may read, so
- * this selects topics by patterns at nodes of every release.
- */
+/** Returns an identity that may read only the subscriber's topics, if one can name them. */
 function limited({ identity, topics }: Subscriber<never>): Identity {
-  const scopes = topics.patterns.map((pattern): GrantedScope => `messages:read:${pattern}`);
-  return scopes.length === 0 || scopes.join(' ').length > maxScopesLength
-    ? identity
-    : { subject: identity.subject, scopes };
+  const reader = readerOf(identity, topics);
+  const fits = reader.scopes.length > 0 && reader.scopes.join(' ').length <= maxScopesLength;
+  return fits && !topics.isUnlimited ? reader : identity;
 }

@@ -1,0 +1,56 @@
+import { unlessDamaged } from '../storage/store/damage.ts';
+import { endRecord } from '../storage/views/ended-repetitions.ts';
+import { type Versions, versionsRecord } from '../storage/views/erased-versions.ts';
+import { erasureKind } from '../storage/views/erasure-kind.ts';
+import { erasureRecord, withCopies } from '../storage/views/requested-erasures.ts';
+import type { Views } from '../storage/views/views.ts';
+import { type KnownEntry, knownEntry, type Publisher, type PublishOutcome, type WriteConcern } from './publisher.ts';
+
+const onOwnDisk: WriteConcern = { acks: 1, timeoutMs: 0 };
+
+/**
+ * Writes the records that erase messages. It writes none for messages that are erased already, or are being erased:
+ * these records count against no share, so repeated requests could otherwise grow the log without a limit.
+ */
+export class ErasureWriter {
+  readonly #views: Views;
+  readonly #publisher: Publisher;
+  /** The writes in progress, by the ids that they erase. Limited by the replica's queue. */
+  readonly #writing = new Map<string, Promise<unknown>>();
+
+  constructor(views: Views, publisher: Publisher) {
+    this.#views = views;
+    this.#publisher = publisher;
+  }
+
+  /** See `NodeFacade.erase`. The results describe the records that erase the messages, be they new or old. */
+  async erase(
+    requester: string,
+    ids: readonly string[],
+    concern: WriteConcern,
+    versions: readonly Versions[],
+  ): Promise<PublishOutcome> {
+    while (ids.some((id) => this.#writing.has(id))) await Promise.all(ids.map((id) => this.#writing.get(id)));
+    const known = ids.flatMap((id) => unlessDamaged(() => this.#views.erasureOf(id)) ?? []);
+    if (known.length === ids.length) return this.#publisher.awaitCopies(known.map(knownEntry), concern);
+    const written = this.#write(requester, ids, versions).finally(() => {
+      for (const id of ids) this.#writing.delete(id);
+    });
+    for (const id of ids) this.#writing.set(id, written);
+    return this.#publisher.awaitCopies(await written, concern);
+  }
+
+  async #write(
+    requester: string,
+    ids: readonly string[],
+    versions: readonly Versions[],
+  ): Promise<readonly KnownEntry[]> {
+    const messages = withCopies(this.#views, ids);
+    const ends = messages.flatMap(({ id }) => endRecord(this.#views, requester, id) ?? []);
+    const kind = erasureKind(this.#views, messages);
+    // The erasure follows them in the same log, so every node that has it has them too.
+    const records = [...ends, ...versions.map(versionsRecord)];
+    await Promise.all(records.map((record) => this.#publisher.writeRecord(record, onOwnDisk, kind)));
+    return (await this.#publisher.writeRecord(erasureRecord(requester, messages), onOwnDisk, kind)).results;
+  }
+}
