@@ -1,6 +1,7 @@
 import type { Sighting } from '@grapevine/shared/bff/cluster-client/streams/sightings.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
+import { requireScope } from '@grapevine/shared/identity/identity.ts';
 import { builder, type FieldRules } from './builder.ts';
 
 const SightingType = builder.objectRef<Sighting>('Sighting').implement({
@@ -28,7 +29,11 @@ builder.subscriptionField('messageSeen', (t) =>
     description: 'New messages of a topic, with one event for each node that returns them.',
     args: { topic: t.arg.string({ required: true }) },
     extensions: { ...rules },
-    subscribe: (_root, { topic }, { cluster, caller }) => cluster.sightings(caller, requireTopicName(topic)),
+    subscribe(_root, { topic }, { cluster, caller }) {
+      // A node that refuses its stream looks like one that is down, and would be asked again for ever.
+      requireScope(caller.identity, operations.stream.scope);
+      return cluster.sightings(caller, requireTopicName(topic));
+    },
     resolve: (sighting) => sighting,
   }),
 );

@@ -10,7 +10,6 @@ import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import { isEndUser } from '@grapevine/shared/shares/end-user.ts';
 
 /** Time between two rounds, in milliseconds. Nodes erase expired messages once a second. */
 const roundMs = 1_000;
@@ -45,7 +44,7 @@ interface Watch {
 export interface OldestMessagesParts {
   readonly cluster: Pick<ClusterClient, 'messages' | 'writes'>;
   readonly changes: Pick<TopicChanges, 'stands'>;
-  readonly shares: Pick<Shares, 'subscribe'>;
+  readonly shares: Pick<Shares, 'subscribeAs'>;
   readonly clock: Clock;
 }
 
@@ -71,7 +70,7 @@ export class OldestMessages {
    * caller may not read has none. Throws `RATE_LIMITED` if an end user has too many subscriptions.
    */
   follow({ identity, signal }: Caller, topic: string): Reader<OldestMessage> {
-    const release = isEndUser(identity) ? this.#parts.shares.subscribe(identity.subject) : undefined;
+    const release = this.#parts.shares.subscribeAs(identity);
     const watch = topicAccess(identity, 'messages:read').allows(topic) ? this.#watchOf(topic) : newWatch(none);
     let sent: OldestMessage | undefined;
     const take = (): OldestMessage | undefined => {
@@ -83,7 +82,7 @@ export class OldestMessages {
     const end = (): void => {
       watch.listeners.delete(listener);
       if (watch.listeners.size === 0 && this.#watches.get(topic) === watch) this.#watches.delete(topic);
-      release?.();
+      release();
     };
     watch.listeners.add(listener);
     const reader = new Reader(take, end, signal);

@@ -19,6 +19,8 @@ export interface CommandOptions {
   readonly isTerminal?: boolean;
   /** Called with all output after each write. When it returns true, the command is stopped as if by Ctrl-C. */
   readonly stopAfter?: (stdout: string) => boolean;
+  /** Stops the command in the same way. */
+  readonly signal?: AbortSignal;
 }
 
 const root = new URL('../../../', import.meta.url).pathname.replace(/\/$/, '');
@@ -26,6 +28,10 @@ const root = new URL('../../../', import.meta.url).pathname.replace(/\/$/, '');
 export async function runCommand(args: readonly string[], options: CommandOptions = {}): Promise<CommandResult> {
   const output = { stdout: '', stderr: '' };
   const stops = new Set<() => void>();
+  const stop = (): void => {
+    for (const listener of stops) listener();
+  };
+  options.signal?.addEventListener('abort', stop);
   const host: HostProcess = {
     pid: process.pid,
     ppid: process.ppid,
@@ -43,7 +49,7 @@ export async function runCommand(args: readonly string[], options: CommandOption
     columns: undefined,
     write: (piece: string) => {
       output[name] += piece;
-      if (options.stopAfter?.(output.stdout) === true) for (const stop of stops) stop();
+      if (options.stopAfter?.(output.stdout) === true) stop();
     },
   });
   async function* stdin(): AsyncGenerator<Uint8Array> {

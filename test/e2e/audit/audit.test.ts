@@ -22,7 +22,7 @@ import { until } from '../../fixtures/until.ts';
 import { root } from '../../runner/test-files.ts';
 import { errorOf, request } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
-import { publishedOperations } from '../end-users/published-operations.ts';
+import { publishedOperations } from '../ways/published-operations.ts';
 import { type NodeApi, nodeApis, untilRootsEqual } from '../node-api.ts';
 import { tokenOf } from '../revocation/credentials.ts';
 

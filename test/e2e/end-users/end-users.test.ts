@@ -19,7 +19,7 @@ import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { grapevine } from '../command.ts';
 import { nodeApis, untilRootsEqual } from '../node-api.ts';
 import { tokenOf as signedToken } from '../revocation/credentials.ts';
-import { type Operation, publishedOperations } from './published-operations.ts';
+import { type Operation, publishedOperations } from '../ways/published-operations.ts';
 
 /** Add each new operation to one of these lists. Each list has a test below. */
 const uses = {

@@ -6,7 +6,7 @@ import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { request } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { tokenOf } from '../revocation/credentials.ts';
-import { publishedOperations } from './published-operations.ts';
+import { publishedOperations } from '../ways/published-operations.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());

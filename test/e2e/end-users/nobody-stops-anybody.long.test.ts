@@ -22,7 +22,7 @@ import { request } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { scrape } from '../metrics.ts';
 import { nodeApis } from '../node-api.ts';
-import { type Operation, publishedOperations } from './published-operations.ts';
+import { type Operation, publishedOperations } from '../ways/published-operations.ts';
 
 /** Calls of one operation that are sent at once, and milliseconds after which those that wait for events are ended. */
 const calls = 60;

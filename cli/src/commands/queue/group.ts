@@ -1,11 +1,14 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { topicPathSegment } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { currentSettingsSchema } from '@grapevine/shared/contracts/queues/group-settings.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { z } from 'zod';
 import type { GatewayClient } from '../../calls/gateway-client.ts';
 import { CommandError } from '../../command-error.ts';
 
 export const groupHelp = 'the name of the group';
+/** The names of groups that fit into an error message. */
+const maxShownNames = 20;
 
 /** A group in responses of the REST API. Unknown members are kept for `--json`. */
 export const groupSchema = z.looseObject({
@@ -43,15 +46,26 @@ export async function allGroups(client: GatewayClient): Promise<readonly Group[]
   }
 }
 
-/** Throws if the group does not exist: its name is probably misspelt. The API would create it with the first change. */
+/**
+ * Throws if the group does not exist: its name is probably misspelt. The API would create it with the first change. A
+ * caller that may not inspect the group cannot tell, and gets the response of the API.
+ */
 export async function requireGroup(client: GatewayClient, group: string): Promise<void> {
   const names = (await allGroups(client)).map(({ name }) => name);
-  if (names.includes(group)) return;
+  if (names.includes(group) || (await isForbidden(client, group))) return;
   // A route of the bridge with a pattern has a group for each topic.
   const below = names.filter((name) => name.startsWith(`${group}/`));
   if (below.length > 0) throw new CommandError(`there is no group ${group}; did you mean ${below.join(', ')}?`);
   const advice = /^(bridge|webhooks)\//.test(group)
     ? 'The bridge and the webhooks create their groups themselves.'
     : `\`grapevine queue define ${group}\` creates it.`;
-  throw new CommandError(`there is no group ${group}; known: ${names.join(', ') || 'none'}. ${advice}`);
+  const known = names.length > maxShownNames ? [...names.slice(0, maxShownNames), '…'] : names;
+  throw new CommandError(`there is no group ${group}; known: ${known.join(', ') || 'none'}. ${advice}`);
+}
+
+function isForbidden(client: GatewayClient, group: string): Promise<boolean> {
+  return client.get(z.unknown(), `${pathOf(group)}?limit=1`).then(
+    () => false,
+    (error: unknown) => error instanceof GrapevineError && error.code === 'FORBIDDEN',
+  );
 }

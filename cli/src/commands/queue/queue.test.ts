@@ -108,7 +108,7 @@ test('names the groups that exist if a name is misspelt, and changes nothing', a
     assert.match(stderr, /there is no group invioces; known: invoices\. .+ queue define invioces` creates it/);
     assert.deepEqual(
       requests.map(({ method }) => method),
-      ['GET'],
+      ['GET', 'GET'],
     );
   }
   const nothing = { ...group, items: [], depth: 0, unsettled: [], redriven: 0, refused: [], remaining: 0, next: null };

@@ -1,7 +1,9 @@
 import type { EndUsersConfig } from '../../config/end-users-schema.ts';
 import type { ErrorCode } from '../../errors/catalogue.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
+import type { Identity } from '../../identity/identity.ts';
 import type { Clock } from '../../ports/clock.ts';
+import { isEndUser } from '../../shares/end-user.ts';
 import type { LimitedPrincipals } from '../../shares/limited-principals.ts';
 import { Quota } from '../../shares/quota.ts';
 import { Allowance } from './allowance.ts';
@@ -99,6 +101,11 @@ export class Shares {
   /** Counts a subscription until the returned function is called, once. */
   subscribe(principal: string): () => void {
     return this.#hold(this.#subscriptions, principal, 'endUsers.maxSubscriptions');
+  }
+
+  /** Like `subscribe`, for any caller: the subscriptions of services are not counted. */
+  subscribeAs(identity: Identity): () => void {
+    return isEndUser(identity) ? this.subscribe(identity.subject) : () => {};
   }
 
   #waitedTooLong(principal: string): GrapevineError {

@@ -55,6 +55,9 @@ export async function forgetNode(
     const known = members.map((one) => one.name).join(', ');
     throw new GrapevineError('NOT_FOUND', `There is no node called ${JSON.stringify(name)}; known: ${known}.`);
   }
+  if (others.length === 0 && member.state === 'alive') {
+    throw new GrapevineError('NODE_ALIVE', `Node ${name} is the only one that is running.`);
+  }
   const [responses] = await Promise.all([askAll(name, others, plan), requireSilent(cluster, timed(), member)]);
   const missing = await missingEverywhere(cluster, timed(), [...responses.values()]);
   const confirmed = dryRun
