@@ -46,7 +46,7 @@ export function createGraphQLServer(parts: YogaParts): Yoga {
       useResponseSize(config.maxResponseBytes, parts.shares),
       useResponseCache(new ResponseCache(parts.changes), metrics),
       useCompiledQueries(),
-      useSharedResults(parts),
+      useSharedResults(parts, config.maxResponseBytes, parts.shares),
       useHttpResults(parts.reportFor, parts.streams, config.slowReaderMs),
     ],
     // Our plugins read bodies, cache documents and convert errors. The gateway handles CORS, and the router serves

@@ -12,7 +12,11 @@ import { selectedPlaces } from './selected-places.ts';
  * Returns what the results of a subscription contain of each message. Measuring them would be too late: one large
  * message is encoded for all subscriptions of a user at the same moment.
  */
-export function sentParts({ operation, fragments, variableValues }: GraphQLResolveInfo): SentParts {
+export function sentParts({
+  operation,
+  fragments,
+  variableValues,
+}: Pick<GraphQLResolveInfo, 'operation' | 'fragments' | 'variableValues'>): SentParts {
   const isIncluded = (selection: SelectionNode): boolean =>
     getDirectiveValues(GraphQLSkipDirective, selection, variableValues)?.['if'] !== true &&
     getDirectiveValues(GraphQLIncludeDirective, selection, variableValues)?.['if'] !== false;

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { FairClusterClient } from '@grapevine/shared/bff/shares/fair-cluster-client.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { startWeb, type WebUnderTest } from '../web.fixture.ts';
 
 const userOf = (subject) => ({ subject, scopes: ['messages:read', 'messages:post'] });
@@ -42,4 +44,28 @@ test('neither can they in the events of an end user', async () => {
   const signal = AbortSignal.timeout(30_000);
   const response = await web.request({ method: 'POST', headers, body: JSON.stringify({ query }), signal });
   assert.match(await response.text(), /field body at most 3 times/);
+});
+
+test('a result counts as a whole if it is above 256 KiB', async (t) => {
+  const small = await startWeb(1, {}, { responseBytesPer10Seconds: 700_000 });
+  t.after(() => small.stop());
+  await small.graph(publish, { topic: 'a', body: 'x'.repeat(100_000) });
+  const read = async (count) => {
+    const query = `{ messages(topic: "a") { edges { node { ${bodies(count)} } } } }`;
+    return (await small.graph(query, {}, userOf('eve'))).errors[0]?.extensions.code;
+  };
+  assert.equal(await read(8), undefined);
+  // A new period may begin between two reads. The messages of all these reads together are within the share.
+  const later = [await read(8), await read(8), await read(8), await read(8)];
+  assert.ok(later.includes('RATE_LIMITED'));
+});
+
+test('the paths of errors count for the size of a response', async (t) => {
+  const edges = 100;
+  const messages = Array(edges).fill({ topic: 'c', body: 'x', contentType: 'text/plain', headers: {} });
+  await web.cluster.nodes[0].publish('ada', { messages, acks: 1, timeoutMs: 0 });
+  t.mock.method(FairClusterClient.prototype, 'proof', () => Promise.reject(new GrapevineError('ERASED', 'Erased.')));
+  const query = `{ ${'a'.repeat(150_000)}: messages(topic: "c", first: ${edges}) { edges { node { inclusionProof { id } } } } }`;
+  const { errors } = await web.graph(query);
+  assert.deepEqual([errors.length, errors[0].extensions.code], [1, 'QUERY_TOO_COMPLEX']);
 });

@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { test } from 'node:test';
+import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
+import { after, before, describe, test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { WebSocket } from 'ws';
-import { startWeb } from '../web.fixture.ts';
+import { startWeb, type WebUnderTest } from '../web.fixture.ts';
 
 test("only the bodies that a subscription selects count for an end user's share", async (t) => {
   const web = await startWeb(1, {}, { responseBytesPer10Seconds: 300_000 });
@@ -34,4 +37,89 @@ test("only the bodies that a subscription selects count for an end user's share"
   await publish('x'.repeat(200_000));
   await until(() => bob().length === 8 && eve().length === 8);
   assert.deepEqual([bob().includes('RATE_LIMITED'), eve().includes('RATE_LIMITED')], [false, true]);
+});
+
+const aliases = (count, field) => Array.from({ length: count }, (_, i) => `a${i}: ${field}`).join(' ');
+const outcomeOf = (text) => /RATE_LIMITED|QUERY_TOO_COMPLEX/.exec(text)?.[0] ?? 'event';
+
+/** Each starts a subscription, and returns a list that gets the outcome of each of its results. */
+const transports = {
+  async WebSocket(t, web, headers, query) {
+    const socket = new WebSocket(`${web.url}/web/graphql`, 'graphql-transport-ws', { headers });
+    t.after(() => socket.terminate());
+    const outcomes = [];
+    socket.on('message', (data) => data.includes('"payload"') && outcomes.push(outcomeOf(String(data))));
+    await once(socket, 'open');
+    socket.send('{"type":"connection_init"}');
+    socket.send(JSON.stringify({ id: '1', type: 'subscribe', payload: { query } }));
+    return outcomes;
+  },
+  async 'server-sent events'(_t, web, identity, query) {
+    const headers = { 'content-type': 'application/json', accept: 'text/event-stream', ...identity };
+    const { body } = await web.request({ method: 'POST', headers, body: JSON.stringify({ query }) });
+    const outcomes = [];
+    createInterface({ input: Readable.fromWeb(body) })
+      .on('line', (line) => line.startsWith('data: {') && outcomes.push(outcomeOf(line)))
+      // The server cuts open streams when it stops.
+      .on('error', () => {});
+    return outcomes;
+  },
+};
+
+describe('an event is measured like a response', () => {
+  let web: WebUnderTest;
+  before(async () => {
+    web = await startWeb(1, { maxResponseBytes: 10_000_000 }, { responseBytesPer10Seconds: 190_000 });
+  });
+  after(() => web.stop());
+  const send = (mutation) => web.graph(`mutation { ${mutation} }`);
+  const publish = async (topic, body) =>
+    (await send(`publish(input: { topic: "${topic}", body: "${body}" }) { consistencyToken }`)).data.publish
+      .consistencyToken;
+  const added = async (topic, selection) =>
+    `subscription { messageAdded(topic: "${topic}", since: "${await publish(topic, 'first')}") { ${selection} } }`;
+
+  for (const [name, subscribe] of Object.entries(transports)) {
+    const newUser = () => web.identity({ subject: randomUUID(), scopes: ['messages:read', 'messages:post'] });
+
+    test(`for its size, by ${name}`, async (t) => {
+      const topic = randomUUID();
+      const proofs = (count) => `message { ${aliases(count, 'inclusionProof { ...F }')} }`;
+      const entries = `fragment F on InclusionProof { ${aliases(11, 'entry')} }`;
+      // These events have 8.8 and 10.3 MB.
+      const [large, larger] = [await added(topic, proofs(6)), await added(topic, proofs(7))];
+      const all = await Promise.all([
+        subscribe(t, web, newUser(), large + entries),
+        subscribe(t, web, web.identity(), large + entries),
+        subscribe(t, web, web.identity(), larger + entries),
+      ]);
+      await publish(topic, 'x'.repeat(100_000));
+      // The first two also get the message that the last one starts after.
+      await until(() => all[0].length === 2 && all[1].length === 2 && all[2].length === 1);
+      assert.deepEqual(
+        all.map((outcomes) => outcomes.at(-1)),
+        ['QUERY_TOO_COMPLEX', 'event', 'QUERY_TOO_COMPLEX'],
+      );
+    });
+
+    test(`for the share of its user, whichever fields make it large, by ${name}`, async (t) => {
+      const topic = randomUUID();
+      const long = 'a'.repeat(200_000);
+      const messages = await subscribe(t, web, newUser(), await added(topic, `${long}: consistencyToken`));
+      const signals = await subscribe(
+        t,
+        web,
+        newUser(),
+        `subscription { ${long}: signals(topic: "${topic}") { topic } }`,
+      );
+      await until(() => signals.length === 1);
+      // One event uses up the share, but a new period may begin before the next one.
+      for (let count = 1; count <= 7; count++) {
+        await Promise.all([publish(topic, 'x'), send(`signal(topic: "${topic}")`)]);
+        await until(() => signals.length > count || signals.includes('RATE_LIMITED'));
+      }
+      await until(() => messages.length === 7 || messages.includes('RATE_LIMITED'));
+      assert.deepEqual([messages.at(-1), signals.at(-1)], ['RATE_LIMITED', 'RATE_LIMITED']);
+    });
+  }
 });

@@ -1,3 +1,4 @@
+import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
 import {
   createSourceEventStream,
   type ExecutionArgs,
@@ -8,19 +9,36 @@ import {
 } from 'graphql';
 import { isAsyncIterable, type Plugin } from 'graphql-yoga';
 import { contextOf, type GraphContext, type GraphSources } from '../graphql/graph-context.ts';
+import { EventLimits, type MeasuredEvent } from '../limits/event-limits.ts';
+import { ResultSize } from '../limits/result-size.ts';
 import { selectionKey } from './selection-key.ts';
 
 /** Yoga's convention for a result whose JSON is known. */
 export type EncodedResult = ExecutionResult & { readonly stringify?: () => string };
 
-type Execution = EncodedResult | Promise<EncodedResult>;
+interface Executed extends MeasuredEvent {
+  readonly result: EncodedResult;
+}
+
+type Execution = Executed | Promise<Executed>;
+
+interface SubscriptionParts {
+  readonly recent: RecentResults;
+  /**
+   * Each execution gets a context of its own, because the caches of its loaders would grow as long as a subscription
+   * lasts.
+   */
+  readonly createContext: () => GraphContext;
+  readonly maxBytes: number;
+  readonly shares: Shares;
+}
 
 /**
  * Runs subscriptions by graphql-js, and without the request's deadline: that applies only to the first byte of the
  * response. An event is executed and encoded once for all subscribers that get the same object and have selected the
- * same fields.
+ * same fields. `maxBytes` limits an event as it does a response.
  */
-export function useSharedResults(sources: GraphSources): Plugin<GraphContext> {
+export function useSharedResults(sources: GraphSources, maxBytes: number, shares: Shares): Plugin<GraphContext> {
   const recent = new RecentResults();
   return {
     onSubscribe({ context, setSubscribeFn }) {
@@ -32,21 +50,20 @@ export function useSharedResults(sources: GraphSources): Plugin<GraphContext> {
         reportCost,
         reportToken,
       };
-      setSubscribeFn(subscribeWith(recent, () => contextOf(lasting, sources)));
+      setSubscribeFn(subscribeWith({ recent, createContext: () => contextOf(lasting, sources), maxBytes, shares }));
     },
   };
 }
 
-/**
- * Each execution gets a context of its own, because the caches of its loaders would grow as long as a subscription
- * lasts.
- */
-function subscribeWith(recent: RecentResults, createContext: () => GraphContext) {
+function subscribeWith(parts: SubscriptionParts) {
   return async (unchecked: ExecutionArgs): Promise<ExecutionResult | AsyncIterable<ExecutionResult>> => {
     const args = validateSubscriptionArgs({ ...unchecked, contextValue: undefined });
     if (!('schema' in args)) return { errors: args };
-    const events = await createSourceEventStream({ ...args, contextValue: createContext() });
-    return isAsyncIterable(events) ? new Results(events, args, createContext, recent) : events;
+    const contextValue = parts.createContext();
+    const events = await createSourceEventStream({ ...args, contextValue });
+    if (!isAsyncIterable(events)) return events;
+    const limits = new EventLimits(contextValue.caller.identity, args, parts.maxBytes, parts.shares);
+    return new Results(events, args, limits, parts);
   };
 }
 
@@ -55,20 +72,20 @@ class Results implements AsyncIterableIterator<ExecutionResult> {
   readonly #events: AsyncIterator<unknown>;
   readonly #args: ValidatedSubscriptionArgs;
   readonly #key: string | undefined;
-  readonly #createContext: () => GraphContext;
-  readonly #recent: RecentResults;
+  readonly #limits: EventLimits;
+  readonly #parts: SubscriptionParts;
 
   constructor(
     events: AsyncIterable<unknown>,
     args: ValidatedSubscriptionArgs,
-    createContext: () => GraphContext,
-    recent: RecentResults,
+    limits: EventLimits,
+    parts: SubscriptionParts,
   ) {
     this.#events = events[Symbol.asyncIterator]();
     this.#args = args;
     this.#key = selectionKey(args);
-    this.#createContext = createContext;
-    this.#recent = recent;
+    this.#limits = limits;
+    this.#parts = parts;
   }
 
   [Symbol.asyncIterator](): this {
@@ -76,31 +93,46 @@ class Results implements AsyncIterableIterator<ExecutionResult> {
   }
 
   async next(): Promise<IteratorResult<ExecutionResult>> {
-    const step = await this.#events.next();
-    if (step.done === true) return step;
-    const result =
-      this.#key === undefined
-        ? this.#execute(step.value)
-        : this.#recent.of(this.#key).getOrInsertComputed(step.value, (event) => this.#execute(event));
-    return { done: false, value: result instanceof Promise ? await result : result };
+    try {
+      const step = await this.#events.next();
+      if (step.done === true) return await this.return();
+      const execution =
+        this.#key === undefined
+          ? this.#execute(step.value)
+          : this.#parts.recent.of(this.#key).getOrInsertComputed(step.value, (event) => this.#execute(event));
+      const executed = execution instanceof Promise ? await execution : execution;
+      const admitting = this.#limits.admit(step.value, executed);
+      if (admitting !== undefined) await admitting;
+      return { done: false, value: executed.result };
+    } catch (error) {
+      await this.return();
+      throw error;
+    }
   }
 
   async return(): Promise<IteratorResult<ExecutionResult>> {
+    this.#limits.close();
     await this.#events.return?.();
     return { done: true, value: undefined };
   }
 
   #execute(event: unknown): Execution {
-    const result = executeSubscriptionEvent({ ...this.#args, rootValue: event, contextValue: this.#createContext() });
-    return result instanceof Promise ? result.then(encoded) : encoded(result);
+    const { createContext, maxBytes } = this.#parts;
+    const result = executeSubscriptionEvent({ ...this.#args, rootValue: event, contextValue: createContext() });
+    return result instanceof Promise ? result.then((done) => measured(done, maxBytes)) : measured(result, maxBytes);
   }
 }
 
-/** Errors are encoded later, after they have got their codes. */
-function encoded(result: ExecutionResult): EncodedResult {
-  if (result.errors !== undefined) return result;
-  const json = JSON.stringify(result);
-  return { ...result, stringify: () => json };
+/** A result is encoded when the first subscriber may have it. Errors are encoded after they have got their codes. */
+function measured(result: ExecutionResult, maxBytes: number): Executed {
+  const size = new ResultSize(result, maxBytes);
+  if (result.errors !== undefined) return { result, size, stringify: undefined };
+  let json: string | undefined;
+  const stringify = (): string => {
+    json ??= JSON.stringify(result);
+    return json;
+  };
+  return { result: { ...result, stringify }, size, stringify };
 }
 
 /** The results of this turn of the event loop. Subscribers that keep up all get an event in the same turn. */

@@ -1,5 +1,11 @@
 import type { FeedEvent, MessageEvent, SentParts } from './subscription.ts';
 
+/**
+ * A subscription's bytes are counted in steps of this size, because counting every small event would cost more than
+ * sending it.
+ */
+export const stepBytes = 16 * 1024;
+
 /** The parts of an event as JSON. */
 interface EventSize {
   readonly body: number;
@@ -18,19 +24,26 @@ const sizes = new WeakMap<FeedEvent, EventSize>();
  * the user `reader` count at least in full, once for all subscriptions of that user that share the read. Otherwise
  * selecting only ids would let a user read any amount there.
  */
-export function deliveryBytes(
-  events: readonly FeedEvent[],
-  { bodies = 1, headers = 1, maxEvents = events.length }: SentParts = {},
-  reader?: string,
-): number {
+export function deliveryBytes(events: readonly FeedEvent[], parts: SentParts = {}, reader?: string): number {
+  const { maxEvents = events.length } = parts;
   return events.reduce((sum, event, index) => {
     const size = sizes.getOrInsertComputed(event, measure);
-    const sent = index < maxEvents ? size.rest + bodies * size.body + headers * size.headers : 0;
+    const sent = index < maxEvents ? sentBytes(size, parts) : 0;
     if (reader === undefined || size.readers?.has(reader) === true) return sum + sent;
     size.readers ??= new Set();
     size.readers.add(reader);
     return sum + Math.max(sent, size.rest + size.body + size.headers);
   }, 0);
+}
+
+/** Returns what `deliveryBytes` has counted at least for an event that an end user got; 0 if it is not from a feed. */
+export function countedBytes(event: unknown, parts: SentParts): number {
+  const size = sizes.get(event as FeedEvent);
+  return size === undefined ? 0 : sentBytes(size, parts);
+}
+
+function sentBytes(size: EventSize, { bodies = 1, headers = 1 }: SentParts): number {
+  return size.rest + bodies * size.body + headers * size.headers;
 }
 
 function measure(event: FeedEvent | MessageEvent): EventSize {

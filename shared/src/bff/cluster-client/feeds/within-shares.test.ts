@@ -9,6 +9,7 @@ import { LimitedPrincipals } from '../../../shares/limited-principals.ts';
 import { Shares } from '../../shares/shares.ts';
 import { Feeds } from './feeds.ts';
 import { ModelCluster } from './model-cluster.fixture.ts';
+import { sourceWithinShares } from './within-shares.ts';
 
 const onlyIds = { bodies: 0, headers: 0 };
 
@@ -79,4 +80,20 @@ test('subscriptions that end after a small delivery count too', async (t) => {
   await publish(1, 10_000);
   for (const { subscription } of polls) subscription.close();
   await assert.rejects(shares.responseBytes.take('bob', 0), { code: 'RATE_LIMITED' });
+});
+
+test('the reads of an end user take turns, and those of a service do not', async (t) => {
+  const reads = [];
+  const sync = ({ subject }) => new Promise((end) => reads.push({ subject, end }));
+  const source = sourceWithinShares(start(t).shares, { sync });
+  const bob = { subject: 'bob', scopes: ['messages:read:a'] };
+  const exporter = { subject: 'exporter', scopes: ['messages:read'] };
+  for (const identity of [bob, exporter]) for (let i = 0; i < 4; i++) void source.sync(identity, {});
+  const started = async (name) => {
+    await nextTurn();
+    return reads.filter(({ subject }) => subject === name);
+  };
+  assert.deepEqual([(await started('bob')).length, (await started('exporter')).length], [2, 4]);
+  (await started('bob'))[0].end();
+  assert.equal((await started('bob')).length, 3);
 });

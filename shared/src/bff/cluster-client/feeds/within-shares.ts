@@ -1,15 +1,10 @@
 import { type GrapevineError, toGrapevineError } from '../../../errors/grapevine-error.ts';
 import { isEndUser } from '../../../shares/end-user.ts';
 import type { Shares } from '../../shares/shares.ts';
-import { deliveryBytes } from './delivery-bytes.ts';
+import { deliveryBytes, stepBytes } from './delivery-bytes.ts';
 import type { FeedSource } from './feed-source.ts';
 import type { FeedEvent, Sink, Subscription, SubscriptionRequest } from './subscription.ts';
 
-/**
- * A subscription's bytes are counted in steps of this size, because counting every small event would cost more than
- * sending it.
- */
-const stepBytes = 16 * 1024;
 /**
  * Deliveries of this size are counted before they are made: one message reaches all subscriptions of a user at the same
  * moment.

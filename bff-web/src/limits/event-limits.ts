@@ -1,0 +1,70 @@
+import { countedBytes, stepBytes } from '@grapevine/shared/bff/cluster-client/feeds/delivery-bytes.ts';
+import type { SentParts } from '@grapevine/shared/bff/cluster-client/feeds/subscription.ts';
+import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
+import type { Identity } from '@grapevine/shared/identity/identity.ts';
+import { isEndUser } from '@grapevine/shared/shares/end-user.ts';
+import type { ValidatedSubscriptionArgs } from 'graphql';
+import { ResultLimit, type ResultSize } from './result-size.ts';
+import { sentParts } from './sent-parts.ts';
+
+/** The result of one event, before it is serialized. */
+export interface MeasuredEvent {
+  readonly size: ResultSize;
+  /** Returns its JSON. Undefined for a result with errors. */
+  readonly stringify: (() => string) | undefined;
+}
+
+/**
+ * Keeps the events of one subscription within the limit of a response, and within the share of its end user. A feed has
+ * counted the message of an event already, so only what the result has beyond that counts here.
+ */
+export class EventLimits {
+  readonly #limit: ResultLimit;
+  readonly #shares: Shares;
+  readonly #principal: string;
+  /** Undefined for a service, which has no share. */
+  readonly #sent: SentParts | undefined;
+  #uncounted = 0;
+
+  constructor(identity: Identity, args: ValidatedSubscriptionArgs, maxBytes: number, shares: Shares) {
+    this.#limit = new ResultLimit(identity, maxBytes);
+    this.#shares = shares;
+    this.#principal = identity.subject;
+    this.#sent = isEndUser(identity) ? sentParts({ ...args, fragments: args.fragmentDefinitions }) : undefined;
+  }
+
+  /** Throws or rejects with `QUERY_TOO_COMPLEX` or `RATE_LIMITED` if the result of `event` must not be sent. */
+  admit(event: unknown, result: MeasuredEvent): Promise<void> | undefined {
+    const { characters } = result.size;
+    if (this.#sent === undefined || characters > this.#limit.bytes) return void this.#requireFit(result);
+    const ofFeed = countedBytes(event, this.#sent);
+    const counted = Math.max(ofFeed, characters);
+    this.#uncounted += counted - ofFeed;
+    if (this.#uncounted < stepBytes) return void this.#finish(result, counted);
+    // The share comes before anything that reads the texts: one event reaches all subscriptions of a user at once.
+    return this.#shares.responseBytes
+      .take(this.#principal, this.#takeUncounted())
+      .then(() => this.#finish(result, counted));
+  }
+
+  /** Call it when the subscription has ended. */
+  close(): void {
+    if (this.#uncounted > 0) void this.#shares.responseBytes.add(this.#principal, this.#takeUncounted());
+  }
+
+  /** Quotes and escapes count with the next step. */
+  #finish(result: MeasuredEvent, counted: number): void {
+    this.#requireFit(result);
+    this.#uncounted += Math.max(0, (result.stringify?.().length ?? result.size.bytes) - counted);
+  }
+
+  #requireFit({ size }: MeasuredEvent): void {
+    if (size.exceeds(this.#limit.bytes)) throw this.#limit.refusal('an event');
+  }
+
+  #takeUncounted(): number {
+    const bytes = this.#uncounted;
+    this.#uncounted = 0;
+    return bytes;
+  }
+}
