@@ -1,7 +1,18 @@
 import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
-import { jobAuthorHeader, jobAuthorOf, redrivenLetterId } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { writtenKey } from '@grapevine/shared/contracts/messages/user-key.ts';
+import {
+  deadLetterTopic,
+  groupHeader,
+  jobAuthorHeader,
+  jobKeyHeader,
+  redrivenCopy,
+  redrivenLetterId,
+} from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Identity } from '@grapevine/shared/identity/identity.ts';
+import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { Bodies } from '../storage/archive/bodies.ts';
+import type { CompleteEntry } from '../storage/views/stored-entry.ts';
 import type { Views } from '../storage/views/views.ts';
 
 interface Stored {
@@ -14,20 +25,55 @@ export function namesJobAuthor({ headers }: Draft): boolean {
 }
 
 /**
- * Removes `grapevine-job-author` unless the message is a redriven dead letter, with the text of that author. It is no
- * error, because workers and bridges publish messages with the headers of others. Throws `NOT_FOUND` if this node lacks
- * the dead letter.
+ * Removes `grapevine-job-author` unless the caller may read and work on the dead letters of the group that the message
+ * names. Call it before `withoutFalseAuthor`, which would tell the caller about these letters.
+ */
+export function withoutForbiddenAuthor(identity: Identity, message: Draft): Draft {
+  if (!namesJobAuthor(message)) return message;
+  const group = message.headers[groupHeader];
+  const mayRedrive =
+    group !== undefined &&
+    (['messages:read', 'queues:work'] as const).every((scope) =>
+      topicAccess(identity, scope).allows(deadLetterTopic(group)),
+    );
+  return mayRedrive ? message : withoutAuthor(message);
+}
+
+/**
+ * Removes `grapevine-job-author` unless the message is the unchanged copy of a dead letter of its group. It is no
+ * error, because workers and bridges publish messages with the headers of others. Throws `NOT_FOUND` if this node has
+ * no such dead letter.
  */
 export async function withoutFalseAuthor({ views, bodies }: Stored, message: Draft): Promise<Draft> {
-  const { [jobAuthorHeader]: claimed, ...headers } = message.headers;
-  if (claimed === undefined) return message;
-  const id = redrivenLetterId(message.idempotencyKey);
-  if (id === undefined) return { ...message, headers };
+  if (!namesJobAuthor(message)) return message;
+  const [id, group] = [redrivenLetterId(message.idempotencyKey), message.headers[groupHeader]];
+  if (id === undefined || group === undefined) return withoutAuthor(message);
   const stored = views.message(id);
-  const [letter] = stored === undefined ? [] : await bodies.complete([stored]);
+  // A message of another topic has to look like a missing one, because the caller may be unable to read it.
+  const [letter] = stored?.entry.topic === deadLetterTopic(group) ? await bodies.complete([stored]) : [];
   if (letter === undefined) {
     throw new GrapevineError('NOT_FOUND', `The dead letter ${id} was erased, or has not reached this node yet.`);
   }
-  const isCopy = jobAuthorOf(letter.entry) === claimed && Buffer.from(message.body).equals(letter.entry.body);
-  return isCopy ? message : { ...message, headers };
+  return isCopy(message, group, letter) ? message : withoutAuthor(message);
+}
+
+function isCopy(message: Draft, group: string, { entry }: CompleteEntry): boolean {
+  const { topic, headers } = redrivenCopy(group, entry);
+  const hasHeader = ([name, value]: readonly [string, string]): boolean =>
+    message.headers[name] === value ||
+    // If the group of the dead letters is ordered across authors, it delivers them with this key.
+    (name === jobKeyHeader && message.headers[name] === writtenKey(value));
+  return (
+    message.topic === topic &&
+    message.key === undefined &&
+    message.contentType === entry.contentType &&
+    Object.keys(message.headers).length === Object.keys(headers).length &&
+    Object.entries(headers).every(hasHeader) &&
+    Buffer.from(message.body).equals(entry.body)
+  );
+}
+
+function withoutAuthor(message: Draft): Draft {
+  const { [jobAuthorHeader]: _author, ...headers } = message.headers;
+  return { ...message, headers };
 }

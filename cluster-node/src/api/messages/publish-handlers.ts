@@ -8,6 +8,7 @@ import { type Identity, requireScope } from '@grapevine/shared/identity/identity
 import { draftAs, isSharedKey } from '@grapevine/shared/identity/publish-rules.ts';
 import { traced } from '@grapevine/shared/telemetry/tracing/current-span.ts';
 import type { NodeFacade } from '../../node/node-facade.ts';
+import { withoutForbiddenAuthor } from '../../publishing/job-author.ts';
 import { keyOfTopic } from '../../storage/views/state-records.ts';
 import type { Views } from '../../storage/views/views.ts';
 import { decodeBody, type Handlers } from '../dispatcher.ts';
@@ -43,7 +44,9 @@ async function publish(
   identity: Identity,
   request: PublishRequest,
 ): Promise<{ readonly status: 201 | 202; readonly body: PublishResponse }> {
-  const messages = request.messages.map((draft, index) => draftAs(identity, draft, index));
+  const messages = request.messages.map((draft, index) =>
+    withoutForbiddenAuthor(identity, draftAs(identity, draft, index)),
+  );
   requireNoCronKey(service.views, identity, messages);
   // The span covers the time in the queue, the flush and the wait for other nodes.
   const { acknowledged, results, token } = await traced(

@@ -83,3 +83,11 @@ test('does nothing for topics without a limit, and lets no publish wait while th
   assert.equal(limits.prepare(jobs(9)), undefined);
   assert.equal(limits.admit(jobs(99, 'free')).refused, undefined);
 });
+
+test('a job counts wherever it is delivered, also with the headers of a dead letter of another group', async () => {
+  const node = await nodeWith(1);
+  await node.store(1);
+  await node.admit(1);
+  const headers = { 'grapevine-group': 'other', 'grapevine-dead-group': 'other' };
+  assert.deepEqual(node.limits.admit([{ ...jobs(1)[0], headers }]).refused, [0]);
+});

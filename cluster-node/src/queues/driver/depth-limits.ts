@@ -1,4 +1,4 @@
-import { groupHeader, isDeadLetterTopic, jobAuthorHeader } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { isDeadLetterTopic, jobAuthorHeader, onlyGroupOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Admission, Admitted } from '../../publishing/admission.ts';
 import type { EntryDraft } from '../../replication/wire/entry-draft.ts';
@@ -101,7 +101,7 @@ export class DepthLimits implements Admission {
 }
 
 function isJobOf({ group, rules }: GroupState, message: Message): boolean {
-  return (message.headers[groupHeader] ?? group) === group && !isSkippedBy(rules.filter, message);
+  return (onlyGroupOf(message.headers) ?? group) === group && !isSkippedBy(rules.filter, message);
 }
 
 /** Dead letters, and those that an operator repeats, were accepted once already. */

@@ -208,3 +208,25 @@ export function deadLetterTopic(group: string): string {
 export function isDeadLetterTopic(topic: string): boolean {
   return topic.endsWith(deadLetterSuffix);
 }
+
+/**
+ * Returns the topic and the headers with which a dead letter of a group is published again: those of the original,
+ * without what was added when it failed. The copy has no key.
+ */
+export function redrivenCopy(
+  group: string,
+  letter: { readonly author: string; readonly key?: string | null | undefined; readonly headers: Headers },
+): { readonly topic: string; readonly headers: Headers } {
+  const { key, headers } = letter;
+  const about: readonly string[] = Object.values(deadLetterHeaders);
+  return {
+    topic: headers[deadLetterHeaders.topic] ?? group,
+    headers: {
+      ...Object.fromEntries(Object.entries(headers).filter(([name]) => !about.includes(name))),
+      [jobAuthorHeader]: jobAuthorOf(letter),
+      // Other groups that read the topic have processed the original.
+      [groupHeader]: group,
+      ...(key == null ? {} : { [jobKeyHeader]: key }),
+    },
+  };
+}

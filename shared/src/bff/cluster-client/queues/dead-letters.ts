@@ -5,12 +5,9 @@ import {
   deadLetterHeaders,
   deadLetterTopic,
   deadOriginHeader,
-  groupHeader,
-  jobAuthorHeader,
-  jobAuthorOf,
-  jobKeyHeader,
   jobKeyOf,
   redriveKey,
+  redrivenCopy,
 } from '../../../contracts/queues/queue-headers.ts';
 import type { ErrorCode } from '../../../errors/catalogue.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
@@ -212,24 +209,9 @@ async function publishFor(
   return await cluster.publish(caller, { messages }, deadLetterTopic(group));
 }
 
-/** The original without what was added to it when it failed. */
 function draftOf(group: string, letter: Message): DraftInput {
-  const { id, origin: _origin, seq: _seq, hlc: _hlc, author, key, headers, ...content } = letter;
-  const about: readonly string[] = Object.values(deadLetterHeaders);
-  const own = Object.entries(headers).filter(([name]) => !about.includes(name));
-  return {
-    ...content,
-    topic: headers[deadLetterHeaders.topic] ?? group,
-    // `groupHeader` limits the copy to this group, because other groups that read the topic have processed the
-    // original.
-    headers: {
-      ...Object.fromEntries(own),
-      [jobAuthorHeader]: jobAuthorOf({ author, headers }),
-      [groupHeader]: group,
-      ...(key === null ? {} : { [jobKeyHeader]: key }),
-    },
-    idempotencyKey: redriveKey(id),
-  };
+  const { id, origin: _origin, seq: _seq, hlc: _hlc, author: _author, key: _key, ...content } = letter;
+  return { ...content, ...redrivenCopy(group, letter), idempotencyKey: redriveKey(id) };
 }
 
 function deadLetterOf(group: string, { id, hlc, key, contentType, body, headers }: Message): DeadLetter {
