@@ -185,8 +185,8 @@ test('a group that is ordered across authors runs one job of a key at a time, wh
   const runs = [];
   const paid = Promise.withResolvers();
   t.after(paid.resolve);
-  const book = async ({ author, key, headers }) => {
-    runs.push(`${headers['grapevine-job-author'] ?? author} ${key}`);
+  const book = async ({ author, key }) => {
+    runs.push(`${author} ${key}`);
     if (key === 'A1' && author === 'ada') await paid.promise;
     if (key === 'A1' && author === 'bob') throw new JobRejected('no card');
   };

@@ -17,7 +17,7 @@ import { until } from '../../fixtures/until.ts';
 import { request } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { grapevine } from '../command.ts';
-import { clientOf } from './client-of.ts';
+import { clientOf, clientWith } from './client-of.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
@@ -220,4 +220,51 @@ test('the command line adds a job, shows it, and waits for it by REST', async (t
   assert.equal((await waiting).stdout, '{"pages":12}\n');
   const failed = await run('add', group, 'smarch', '--wait');
   assert.match(failed.stderr, /the job is dead · failed attempts: 1 · no such month/);
+});
+
+const workerWith = async (scopes) =>
+  resources.adopt(await clientWith(cluster, 'worker', scopes.split(' ')), (one) => one.close());
+
+test('a message of a topic that the caller may not read looks like no message, also once it is erased', async () => {
+  const group = newGroup();
+  const worker = await workerWith(`queues:work:${group} messages:read:${group}`);
+  const [kept, erased, own] = await Promise.all(
+    ['secret', 'secret', group].map((topic) => operator.publish(topic, 'x', { acks: 3 })),
+  );
+  for (const { id } of [erased, own]) await operator.erase(id, { acks: 3 });
+  const outcomeOf = (promise) => promise.then(JSON.stringify, ({ code, message }) => `${code} ${message}`);
+  const outcomesOf = (id) =>
+    Promise.all(
+      [worker, ada]
+        .map((client) => client.queue(group).job(id))
+        .flatMap((job) => [job.status(), job.cancel()])
+        .map(async (promise) => (await outcomeOf(promise)).replaceAll(id, 'ID')),
+    );
+  const [invented, ...foreign] = await Promise.all(['f'.repeat(64), kept.id, erased.id].map(outcomesOf));
+  assert.deepEqual(foreign, [invented, invented]);
+  assert.equal((await worker.queue(group).job(own.id).status()).state, 'erased');
+});
+
+test('a worker limits the depth only of topics that it may write or work on', async () => {
+  const [group, other] = [newGroup(), newGroup()];
+  const worker = await workerWith(`queues:work:${group} messages:read:tasks/* messages:write:${other}`);
+  const define = (settings) => worker.queue(group).define(settings);
+  const refuse = (settings) => assert.rejects(define(settings), { code: 'FORBIDDEN', message: /maxDepth/ });
+  const topics = [group, 'tasks/lobby'];
+  await refuse({ topics, maxDepth: 1 });
+  await define({ topics: [group, other], maxDepth: 1 });
+  await refuse({ topics });
+  await define({ topics, maxDepth: null });
+  await refuse({ maxDepth: 1 });
+
+  const limited = { topics, filter: { key: 'eu' }, maxDepth: 5 };
+  await operator.queue(group).define(limited);
+  await define({ ...limited, maxAttempts: 2 });
+  await refuse({ maxDepth: 4 });
+  await refuse({ topics });
+  assert.equal((await worker.queue(group).inspect()).maxDepth, 5);
+
+  await define({ topics: [group], maxDepth: null });
+  const both = await Promise.allSettled([define({ maxDepth: 1 }), define({ topics })]);
+  assert.deepEqual(both.map(({ status }) => status).sort(), ['fulfilled', 'rejected']);
 });

@@ -71,7 +71,7 @@ export function addRedrive(queue: Command, context: Context): void {
     .addHelpText(
       'after',
       `
-Only this group gets them as jobs. The principal of the token becomes their author. If the command is interrupted, run
+Only this group gets them as jobs. Workers get each with its first author. If the command is interrupted, run
 it again: no message is published twice. Needs a token with the scopes queues:work, messages:read and messages:write.
 Exit codes: ${exitCodes.ok} published · ${exitCodes.failed} refused · ${exitCodes.unreachable} unreachable · ${exitCodes.usage} wrong usage
 Examples:

@@ -40,9 +40,21 @@ export function mayInspect(identity: Identity, group: string, topics: readonly s
   return (mayWorkOn(identity, group) || identity.scopes.includes('cluster:inspect')) && mayReadAll(identity, topics);
 }
 
-/** A job is visible to those who may inspect its group, and to its author. */
+/** Whether the caller may give a group a `maxDepth` that makes the nodes refuse messages of this topic. */
+export function mayLimitDepth(identity: Identity, topic: string): boolean {
+  return topicAccess(identity, 'messages:write').allows(topic) || mayWorkOn(identity, topic);
+}
+
+/**
+ * A job is visible to its author, and to those who may inspect its group and read its topic. A message whose topic is
+ * unknown may have been in any, so it is visible only to those who may read all.
+ */
 export function jobAccess(identity: Identity, group: string): JobFilter {
-  return (rules, job) => mayInspect(identity, group, rules.topics) || isOwnJob(identity, group, rules, job);
+  const reads = topicAccess(identity, 'messages:read');
+  return (rules, job) => {
+    const mayRead = job.topic === undefined ? reads.isUnlimited : reads.allows(job.topic);
+    return (mayRead && mayInspect(identity, group, rules.topics)) || isOwnJob(identity, group, rules, job);
+  };
 }
 
 /**
@@ -53,7 +65,7 @@ export function jobAccess(identity: Identity, group: string): JobFilter {
 export function cancelAccess(identity: Identity, group: string): JobFilter {
   const isVisible = jobAccess(identity, group);
   return (rules, job) => {
-    if (job === undefined || !isVisible(rules, job)) return false;
+    if (job.topic === undefined || job.author === undefined || !isVisible(rules, job)) return false;
     const { topics, keepsResults = false } = rules;
     const isAuthorsChoice = isOwnJob(identity, group, rules, job) && job.topic === group && !isDeadLetterTopic(group);
     if (!isAuthorsChoice) requireGroupAccess(identity, group, topics);
@@ -67,15 +79,19 @@ export function cancelAccess(identity: Identity, group: string): JobFilter {
 }
 
 /**
- * A job belongs to its author while that may publish to its topic. An erased job has no author any more. What a group
- * with another name returns or throws, such as that of a moderation or of webhooks, is meant for end users only if an
- * operator keeps its results.
+ * A job belongs to its author while that may publish to its topic. An erased job of the group belongs to all who may,
+ * because it has no author any more. What a group with another name returns or throws, such as that of a moderation or
+ * of webhooks, is meant for end users only if an operator keeps its results.
  */
 function isOwnJob(identity: Identity, group: string, ...[rules, job]: Parameters<JobFilter>): boolean {
-  const mayAdd = (topic: string): boolean =>
+  const { topic, author } = job;
+  if (topic === undefined || (author === undefined ? !rules.topics.includes(topic) : author !== identity.subject)) {
+    return false;
+  }
+  return (
     topicAccess(identity, 'messages:write').allows(topic) ||
-    (mayPost(identity, topic) && (topic === group || rules.keepsResults === true));
-  return job === undefined ? rules.topics.some(mayAdd) : job.author === identity.subject && mayAdd(job.topic);
+    (mayPost(identity, topic) && (topic === group || rules.keepsResults === true))
+  );
 }
 
 function mayWorkOn(identity: Identity, group: string): boolean {

@@ -9,7 +9,14 @@ import type { QueueService } from '../../queues/driver/queue-service.ts';
 import type { Exchange, Handlers } from '../dispatcher.ts';
 import type { RequestBatchOptions } from '../request-batch.ts';
 import { leaseFor, type Sender, workFor } from './leasing.ts';
-import { cancelAccess, jobAccess, mayInspect, requireGroupAccess, requireInspection } from './queue-access.ts';
+import {
+  cancelAccess,
+  jobAccess,
+  mayInspect,
+  mayLimitDepth,
+  requireGroupAccess,
+  requireInspection,
+} from './queue-access.ts';
 import { workForEach } from './work-batch.ts';
 
 export function queueHandlers(
@@ -63,7 +70,7 @@ export function queueHandlers(
     async defineGroup({ group, ...settings }, { identity }) {
       const current = await queues.topicsOf(group, settings.topics ?? [group]);
       requireGroupAccess(identity, group, [...(settings.topics ?? []), ...current]);
-      await queues.define(group, settings);
+      await queues.define(group, settings, (topic) => mayLimitDepth(identity, topic));
     },
     listGroups: (part, { identity }) => queues.list(part, (group, topics) => mayInspect(identity, group, topics)),
     vote(question) {

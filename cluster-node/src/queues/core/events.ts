@@ -142,6 +142,8 @@ export type QueueEvent =
       readonly group: string;
       readonly rules: Partial<GroupRules>;
       readonly skipBeforeMs?: number | undefined;
+      /** Whether the caller may make nodes refuse the messages of a topic. Default: of any topic. */
+      readonly mayLimit?: (topic: string) => boolean;
     }
   /** Ends a group. A later `define` starts it as a new one. */
   | { readonly type: 'remove'; readonly ticket: number; readonly group: string }
@@ -164,6 +166,7 @@ export type GroupRequest = Exclude<Extract<QueueEvent, { ticket: number }>, { ty
  * - `not-confirmed`: the result depends on earlier records that a majority of the voters does not have yet.
  * - `abandoned`: the sender of this call for messages has given it up.
  * - `different-topics`: the group exists with other topics, another filter or another order, which cannot change.
+ * - `forbidden-limit`: `maxDepth` would refuse messages of a topic that the caller may not limit.
  * - `no-group`: the group was removed, or there is nothing to remove.
  * - `in-use`: a worker has the job.
  * - `too-many`: too many workers are waiting.
@@ -177,6 +180,7 @@ export type Refusal =
   | 'not-confirmed'
   | 'abandoned'
   | 'different-topics'
+  | 'forbidden-limit'
   | 'no-group'
   | 'in-use'
   | 'too-many'

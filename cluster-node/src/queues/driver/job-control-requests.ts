@@ -76,7 +76,7 @@ export class JobControlRequests implements JobControl {
   }
 
   async leaseDeadLetter(group: string, id: string, call: string | undefined): Promise<DeadLetterLease> {
-    const letter = await this.#find(group, id, (_, job) => job?.topic === group && isDeadLetterTopic(group));
+    const letter = await this.#find(group, id, (_, job) => job.topic === group && isDeadLetterTopic(group));
     if (letter === undefined) return {};
     const place = { origin: letter.origin, seq: letter.seq };
     const response = await this.#parts.owner.confirmed({ type: 'lease-job', group, place, call });

@@ -9,7 +9,7 @@ import type { JobQuery, JobState } from '../core/jobs/job-states.ts';
 import type { GroupRules } from '../core/records/records.ts';
 import type { JobFilter } from './queue-service.ts';
 
-export type JobViews = Pick<Views, 'locate' | 'entry' | 'byIdempotencyKey'>;
+export type JobViews = Pick<Views, 'locate' | 'entry' | 'byIdempotencyKey' | 'topicOfMessage'>;
 
 /** Why a message is no job of a group. Clients show these texts. */
 const noJobReasons = {
@@ -34,7 +34,9 @@ export function findJob(
   const place = views.locate(id);
   if (place === undefined) return 'unknown';
   const entry = views.entry(place.origin, place.seq)?.entry;
-  if (entry === undefined) return isVisible(rules, undefined) ? 'erased' : 'unknown';
+  if (entry === undefined) {
+    return isVisible(rules, { topic: views.topicOfMessage(id), author: undefined }) ? 'erased' : 'unknown';
+  }
   const isJob = (one: LocalEntry): boolean =>
     topics.includes(one.topic) && !isSkippedBy(filter, one) && (onlyGroupOf(one.headers) ?? group) === group;
   if (!isVisible(rules, { topic: entry.topic, author: jobAuthorOf(entry) })) return 'unknown';

@@ -118,6 +118,11 @@ export class OwnerRequests {
           'GROUP_IN_USE',
           `The group ${group} has other topics, another filter or another order, and has workers or has processed or skipped messages.`,
         );
+      case 'forbidden-limit':
+        return new GrapevineError(
+          'FORBIDDEN',
+          `maxDepth makes publishes to the topics of the group ${group} fail. Setting it, or changing the topics or the filter of a group that has it, requires messages:write:TOPIC or queues:work:TOPIC for each.`,
+        );
       case 'in-use':
         return new GrapevineError('DEAD_LETTER_IN_USE', 'Another request or a worker has this dead letter.', retry);
       case 'no-group':

@@ -33,10 +33,16 @@ export interface LeaseWait {
 /** Whether a caller may see a group, which reads these topics. */
 export type GroupFilter = (group: string, topics: readonly string[]) => boolean;
 
-/** Whether a caller may see a job of a group with these rules. Nothing is known about a job that was erased. */
+/** Whether a caller has a permission for a topic. */
+export type TopicFilter = (topic: string) => boolean;
+
+/**
+ * Whether a caller may see a message as a job of a group with these rules. An erased message has no author, and its
+ * topic is known only if the erasure was requested.
+ */
 export type JobFilter = (
   rules: Pick<GroupRules, 'topics' | 'keepsResults'>,
-  job: { readonly topic: string; readonly author: string } | undefined,
+  job: { readonly topic: string | undefined; readonly author: string | undefined },
 ) => boolean;
 
 /** Acts on single jobs. The methods throw like those of `QueueService`. */
@@ -84,8 +90,11 @@ export interface QueueService {
   ): Promise<JobChangesResponse>;
   /** Takes back the jobs of requests whose responses have reached no worker, and ends those that still wait. */
   abandon(group: string, calls: readonly string[]): Promise<void>;
-  /** Changes settings. Throws `GROUP_IN_USE` if the group exists with other topics or another order. */
-  define(group: string, settings: GroupSettings): Promise<void>;
+  /**
+   * Changes settings. Throws `GROUP_IN_USE` if the group exists with other topics or another order, and `FORBIDDEN` if
+   * `maxDepth` would newly apply to a topic that `mayLimit` refuses.
+   */
+  define(group: string, settings: GroupSettings, mayLimit: TopicFilter): Promise<void>;
   /** Ends a group. Throws `NO_GROUP` if there is none, and so do the other methods until the group is defined again. */
   remove(group: string): Promise<void>;
   /** Delivers settled messages again. */

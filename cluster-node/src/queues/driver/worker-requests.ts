@@ -17,6 +17,7 @@ import type {
 import {
   asksForResult,
   deadLetterTopic,
+  jobAuthorOf,
   jobKeyOf,
   runHeader,
 } from '@grapevine/shared/contracts/queues/queue-headers.ts';
@@ -38,7 +39,7 @@ import { type Found, JobMessages, type JobMessagesParts } from './job-messages.t
 import { findJob, type JobViews, statusOf } from './job-statuses.ts';
 import { noQuorum, OwnerRequests } from './owner-requests.ts';
 import type { QueueDriver, QueueNode, QueueRequest } from './queue-driver.ts';
-import type { GroupFilter, JobControl, JobFilter, LeaseWait, QueueService } from './queue-service.ts';
+import type { GroupFilter, JobControl, JobFilter, LeaseWait, QueueService, TopicFilter } from './queue-service.ts';
 import { fencingToken, parseReceipt, receiptText } from './receipts.ts';
 import { SettlementBatches } from './settlement-batches.ts';
 import type { Vote, VoteQuestion } from './voters.ts';
@@ -172,14 +173,14 @@ export class WorkerRequests implements QueueService {
     await this.#owner.confirmed({ type: 'abandon', group, calls });
   }
 
-  async define(group: string, { skipBeforeMs, ...settings }: GroupSettings): Promise<void> {
+  async define(group: string, { skipBeforeMs, ...settings }: GroupSettings, mayLimit: TopicFilter): Promise<void> {
     const dead = deadLetterTopic(group);
     if (settings.topics?.includes(dead) === true) {
       throw new GrapevineError('INVALID_ARGUMENT', `topics: a group cannot read its own dead letters, ${dead}.`);
     }
     const rules = givenRules(settings);
     for (const name of addedSettingsIn(settings)) await this.#requireKnownToVoters(name);
-    await this.#owner.confirmed({ type: 'define', group, rules, skipBeforeMs });
+    await this.#owner.confirmed({ type: 'define', group, rules, skipBeforeMs, mayLimit });
   }
 
   async remove(group: string): Promise<void> {
@@ -262,8 +263,10 @@ export class WorkerRequests implements QueueService {
 function jobMessage(stored: CompleteEntry, rules: GroupRules | undefined, runMs: number | undefined): Message {
   const message = messageJson(stored);
   const key = keyInGroup(rules, jobKeyOf(message)) ?? null;
-  if (runMs === undefined) return key === message.key ? message : { ...message, key };
-  return { ...message, key, headers: { ...message.headers, [runHeader]: new Date(runMs).toISOString() } };
+  const author = jobAuthorOf(message);
+  if (runMs === undefined)
+    return key === message.key && author === message.author ? message : { ...message, key, author };
+  return { ...message, key, author, headers: { ...message.headers, [runHeader]: new Date(runMs).toISOString() } };
 }
 
 function outcomeOf(settlement: SettleRequest['settlements'][number]): DeliveryOutcome {

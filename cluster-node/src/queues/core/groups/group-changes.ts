@@ -55,6 +55,8 @@ function planDefinition(change: Extract<Change, { type: 'define' }>, ports: Chan
   const { state, isIdle } = ports.queue;
   const { group, isRemoved, isNew } = state;
   const rules = changedRules(isRemoved ? state.usualRules : state.rules, change.rules);
+  // This is checked here, so that two definitions at the same time cannot set the limit and the topics separately.
+  if (newlyLimited(state.rules, rules).some((topic) => change.mayLimit?.(topic) === false)) return 'forbidden-limit';
   const readsOtherwise = !isSameReading(state.rules, rules);
   if (readsOtherwise && (!isIdle || (state.hasProgress && !isRemoved))) return 'different-topics';
   const records: GroupRecord[] = [{ kind: 'define', group, token: ports.nextToken(), rules }];
@@ -79,6 +81,14 @@ function changedRules(current: GroupRules, given: Partial<GroupRules>): GroupRul
   const { filter: changed, ...rules } = { ...current, ...given };
   const filter = normalFilter(given.topics === undefined ? changed : given.filter);
   return filter === undefined ? rules : { ...rules, filter };
+}
+
+/** Returns the topics for which a definition sets `maxDepth`, changes it, or may extend it to further messages. */
+function newlyLimited(before: GroupRules, after: GroupRules): readonly string[] {
+  if (after.maxDepth === undefined) return [];
+  const keepsFilter = before.filter === undefined || JSON.stringify(before.filter) === JSON.stringify(after.filter);
+  const limited = after.maxDepth === before.maxDepth && keepsFilter ? before.topics : [];
+  return after.topics.filter((topic) => !limited.includes(topic));
 }
 
 function planRemoval({ queue: { state, exists }, nextToken }: ChangePorts): ChangePlan | Refusal {
