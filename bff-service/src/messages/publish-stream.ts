@@ -136,9 +136,12 @@ async function store(
         const results = (await store(ports, caller, others)).values();
         return publications.map((_, i) => (full.includes(i) ? undefined : results.next().value) ?? failed(error));
       }
-      // The node rejects all messages of a request because of one. Alone, each gets its own result.
+      // The node rejects all messages of a request because of one. Halving finds it in a few requests, and one
+      // half after the other keeps the order.
       if (messages.length > 1 && !catalogue[error.code].retryable) {
-        return (await Promise.all(publications.map((one) => store(ports, caller, [one])))).flat();
+        const half = Math.ceil(messages.length / 2);
+        const earlier = await store(ports, caller, publications.slice(0, half));
+        return [...earlier, ...(await store(ports, caller, publications.slice(half)))];
       }
       return messages.map(() => failed(error));
     }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:http2';
 import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
+import { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
 import { covers, decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
@@ -88,6 +89,28 @@ test('an invalid message gets an error in its place, and the stream continues', 
     results.push(result.case === 'error' ? result.value.code : result.case);
   }
   assert.deepEqual(results, ['published', 'INVALID_TOPIC', 'FORBIDDEN', 'published']);
+});
+
+test('the messages around a refused one are sent again in order, one request at a time', async (t) => {
+  const topic = 'refusals';
+  const { publish } = ClusterClient.prototype;
+  let [running, mostRunning] = [0, 0];
+  t.mock.method(ClusterClient.prototype, 'publish', function (...args) {
+    mostRunning = Math.max(mostRunning, ++running);
+    return publish.apply(this, args).finally(() => running--);
+  });
+  const drafts = numbered(topic, 60).map((draft, i) => (i % 20 === 9 ? { ...draft, topic: 'secret' } : draft));
+  const client = service.messages('gRPC', { scopes: [`messages:write:${topic}`] });
+  const results = await Array.fromAsync(client.publishStream(requestsOf(drafts)), ({ result }) => result.case);
+  assert.deepEqual(
+    results,
+    drafts.map((draft) => (draft.topic === topic ? 'published' : 'error')),
+  );
+  assert.equal(mostRunning, 1);
+  assert.deepEqual(
+    await bodiesIn(topic),
+    drafts.filter((draft) => draft.topic === topic).map(({ body }) => body),
+  );
 });
 
 test('a client that sends faster than the cluster stores is slowed down, and continues when it can', async () => {
