@@ -7,6 +7,7 @@ import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import { wasRequested } from '../notes/erased-on-request.ts';
 import { seqKey } from '../store/keys.ts';
 import { listQuarantined, putQuarantined } from '../store/quarantine.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
@@ -14,6 +15,7 @@ import { showReturned } from '../views/projection.ts';
 import { readableViews } from '../views/readable-views.ts';
 import { erasureRecord, withCopies } from '../views/requested-erasures.ts';
 import { Eraser } from './eraser.ts';
+import { Slice } from './slice.ts';
 
 const clock = new ManualClock();
 
@@ -310,4 +312,22 @@ test('a request for many messages erases some at once, and the others soon', asy
   assert.equal(textsIn(store).length, 24);
   assert.equal(await eraserOf(store)(), 24);
   assert.deepEqual(textsIn(store), []);
+});
+
+test('a request for a message that retention has erased is marked and wiped once, also after a crash', async () => {
+  const store = await MemoryLogStore.open(nodeTreeHash);
+  const checked = new OriginLog('a').segment([{ body: 'secret 0' }]);
+  const { segment } = checked;
+  await store.log.commit([checked]);
+  await store.log.maintain((batch, indexes) => new Slice(batch, indexes, nodeTreeHash).erase(segment, [0]));
+  await store.log.commit([new OriginLog('b').segment([request(idsOf(checked))])]);
+  let wipes = 0;
+  let restarted = store;
+  for (let start = 0; start < 2; start++) {
+    restarted = await restarted.crash();
+    const eraser = newEraser(restarted, async () => void wipes++);
+    while (await eraser.slice());
+    await eraser.wipe();
+    assert.deepEqual([wasRequested(restarted.log.flushed, segment.origin, 0), wipes], [true, 1]);
+  }
 });

@@ -4,6 +4,7 @@ import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
 import { BackgroundTask } from '../../background/background-task.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
+import { wasRequested } from '../notes/erased-on-request.ts';
 import { forgetRemains, noteRemains, remains } from '../notes/remains.ts';
 import type { Batch } from '../store/batch.ts';
 import type { DataDamage } from '../store/damage.ts';
@@ -143,7 +144,9 @@ export class Eraser implements Stoppable {
 function eraseMessages(slice: Slice, batch: Batch, indexes: Indexes, messages: readonly DueErasure[]): void {
   const bySegment = new Map<string, { readonly segment: Segment; readonly seqs: Set<number> }>();
   const add = ({ origin, seq }: { readonly origin: string; readonly seq: number }, isNew: boolean): void => {
-    if (forgetDamagedBytes(batch, origin, seq) || isNew) noteRemains(batch, origin, seq);
+    // If the entry was a hole already, the node may have stopped between the request and its first pass.
+    const isUnnoted = isNew || !wasRequested(batch, origin, seq);
+    if (forgetDamagedBytes(batch, origin, seq) || isUnnoted) noteRemains(batch, origin, seq);
     const segment = segmentAt(batch, origin, seq);
     if (segment === undefined || entryIn(segment, seq) === undefined) return;
     noteRemains(batch, origin, seq);
