@@ -29,3 +29,23 @@ it('samples once a minute, and every 5 s for a minute after the samples were rea
   assert.equal(secondsAfter(0)[0], 261, 'samples are kept for 15 minutes');
   await sampler.stop();
 });
+
+it('shows the nodes that respond, and leaves out the others', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const clock = new ManualClock(0);
+  const ring = new FigureRing();
+  const cluster = {
+    nodeNames: () => ['up', 'down'],
+    members: () => Promise.reject(new Error('no node responds')),
+    metrics: async (node) =>
+      node === 'up' ? `grapevine_messages ${clock.wallMs() / 100}\n` : Promise.reject(new Error('no response')),
+  };
+  const sampler = new Sampler({ cluster, gateways: new GatewayMetrics(() => [], clock), clock, ring });
+  await nextTurn();
+  clock.advance(1_000);
+  t.mock.timers.tick(1_000);
+  await nextTurn();
+  await sampler.stop();
+  const [{ nodes, publishedPerSecond }] = ring.since(0);
+  assert.deepEqual([nodes.map(({ name }) => name), publishedPerSecond], [['up'], 10]);
+});
