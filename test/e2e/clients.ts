@@ -58,7 +58,9 @@ const graphqlErrorsSchema = z.object({
 });
 
 /** Code and message of an error in a problem document or a GraphQL response; undefined for any other body. */
-export function errorOf({ body }: Pick<DecodedResponse, 'body'>): { readonly code: string; readonly message: string } | undefined {
+export function errorOf({
+  body,
+}: Pick<DecodedResponse, 'body'>): { readonly code: string; readonly message: string } | undefined {
   const problem = problemSchema.safeParse(body);
   if (problem.success) return { code: problem.data.code, message: problem.data.detail };
   const [error] = graphqlErrorsSchema.safeParse(body).data?.errors ?? [];

@@ -25,9 +25,7 @@ export function SignIn() {
         )}
         <label for="token">Operator’s token</label>
         <input ref={input} id="token" type="password" autoComplete="off" spellcheck={false} required />
-        <p class="note">
-          It needs cluster:read, with cluster:inspect or messages:read. It is deleted when this tab closes.
-        </p>
+        <p class="note">It needs cluster:read. It is deleted when this tab closes.</p>
         <button type="submit" class="primary">
           Show the cluster
         </button>

@@ -76,7 +76,7 @@ export async function openBff(
   opened.defer(() => cluster.stop());
   exposeFeeds(registry, cluster.feeds);
   const { relays } = cluster;
-  const presence = new Presence({ relays, clock, random: systemRandom, registry, config: config.presence });
+  const presence = new Presence({ relays, clock, random: systemRandom, registry, config: config.presence, shares });
   opened.defer(() => presence.stop());
   const running = opened.move();
   return {

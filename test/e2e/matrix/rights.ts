@@ -71,7 +71,9 @@ export class Rights {
   }
 
   #covers(scope: string, name: string): boolean {
-    return this.#patternsOf(scope).some((one) => (one.endsWith('*') ? name.startsWith(one.slice(0, -1)) : name === one));
+    return this.#patternsOf(scope).some((one) =>
+      one.endsWith('*') ? name.startsWith(one.slice(0, -1)) : name === one,
+    );
   }
 
   #patternsOf(scope: string): readonly string[] {

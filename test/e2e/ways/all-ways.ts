@@ -50,7 +50,9 @@ async function bffDoor(cluster: Cluster, name: string): Promise<Door> {
     url: (await cluster.process(name)).http,
     headersFor(token) {
       const { sub = '', scope } = decodeJwt(token);
-      return { [identityHeader]: signer.sign({ subject: sub, scopes: String(scope).split(' ').filter(isGrantedScope) }) };
+      return {
+        [identityHeader]: signer.sign({ subject: sub, scopes: String(scope).split(' ').filter(isGrantedScope) }),
+      };
     },
   };
 }

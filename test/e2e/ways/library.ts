@@ -58,7 +58,12 @@ const methods: Record<string, Method> = {
   'queue.discard': (client, { group, id }) => client.queue(group).discard(id),
   'queue.inspect': (client, { group }) => client.queue(group).inspect(),
   'queue.work': (client, { group }) =>
-    new Promise((resolve, reject) => client.queue(group).work(({ body }) => resolve(body)).catch(reject)),
+    new Promise((resolve, reject) =>
+      client
+        .queue(group)
+        .work(({ body }) => resolve(body))
+        .catch(reject),
+    ),
   'job.status': (client, { group, id }) => client.queue(group).job(id).status(),
   'job.result': (client, { group, id }) => client.queue(group).job(id).result(),
   'job.cancel': (client, { group, id }) => client.queue(group).job(id).cancel(),

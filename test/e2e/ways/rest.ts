@@ -46,10 +46,18 @@ async function send(door: Door, method: string, pattern: string, endpoint: Endpo
     ...('idempotencyKey' in values && { 'idempotency-key': String(values['idempotencyKey']) }),
     ...(body !== undefined && { 'content-type': 'application/json' }),
   };
-  const response = await fetch(`${door.url}/mobile/v1${path}?${search}`, { method, headers, body: body ?? null, signal });
+  const response = await fetch(`${door.url}/mobile/v1${path}?${search}`, {
+    method,
+    headers,
+    body: body ?? null,
+    signal,
+  });
   const text = await response.text();
   const result: unknown = text === '' ? undefined : JSON.parse(text);
-  return { code: errorOf({ body: result })?.code ?? itemErrorSchema.safeParse(result).data?.results[0]?.error.code ?? 'ok', text };
+  return {
+    code: errorOf({ body: result })?.code ?? itemErrorSchema.safeParse(result).data?.results[0]?.error.code ?? 'ok',
+    text,
+  };
 }
 
 function bodyOf(name: string, { $ref, items, properties }: JsonSchema, values: Values, depth = 0): unknown {

@@ -1,7 +1,15 @@
 /** The methods of the published protos. The generated code has their descriptors; another test keeps it equal to them. */
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type DescField, type DescMessage, type DescMethod, type DescOneof, type DescService, type Message, toJson } from '@bufbuild/protobuf';
+import {
+  type DescField,
+  type DescMessage,
+  type DescMethod,
+  type DescOneof,
+  type DescService,
+  type Message,
+  toJson,
+} from '@bufbuild/protobuf';
 import { ConnectError, createClient, type Transport } from '@connectrpc/connect';
 import { ErrorDetailSchema } from '@grapevine/bff-service/generated/grapevine/v1/error_pb.ts';
 import { z } from 'zod';

@@ -11,6 +11,7 @@ import type { Random } from '../../ports/random.ts';
 import { Quota } from '../../shares/quota.ts';
 import type { Caller } from '../cluster-client/caller.ts';
 import { Reader } from '../cluster-client/streams/reader.ts';
+import type { Shares } from '../shares/shares.ts';
 import { jsonWithin, requireTopic, sessionSchema } from './admission.ts';
 import { type Added, OwnList } from './own-list.ts';
 import { type PresenceMetrics, presenceMetrics } from './presence-metrics.ts';
@@ -34,7 +35,11 @@ export interface PresenceParts {
   readonly random: Random;
   readonly registry: Registry;
   readonly config: PresenceConfig;
+  /** Counts the readers of end users as subscriptions. */
+  readonly shares?: Pick<Shares, 'subscribeAs'>;
 }
+
+type Watchers = WatchedTopic['watchers'];
 
 export interface JoinRequest {
   readonly topic: string;
@@ -51,6 +56,7 @@ export class Presence {
   readonly #clock: Clock;
   readonly #config: PresenceConfig;
   readonly #rate: CallRate;
+  readonly #shares: PresenceParts['shares'];
   readonly #members: Quota;
   readonly #own: OwnList;
   readonly #watched: WatchedTopics;
@@ -60,10 +66,11 @@ export class Presence {
   /** Lists that readers have got, by their first signal. */
   readonly #lists = new WeakMap<Signal, readonly Signal[]>();
 
-  constructor({ relays, clock, random, registry, config }: PresenceParts) {
+  constructor({ relays, clock, random, registry, config, shares }: PresenceParts) {
     const ports = { relays, clock, source: random.bytes(12).toHex() };
     this.#clock = clock;
     this.#config = config;
+    this.#shares = shares;
     this.#rate = new CallRate(config.maxPerSecond);
     this.#members = new Quota('memberships', config.maxMembersPerPrincipal, config.maxMembers);
     const topics = new Quota('watched topics', config.maxTopicsPerPrincipal, config.maxTopics);
@@ -109,8 +116,7 @@ export class Presence {
       },
       onStop: () => reader.end(),
     };
-    watchers.add(watcher);
-    const reader = new Reader(take, () => watchers.delete(watcher), caller.signal);
+    const reader = this.#readerOf(caller, watchers, watcher, take);
     return reader;
   }
 
@@ -137,8 +143,7 @@ export class Presence {
       return count === earlier?.count && joined.length + updated.length + left.length === 0 ? undefined : change;
     };
     const watcher: Watcher = { onMembers: () => reader.wake(), onStop: () => reader.end() };
-    watchers.add(watcher);
-    const reader = new Reader(take, () => watchers.delete(watcher), caller.signal);
+    const reader = this.#readerOf(caller, watchers, watcher, take);
     return reader;
   }
 
@@ -195,6 +200,17 @@ export class Presence {
       requireTopic(identity, ['messages:read'], topic);
       return await this.#watched.open(topic, identity.subject);
     });
+  }
+
+  /** Keeps `watcher` among `watchers` until the reader ends. Throws `RATE_LIMITED` above an end user's subscriptions. */
+  #readerOf<Item>(caller: Caller, watchers: Watchers, watcher: Watcher, take: () => Item | undefined): Reader<Item> {
+    const release = this.#shares?.subscribeAs(caller.identity);
+    watchers.add(watcher);
+    const leave = (): void => {
+      watchers.delete(watcher);
+      release?.();
+    };
+    return new Reader(take, leave, caller.signal);
   }
 
   /** Returns the same list to all readers that get the same signals, so that an API can encode it once. */

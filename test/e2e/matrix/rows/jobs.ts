@@ -83,6 +83,17 @@ export const jobRows: readonly Row[] = [
     prepare: async (stage) => resultOf(stage, await finishedJob(stage, stage.subject)),
   },
   {
+    ...reading,
+    name: 'ask a group for an erased message of another topic',
+    entries: { ...reading.entries, library: 'job.status' },
+    expected: (may, group) => shownIf(mayAsk(may), may.inspect(group) && may.read('salaries')),
+    async prepare({ operator, name: group }) {
+      const { id } = await operator.publish('salaries', 'text');
+      await operator.erase(id);
+      return { values: { group, id, ids: [id] }, shows: 'erased' };
+    },
+  },
+  {
     name: 'follow an own job that waits',
     operations: ['readJobs', 'jobChanges'],
     entries: { GraphQL: 'jobUpdates', REST: 'getJob', RPC: 'Queues/WatchJobs' },

@@ -67,7 +67,13 @@ export const readingRows: readonly Row[] = [
   {
     name: 'follow messages',
     operations: ['sync', 'stream'],
-    entries: { GraphQL: 'messageAdded', REST: 'sync', RPC: 'Messages/Subscribe', library: 'subscribe', command: 'tail' },
+    entries: {
+      GraphQL: 'messageAdded',
+      REST: 'sync',
+      RPC: 'Messages/Subscribe',
+      library: 'subscribe',
+      command: 'tail',
+    },
     expected,
     charges: ['read', 'subscription'],
     async prepare({ operator, name, secret }) {

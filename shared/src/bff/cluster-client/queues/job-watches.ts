@@ -1,6 +1,8 @@
 import { hasEnded, type JobStatus, type KnownJobStatus } from '../../../contracts/queues/job-api.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { isEndUser } from '../../../shares/end-user.ts';
+import type { Shares } from '../../shares/shares.ts';
 import type { Caller } from '../caller.ts';
 import { ReadQueue } from '../feeds/read-queue.ts';
 import { Reader } from '../streams/reader.ts';
@@ -30,6 +32,8 @@ const certainMs = 15_000;
  */
 const maxReads = 8;
 
+type Statuses = AsyncGenerator<JobStatus, void, undefined>;
+
 /**
  * Reads and follows the states of jobs. A client that waits costs no requests to the nodes while its jobs do not
  * change.
@@ -38,10 +42,12 @@ export class JobWatches {
   readonly #calls: OwnerCalls;
   readonly #clock: Clock;
   readonly #followers: JobFollowers;
+  readonly #shares: Shares | undefined;
   readonly #reads = new ReadQueue(maxReads);
 
-  /** `subject` is the name of this process. */
-  constructor(calls: OwnerCalls, clock: Clock, subject: string) {
+  /** `subject` is the name of this process. `shares` counts the watches of end users, and the states that they read. */
+  constructor(calls: OwnerCalls, clock: Clock, subject: string, shares?: Shares) {
+    this.#shares = shares;
     this.#calls = calls;
     this.#clock = clock;
     this.#followers = new JobFollowers(calls, subject);
@@ -53,7 +59,7 @@ export class JobWatches {
    * `unknown`.
    */
   async read(caller: Caller, group: string, id: string, waitMs = 0, seenProgress?: string): Promise<KnownJobStatus> {
-    const statuses = this.watch(caller, group, [id]);
+    const statuses = this.#open(caller, group, [id], waitMs > 0);
     const stop = (): void => void statuses.return();
     const untilMs = this.#clock.monotonicMs() + waitMs;
     let timer = setTimeout(stop, Math.max(waitMs, certainMs));
@@ -85,11 +91,15 @@ export class JobWatches {
    * Yields the status of each job, and then those that change. States that last only briefly can be left out. Ends when
    * all jobs have ended, or `caller.signal` is aborted. Throws like `ClusterClient.call`.
    */
-  watch(caller: Caller, group: string, ids: readonly string[]): AsyncGenerator<JobStatus, void, undefined> {
+  watch(caller: Caller, group: string, ids: readonly string[]): Statuses {
+    return this.#open(caller, group, ids, true);
+  }
+
+  #open(caller: Caller, group: string, ids: readonly string[], isSubscription: boolean): Statuses {
     const returned = new AbortController();
     const signal = AbortSignal.any([returned.signal, ...(caller.signal === undefined ? [] : [caller.signal])]);
     // The gateway's deadline applies only to the begin of a stream.
-    const statuses = this.#watch({ ...caller, signal, deadlineMs: undefined }, group, ids);
+    const statuses = this.#watch({ ...caller, signal, deadlineMs: undefined }, group, ids, isSubscription);
     // The `return` of a generator takes effect only after its current wait, so the wait is aborted first.
     const finish = statuses.return.bind(statuses);
     statuses.return = (value) => {
@@ -99,8 +109,9 @@ export class JobWatches {
     return statuses;
   }
 
-  async *#watch(caller: Caller, group: string, ids: readonly string[]): AsyncGenerator<JobStatus, void, undefined> {
+  async *#watch(caller: Caller, group: string, ids: readonly string[], isSubscription: boolean): Statuses {
     const { signal } = caller;
+    const release = isSubscription ? this.#shares?.subscribeAs(caller.identity) : undefined;
     /** The jobs that have not ended, with what was yielded last. */
     const open = new Map<string, string | undefined>(ids.map((id) => [id, undefined]));
     const due = new DueJobs(ids, signal);
@@ -137,6 +148,7 @@ export class JobWatches {
     } catch (error) {
       if (signal?.aborted !== true) throw error;
     } finally {
+      release?.();
       unfollow?.();
       due.stop();
     }
@@ -146,7 +158,13 @@ export class JobWatches {
   #readInTurn(caller: Caller, group: string, wanted: () => string[]): Promise<readonly JobStatus[]> {
     const read = async (): Promise<readonly JobStatus[]> => {
       const ids = wanted();
-      return ids.length === 0 ? [] : (await this.#calls.callOwner(caller, 'readJobs', { group, ids })).jobs;
+      if (ids.length === 0) return [];
+      const { identity } = caller;
+      const share = isEndUser(identity) ? this.#shares?.responseBytes : undefined;
+      await share?.take(identity.subject, 0);
+      const { jobs } = await this.#calls.callOwner(caller, 'readJobs', { group, ids });
+      await share?.add(identity.subject, JSON.stringify(jobs).length);
+      return jobs;
     };
     return new Promise((resolve, reject) =>
       this.#reads.add(caller.identity.subject, () => read().then(resolve, reject)),
