@@ -9,3 +9,4 @@ export {
   type VerifiedIdentity,
 } from '../../shared/src/server/identity-verifier.ts';
 export { type ScopeValue, scopes } from '../../shared/src/server/scopes.ts';
+export { type CallerClientOptions, callerClients } from './caller-clients.ts';

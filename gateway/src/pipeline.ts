@@ -42,7 +42,7 @@ import { forward } from './upstreams/forwarding/steps/forward.ts';
 interface PipelineParts {
   readonly routes: RouteTable;
   readonly cells: readonly Cell[];
-  readonly identify: Pick<Authentication, 'tokens' | 'apiKeys' | 'streams'> & {
+  readonly identify: Pick<Authentication, 'tokens' | 'apiKeys' | 'returned' | 'streams'> & {
     readonly signIn: EndpointParts | undefined;
   };
   readonly limit: {
@@ -71,7 +71,7 @@ export function pipeline(
   const log = accessLog(logger, requestMetrics, clock);
   const match = matchRoute(routes);
   const identification = [
-    authenticate(identify.tokens, identify.apiKeys, identify.streams, limit.byAddress, identify.signIn?.gate),
+    authenticate(identify, limit.byAddress, upstreams.actingServices, identify.signIn?.gate),
     chooseCell(cells, upstreams.upstreams),
   ].filter((step) => step !== undefined);
   const rates = [

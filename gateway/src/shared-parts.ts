@@ -3,13 +3,11 @@ import { LimitedPrincipals } from '@grapevine/shared/shares/limited-principals.t
 import type { ResponseCache } from './cache/response-cache.ts';
 import { RefCountedMap } from './collections/ref-counted.ts';
 import type { GatewayDependencies } from './dependencies.ts';
-import type { ApiKeyVerifier } from './identify/api-keys.ts';
 import { CellKeys } from './identify/cell-keys.ts';
 import type { OpenCredentials } from './identify/open-credentials.ts';
 import { ClusterRevocations } from './identify/revocations/cluster-revocations.ts';
 import type { SignIn } from './identify/sign-in/open-sign-in.ts';
-import type { StreamWatch } from './identify/stream-watch.ts';
-import type { TokenVerifier } from './identify/tokens/token-verifier.ts';
+import type { StreamWatch, Verifiers } from './identify/stream-watch.ts';
 import type { ApiKeyRates } from './limit/api-key-rates.ts';
 import type { LoadLimits } from './limit/load-limits.ts';
 import type { KeyedRateLimiter } from './limit/rate-limiter.ts';
@@ -23,10 +21,8 @@ import { UpstreamFleet } from './upstreams/choice/upstream-fleet.ts';
 export type SharedParts = Readonly<ReturnType<typeof createSharedParts>>;
 
 /** Credentials, with the verifiers and their caches. */
-export interface Authentication {
+export interface Authentication extends Verifiers {
   readonly credentials: OpenCredentials;
-  readonly tokens: TokenVerifier;
-  readonly apiKeys: ApiKeyVerifier;
   readonly streams: StreamWatch;
   readonly signIn: SignIn | undefined;
 }

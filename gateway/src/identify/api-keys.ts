@@ -3,7 +3,7 @@ import { distinctScopes } from '@grapevine/shared/contracts/scopes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { apiKeyFileSchema, apiKeyHash, apiKeyIdOf } from '@grapevine/shared/identity/api-key.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { ApiKey } from '../request/credential.ts';
+import { type ApiKey, proofOfApiKey } from '../request/credential.ts';
 import type { CellAssignment } from './cell-assignment.ts';
 import { readCredentials, unusableCredentials } from './credential-file.ts';
 import type { ApiKeySet, Credentials } from './credentials.ts';
@@ -65,8 +65,7 @@ export class ApiKeyVerifier {
       throw invalidApiKey('it is unknown');
     if (this.#clock.wallMs() >= key.expiresMs) throw invalidApiKey('it has expired');
     const valid = cells === undefined ? key : this.#inCell(key, cells);
-    const { subject, cell } = valid.identity;
-    rejectRevoked(revocations, { apiKeyId: id, subject, cell });
+    rejectRevoked(revocations, proofOfApiKey(valid).revocable);
     return valid;
   }
 

@@ -29,7 +29,7 @@ async function startWatch(context: TestContext) {
     claims: claims.parse(undefined),
     issuers: {},
   };
-  const streams = new StreamWatch(new TokenVerifier({ tokenKeys, revocations }, rules, clock), {} as never, clock);
+  const streams = new StreamWatch({ tokens: new TokenVerifier({ tokenKeys, revocations }, rules, clock) }, clock);
   const ended: string[] = [];
   const open = async (subject: string, seconds: number): Promise<void> => {
     const claims = { iss: 'i', aud: 'a', sub: subject, exp: Math.floor(clock.wallMs() / 1_000) + seconds };

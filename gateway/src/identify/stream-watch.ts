@@ -4,8 +4,17 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Caller } from '../request/caller.ts';
 import type { Credential, WatchedStream } from '../request/credential.ts';
 import type { ApiKeyVerifier } from './api-keys.ts';
+import type { ReturnedIdentities } from './returned-identity.ts';
 import type { Sessions } from './sign-in/sessions.ts';
 import type { TokenVerifier, VerifiedToken } from './tokens/token-verifier.ts';
+
+/** A verifier for each kind of credential. */
+export interface Verifiers {
+  readonly tokens: TokenVerifier;
+  readonly apiKeys: ApiKeyVerifier;
+  readonly returned: ReturnedIdentities;
+  readonly sessions?: Sessions | undefined;
+}
 
 /** What the last check of a stream has found. */
 interface LastCheck {
@@ -34,20 +43,16 @@ const rejections: ReadonlySet<string> = new Set([
  * `checkAll`.
  */
 export class StreamWatch {
-  readonly #tokens: TokenVerifier;
-  readonly #apiKeys: ApiKeyVerifier;
+  readonly #verifiers: Verifiers;
   readonly #clock: Clock;
-  readonly #sessions: Sessions | undefined;
   readonly #open = new Map<WatchedStream, LastCheck>();
   /** No stream is due earlier. */
   #firstDueMs = Infinity;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(tokens: TokenVerifier, apiKeys: ApiKeyVerifier, clock: Clock, sessions?: Sessions) {
-    this.#tokens = tokens;
-    this.#apiKeys = apiKeys;
+  constructor(verifiers: Verifiers, clock: Clock) {
+    this.#verifiers = verifiers;
     this.#clock = clock;
-    this.#sessions = sessions;
   }
 
   /** Watches `stream` until it is ended, or the returned function is called. */
@@ -100,13 +105,15 @@ export class StreamWatch {
    * signatures.
    */
   async #verify(credential: Credential, last: LastCheck): Promise<Pick<VerifiedToken, 'identity' | 'expiresMs'>> {
-    if ('apiKey' in credential) return this.#apiKeys.verify(credential.apiKey);
+    const { tokens, apiKeys, returned, sessions } = this.#verifiers;
+    if ('apiKey' in credential) return apiKeys.verify(credential.apiKey);
+    if ('returned' in credential) return returned.verify(credential.returned);
     if ('session' in credential) {
-      this.#sessions?.check(credential.session);
+      sessions?.check(credential.session);
       return credential.session;
     }
-    if (last.token === undefined || !this.#tokens.isStillValid(last.token)) {
-      last.token = await this.#tokens.inspect(credential.token);
+    if (last.token === undefined || !tokens.isStillValid(last.token)) {
+      last.token = await tokens.verify(credential.token);
     }
     return last.token;
   }

@@ -2,6 +2,32 @@ import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts
 import type { Caller, Claims } from './caller.ts';
 import type { Rate } from './rate.ts';
 
+/** The ways to revoke a credential. */
+export interface Revocable {
+  /** `jti` of a token. */
+  readonly tokenId?: string | undefined;
+  /** See `tokenDigest`. */
+  readonly tokenDigest?: string | undefined;
+  readonly apiKeyId?: string | undefined;
+  /**
+   * When it was issued, by the clock of its issuer. `iat` has whole seconds, so a token counts as issued at the start
+   * of its second.
+   */
+  readonly issuedAtMs?: number | undefined;
+  /** The principal, with all its credentials. */
+  readonly subject: string;
+  /** The cell whose revocations apply, if there are cells. */
+  readonly cell?: string | undefined;
+}
+
+/** A caller whose credential was verified, and what can end that credential. */
+export interface Proof {
+  readonly identity: Caller;
+  readonly revocable: Revocable;
+  /** First wall-clock millisecond at which the credential is no longer valid. */
+  readonly expiresMs: number;
+}
+
 /** An API key as the gateway stores it: the hash, never the secret. */
 export interface ApiKey {
   readonly id: string;
@@ -31,8 +57,19 @@ export interface Session {
   readonly key: Uint8Array;
 }
 
+/** A credential in a header. `returned` is the identity with which a service acts for its caller. */
+export type SentCredential = { readonly token: string } | { readonly apiKey: string } | { readonly returned: string };
+
 /** What a caller sends to authenticate. */
-export type Credential = { readonly token: string } | { readonly apiKey: string } | { readonly session: Session };
+export type Credential = SentCredential | { readonly session: Session };
+
+export function proofOfApiKey({ id, identity, expiresMs }: ApiKey): Proof {
+  return { identity, revocable: { apiKeyId: id, subject: identity.subject, cell: identity.cell }, expiresMs };
+}
+
+export function proofOfSession({ identity, tokenId, issuedAtMs, expiresMs }: Session): Proof {
+  return { identity, revocable: { subject: identity.subject, tokenId, issuedAtMs, cell: identity.cell }, expiresMs };
+}
 
 /** A stream that stays open long after its caller was authenticated. */
 export interface WatchedStream {

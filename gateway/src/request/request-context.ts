@@ -6,7 +6,7 @@ import type { Route } from '../routes/route.ts';
 import type { CacheVerdict } from './cache-verdict.ts';
 import type { Caller } from './caller.ts';
 import type { Cell } from './cell.ts';
-import type { ApiKey, Credential, WatchedStream } from './credential.ts';
+import type { ApiKey, Credential, Proof, WatchedStream } from './credential.ts';
 
 /** What the steps find out about one request. Each step adds its part. */
 export class RequestContext {
@@ -28,6 +28,8 @@ export class RequestContext {
   /** Protected routes whose path the request spells differently; undefined if there are none. */
   guards: readonly Route[] | undefined;
   identity: Caller | undefined = undefined;
+  /** `identity`, with what can end its credential. */
+  proof: Proof | undefined = undefined;
   /** The cluster that gets the request, if there are several. */
   cell: Cell | undefined = undefined;
   /** The caller's credential, and the watch that ends a stream when it becomes invalid. */

@@ -1,6 +1,9 @@
 import type { CellConfig } from './cells-schema.ts';
 import type { GatewayRouteConfig } from './route-schema.ts';
-import type { UpstreamConfig } from './upstream-schema.ts';
+import { type UpstreamConfig, upstreamOptions } from './upstream-schema.ts';
+
+/** The upstreams of the built-in routes. */
+export const builtInBffs: readonly string[] = ['web', 'mobile', 'service'];
 
 /** The options of the gateway that define upstreams. */
 export interface UpstreamLists {
@@ -25,7 +28,7 @@ export interface NamedUpstream {
  * release 0.2.0 may have BFFs under any name, so the upstreams of `routes` count as BFFs unless `bffs` is set.
  */
 export function allUpstreams({ upstreams, cells, routes, bffs }: UpstreamLists): readonly NamedUpstream[] {
-  const bffNames = bffs ?? ['web', 'mobile', 'service', ...routes.map(({ upstream }) => upstream)];
+  const bffNames = bffs ?? [...builtInBffs, ...routes.map(({ upstream }) => upstream)];
   const named = (byName: UpstreamLists['upstreams'], cell?: string): NamedUpstream[] =>
     Object.entries(byName).flatMap(([nameInRoutes, config]) => {
       const name = cell === undefined ? nameInRoutes : `${cell}.${nameInRoutes}`;
@@ -43,6 +46,10 @@ export function allUpstreams({ upstreams, cells, routes, bffs }: UpstreamLists):
 export function upstreamsOf(config: UpstreamLists, cell: string | undefined): ReadonlyMap<string, NamedUpstream> {
   const visible = allUpstreams(config).filter((one) => one.cell === undefined || one.cell === cell);
   return new Map(visible.map((one) => [one.nameInRoutes, one]));
+}
+
+export function actsForCaller({ config }: NamedUpstream): boolean {
+  return upstreamOptions(config).actsForCaller === true;
 }
 
 /** Returns the names that routes and other options may use. */

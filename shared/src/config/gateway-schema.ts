@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { upstreamNames } from './all-upstreams.ts';
+import { actsForCaller, allUpstreams, builtInBffs, upstreamNames } from './all-upstreams.ts';
 import { auth } from './auth-schema.ts';
 import { builtInRoutes } from './built-in-routes.ts';
 import { cellProblems } from './cell-problems.ts';
@@ -327,6 +327,12 @@ export const gateway = z
     const known = upstreamNames(section);
     for (const problem of [...routeProblems(section, known), ...cellProblems(section)])
       context.addIssue({ code: 'custom', ...problem });
+    for (const { nameInRoutes, cell, isBff } of allUpstreams(section).filter(actsForCaller)) {
+      if (!isBff && !builtInBffs.includes(nameInRoutes)) continue;
+      const path = [...(cell === undefined ? [] : ['cells', cell]), 'upstreams', nameInRoutes, 'actsForCaller'];
+      const message = `${nameInRoutes} counts as a BFF; give your own service another name than ${builtInBffs.join(', ')}, and put its routes into extraRoutes or leave it out of bffs`;
+      context.addIssue({ code: 'custom', path, message });
+    }
     const lists = {
       bffs: section.bffs,
       'revocations.upstreams': section.revocations.upstreams,

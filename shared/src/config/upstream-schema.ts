@@ -64,13 +64,19 @@ const upstreamWithOptions = z.strictObject({
     .describe(
       'Keeps a client with one instance while that works: by a cookie that the gateway sets, or by its principal (on public routes, its address). Default: each request is balanced.',
     ),
+  actsForCaller: z
+    .boolean()
+    .optional()
+    .describe(
+      'Lets your own service call the built-in routes as its caller, with the identity that it was sent. It can then do all that its callers may, for 30 s after each request. Default: false.',
+    ),
 });
 export type UpstreamOptions = z.output<typeof upstreamWithOptions>;
 
 /** An upstream: its instances alone, or with options. */
 export const upstream = z.union([...instances.options, upstreamWithOptions], {
   error:
-    'expected a list of URLs, {kind: dns or file, …}, or {instances: one of these, healthCheck: none, {path} or {grpc}, sticky: cookie or principal}',
+    'expected a list of URLs, {kind: dns or file, …}, or {instances: one of these, healthCheck: none, {path} or {grpc}, sticky: cookie or principal, actsForCaller: true or false}',
 });
 export type UpstreamConfig = z.output<typeof upstream>;
 

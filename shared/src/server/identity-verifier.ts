@@ -19,9 +19,9 @@ export interface VerifiedIdentity {
   readonly cell?: string;
 }
 
-/** A request of Express, `node:http` or the Fetch API, or a handshake of socket.io. */
+/** A request of Express, `node:http`, graphql-yoga or the Fetch API, or a handshake of socket.io. */
 export interface RequestWithHeaders {
-  readonly headers: Headers | Readonly<Record<string, string | readonly string[] | undefined>>;
+  readonly headers: Pick<Headers, 'get'> | Readonly<Record<string, string | readonly string[] | undefined>>;
 }
 
 /** Why a request has no verified identity. Express responds with its `status`. */
@@ -75,7 +75,7 @@ export function identityVerifier({
   return async (request) => {
     try {
       const { payload } = await jwtVerify<{ sub: string; scope: string; cell?: string }>(
-        headerOf(request),
+        identityIn(request),
         keyFor,
         options,
       );
@@ -87,12 +87,18 @@ export function identityVerifier({
   };
 }
 
-function headerOf({ headers }: RequestWithHeaders): string {
-  const header = headers instanceof Headers ? headers.get(identityHeader) : headers[identityHeader];
+/** Returns the identity header, without verifying it. Throws an `IdentityError` if there is none for a service. */
+export function identityIn({ headers }: RequestWithHeaders): string {
+  const header = hasGet(headers) ? headers.get(identityHeader) : headers[identityHeader];
   if (typeof header !== 'string')
     throw rejected('there is none; the request bypassed the gateway, or its route is public');
   if (header.startsWith('v1.')) throw rejected('it is for a BFF; set gateway.bffs to a list without this upstream');
   return header;
+}
+
+/** Frameworks bring their own class `Headers`. In a plain object, `get` is the value of a header of that name. */
+function hasGet(headers: RequestWithHeaders['headers']): headers is Pick<Headers, 'get'> {
+  return typeof headers.get === 'function';
 }
 
 function reasonOf(error: errors.JOSEError, upstream: string): string {

@@ -11,7 +11,6 @@ import { rows } from './rows/all-rows.ts';
 const shareBytes = 10_000;
 const endUsers = { storedBytesPerHour: shareBytes, responseBytesPer10Seconds: shareBytes, maxSubscriptions: 1 };
 const kinds = ['end user', 'operator'];
-const isLimited = ({ code }) => code === 'RATE_LIMITED';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
@@ -21,39 +20,43 @@ before(async () => {
 });
 
 /**
- * Whether calls that each exceed a share of bytes are refused after the first. Each has a scene of its own, because
+ * Whether one of these calls is held back by a limit whose name matches `limit`. Subscriptions and the library can wait
+ * instead of failing, so this also asks the BFFs.
+ */
+async function isHeldBack(calls, subject, limit) {
+  let isOver = false;
+  const replies = Promise.all(calls).finally(() => (isOver = true));
+  const hasReached = async () => (await matrix.limitsReachedBy(subject)).some((name) => limit.test(name));
+  await until('the calls end, or reach a limit', async () => isOver || (await hasReached()), 120_000);
+  if (await hasReached()) return true;
+  // A stream that has not been released yet can refuse the next, although this is about bytes.
+  for (const { code } of await replies) assert.match(code, /^(ok|RATE_LIMITED)$/);
+  return false;
+}
+
+/**
+ * Whether calls that each exceed a share of bytes are held back after the first. Each has a scene of its own, because
  * cached responses are free. On a busy machine, the period of a share can end between two calls.
  */
 async function usesBytes(row, column, kind, isExpected) {
   const subject = randomUUID();
-  for (let left = isExpected ? 5 : 2; left > 0; left--) {
+  for (let left = isExpected ? 8 : 2; left > 0; left--) {
     using calls = new DisposableStack();
-    let reply;
     const scene = await matrix.scene(row, subject, 2 * shareBytes);
-    void matrix.call(calls, column, kind, scene).then((one) => {
-      reply = one;
-    });
-    // A subscription above a share gets no error, but waits.
-    const hasReachedShare = async () => (await matrix.limitsReachedBy(subject)).some((limit) => /Bytes/.test(limit));
-    await until(`${column.name} responds`, async () => reply ?? (isExpected && (await hasReachedShare())), 120_000);
-    if (reply === undefined || (isLimited(reply) && (await hasReachedShare()))) return true;
-    assert.match(reply.code, /^(ok|RATE_LIMITED)$/, column.name);
+    if (await isHeldBack([matrix.call(calls, column, kind, scene)], subject, /Bytes/)) return true;
   }
   return false;
 }
 
-/** Whether a second stream or long poll is refused while the first is open. */
+/** Whether a second stream or long poll is held back while the first is open. */
 async function usesSubscriptions(row, column, kind, isExpected) {
   using calls = new DisposableStack();
   const scene = await matrix.scene(row);
   // A long poll is open only while there is nothing new for it.
   const poll = { topics: [scene.name], since: (await matrix.node.root()).token, wait: isExpected ? 20 : 1 };
   const waiting = column.way.api === 'REST' ? { ...scene, values: { ...scene.values, ...poll } } : scene;
-  const replies = [1, 2].map(() => matrix.call(calls, column, kind, waiting));
-  return await Promise.any(replies.map(async (reply) => assert.ok(isLimited(await reply)))).then(
-    () => true,
-    () => false,
-  );
+  const both = [1, 2].map(() => matrix.call(calls, column, kind, waiting));
+  return await isHeldBack(both, scene.subject, /maxSubscriptions/);
 }
 
 const checks = { stored: usesBytes, read: usesBytes, subscription: usesSubscriptions };

@@ -9,6 +9,7 @@ import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { type NodeApi, nodeApis } from '../node-api.ts';
 import { tokenOf } from '../revocation/credentials.ts';
 import { allWays } from '../ways/all-ways.ts';
+import { startOwnBff } from '../ways/own-bff.ts';
 import type { Entry, Reply, Values, Way } from '../ways/way.ts';
 import { type CallerKind, lobby, scopesOf } from './callers.ts';
 import type { Row, Scene } from './row.ts';
@@ -27,10 +28,6 @@ export interface NamedScene extends Scene {
 
 /** The rates of the gateway and of signals have tests of their own. Here they would only refuse a quick run. */
 const highRate = { perSecond: 100_000, burst: 100_000 };
-const baseConfig = {
-  gateway: { rateLimit: { principal: highRate, address: highRate } },
-  presence: { maxPerSecond: 10_000 },
-};
 /** Milliseconds after which a call counts as hanging, on a very busy machine. */
 const callMs = Number(process.env.CALL_MS ?? 120_000);
 
@@ -56,7 +53,8 @@ export class Matrix {
   static async start(resources: AsyncDisposableStack, settings: object = {}): Promise<Matrix> {
     const { path } = resources.use(await temporaryFolder());
     const config = join(path, 'grapevine.yaml');
-    await writeFile(config, JSON.stringify({ ...baseConfig, ...settings }));
+    const gateway = { ...(await startOwnBff(resources)), rateLimit: { principal: highRate, address: highRate } };
+    await writeFile(config, JSON.stringify({ gateway, presence: { maxPerSecond: 10_000 }, ...settings }));
     const options = { dataDir: join(path, 'data'), single: true, nodes: 1, config };
     const cluster = resources.adopt(await startCluster(options), stopCluster);
     const operator = connect({ url: cluster.gateway, token: cluster.tokens.operator });
@@ -88,13 +86,15 @@ export class Matrix {
 
   /** Makes a call. If it is a stream, it stays open until `calls` is disposed. */
   async call(calls: DisposableStack, { entry }: Column, kind: CallerKind, scene: NamedScene): Promise<Reply> {
-    const token = await this.#tokenOf(scene.subject, scopesOf(kind, scene.name));
     const ended = calls.adopt(new AbortController(), (one) => one.abort());
+    const token = await this.#tokenOf(scene.subject, scopesOf(kind, scene.name));
+    if (ended.signal.aborted) return { code: 'ended', text: '' };
     const hanging = Promise.withResolvers<Reply>();
     const timer = setTimeout(() => hanging.resolve({ code: 'hangs', text: '' }), callMs);
     const reply = entry({ token, values: scene.values, until: scene.until, signal: ended.signal });
+    calls.defer(() => clearTimeout(timer));
     const failed = (error: unknown): Reply => ({ code: String(error), text: '' });
-    return Promise.race([reply.catch(failed), hanging.promise]).finally(() => clearTimeout(timer));
+    return Promise.race([reply.catch(failed), hanging.promise]);
   }
 
   /** Returns the names of the limits for which BFFs report that they have held back a principal. */

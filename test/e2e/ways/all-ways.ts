@@ -10,12 +10,14 @@ import type { Cluster } from '../cluster.ts';
 import { commandLineWay } from './command-line.ts';
 import { graphqlWay } from './graphql.ts';
 import { libraryWay } from './library.ts';
+import { throughOwnBff } from './own-bff.ts';
 import { restWay } from './rest.ts';
 import { rpcWay } from './rpc.ts';
 import { type Door, gatewayDoor, type Way } from './way.ts';
 
 /**
- * Returns every way to reach a local cluster. Three lead directly to a BFF, as an operator's own route does that
+ * Returns every way to reach a local cluster that has the settings of `startOwnBff`.
+ * Three lead directly to a BFF, as an operator's own route does that
  * requires no scope: there, no check of the gateway can hide one that the BFF lacks.
  */
 export async function allWays(resources: AsyncDisposableStack, cluster: Cluster): Promise<Way[]> {
@@ -35,6 +37,7 @@ export async function allWays(resources: AsyncDisposableStack, cluster: Cluster)
     await rpcWay(gateway, createGrpcTransport(overHttp2(gateway)), 'gRPC'),
     await rpcWay(gateway, createConnectTransport({ ...overHttp2(gateway), useBinaryFormat: false }), 'Connect'),
     libraryWay(cluster.gateway),
+    throughOwnBff(libraryWay(cluster.gateway), cluster.gateway),
     commandLineWay(cluster.gateway, cluster.dataDir),
     graphqlWay(await bffDoor(cluster, 'bff-web'), 'SSE', 'bff-web'),
     restWay(await bffDoor(cluster, 'bff-mobile'), 'bff-mobile'),

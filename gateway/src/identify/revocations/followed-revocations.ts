@@ -12,7 +12,8 @@ import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { Logger } from 'pino';
 import { type Bff, callSomeBff } from './bff-calls.ts';
 import { RevocationIndex } from './revocation-index.ts';
-import type { Revocable, Revocations } from './revocations.ts';
+import type { Revocable } from '../../request/credential.ts';
+import type { Revocations } from './revocations.ts';
 
 /**
  * - `off`: no upstream is a BFF.

@@ -1,5 +1,6 @@
 import { isObsolete, type Revocation } from '@grapevine/shared/contracts/edge/revocation.ts';
-import type { Revocable, Revocations } from './revocations.ts';
+import type { Revocable } from '../../request/credential.ts';
+import type { Revocations } from './revocations.ts';
 
 /** Revocations from the log, by what they revoke. They can be added in any order, and repeatedly. */
 export class RevocationIndex implements Revocations {

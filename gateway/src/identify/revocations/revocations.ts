@@ -1,25 +1,8 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { revocationFileSchema } from '@grapevine/shared/identity/revocation-file.ts';
 import type { z } from 'zod';
+import type { Revocable } from '../../request/credential.ts';
 import { readCredentials, unusableCredentials } from '../credential-file.ts';
-
-/** The ways to revoke a credential. */
-export interface Revocable {
-  /** `jti` of a token. */
-  readonly tokenId?: string | undefined;
-  /** See `tokenDigest`. */
-  readonly tokenDigest?: string;
-  readonly apiKeyId?: string;
-  /**
-   * When it was issued, by the clock of its issuer. `iat` has whole seconds, so a token counts as issued at the start
-   * of its second.
-   */
-  readonly issuedAtMs?: number | undefined;
-  /** The principal, with all its credentials. */
-  readonly subject: string;
-  /** The cell whose revocations apply, if there are cells. */
-  readonly cell?: string | undefined;
-}
 
 /** Credentials that were revoked before they expired. Each call uses the current list. */
 export interface Revocations {

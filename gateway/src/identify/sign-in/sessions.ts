@@ -8,7 +8,7 @@ import { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
 import { z } from 'zod';
 import type { Caller } from '../../request/caller.ts';
-import type { Session } from '../../request/credential.ts';
+import { proofOfSession, type Session } from '../../request/credential.ts';
 import { claimAt } from '../claims.ts';
 import type { Credentials } from '../credentials.ts';
 import { rejectRevoked } from '../revocations/revocations.ts';
@@ -131,11 +131,10 @@ export class Sessions {
   /** Returns `session` if it is valid now. Throws `SIGNED_OUT`, or `UNAVAILABLE` while the revocations are unknown. */
   check(session: Session): Session {
     const { keys, credentials, clock } = this.#options;
-    const { identity, tokenId, issuedAtMs } = session;
     if (clock.wallMs() >= session.expiresMs) throw signedOut('The session has expired.');
     if (!keys.verifying.some((key) => Buffer.compare(key, session.key) === 0)) throw unreadable();
     try {
-      rejectRevoked(credentials.revocations, { subject: identity.subject, tokenId, issuedAtMs, cell: identity.cell });
+      rejectRevoked(credentials.revocations, proofOfSession(session).revocable);
     } catch (error) {
       const isRevoked = error instanceof GrapevineError && error.code === 'REVOKED';
       throw isRevoked ? signedOut('The user has signed out, or the session was revoked.') : error;

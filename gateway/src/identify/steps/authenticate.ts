@@ -1,17 +1,16 @@
 import type { IncomingHttpHeaders } from 'node:http';
+import { builtInBffs } from '@grapevine/shared/config/all-upstreams.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { apiKeyPrefix } from '@grapevine/shared/identity/api-key.ts';
-import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import type { AddressRates } from '../../limit/address-rates.ts';
-import type { Step } from '../../request/request-context.ts';
-import type { ApiKeyVerifier } from '../api-keys.ts';
+import { type Proof, proofOfApiKey, proofOfSession, type SentCredential } from '../../request/credential.ts';
+import type { RequestContext, Step } from '../../request/request-context.ts';
 import { offeredBearer } from '../bearer-subprotocol.ts';
 import { challenge } from '../challenge.ts';
+import { notActing, rejectedIdentity } from '../returned-identity.ts';
+import { isServiceIdentity } from '../service-identity.ts';
 import type { SessionGate } from '../sign-in/session-gate.ts';
-import type { StreamWatch } from '../stream-watch.ts';
-import type { TokenVerifier } from '../tokens/token-verifier.ts';
-
-type SentCredential = { readonly token: string } | { readonly apiKey: string };
+import type { StreamWatch, Verifiers } from '../stream-watch.ts';
 
 /** Precedes a token (RFC 6750 section 2.1). Schemes are case-insensitive (RFC 9110 section 11.1). */
 const bearerPattern = /^bearer +/i;
@@ -25,14 +24,25 @@ const apiKeyHeader = 'x-api-key';
  * subprotocol. Tokens in the URL are ignored, because they would appear in logs. Public routes need no credentials and
  * ignore them. A cached token passes synchronously. `streams` checks the caller of a stream until it ends. Without
  * these credentials, a session cookie counts if `gate` admits it. `rates` limits signature checks and rejections.
+ * The upstreams `acting` may send the identity of their caller as a bearer token.
  */
 export function authenticate(
-  tokens: TokenVerifier,
-  apiKeys: ApiKeyVerifier,
-  streams: StreamWatch,
+  { tokens, apiKeys, returned, streams }: Verifiers & { readonly streams: StreamWatch },
   rates: AddressRates,
+  acting: ReadonlySet<string>,
   gate?: SessionGate,
 ): Step {
+  const verifyReturned = async (jwt: string, context: RequestContext): Promise<Proof> => {
+    const { route } = context;
+    // Another service would get a new identity, and two could then renew theirs for ever.
+    if (route === undefined || route.isExtra || !builtInBffs.includes(route.upstream ?? '')) {
+      throw rejectedIdentity('it is valid only on the built-in routes');
+    }
+    const proof = await returned.verify(jwt, (check) => rates.check(context, jwt, check));
+    if (!acting.has(proof.upstream)) throw notActing(proof.upstream);
+    context.apiKey = proof.apiKey;
+    return proof;
+  };
   return (request, _response, next) => {
     const { context, headers } = request;
     if (context.route?.isPublic === true && context.guards === undefined) return next();
@@ -44,8 +54,9 @@ export function authenticate(
       await rates.admit('anonymous', context);
       return reject(error);
     };
-    const accept = (identity: Identity): void => {
-      context.identity = identity;
+    const accept = (proof: Proof): void => {
+      context.identity = proof.identity;
+      context.proof = proof;
       if (!context.finished) next();
     };
     const subprotocol = context.upgrade === undefined ? undefined : offeredBearer(headers);
@@ -56,7 +67,7 @@ export function authenticate(
     ) {
       return gate.admit(request).then((session) => {
         context.credential = { session };
-        accept(session.identity);
+        accept(proofOfSession(session));
       }, countAndReject);
     }
     const credential = subprotocol === undefined ? credentialIn(headers) : bearer(subprotocol);
@@ -68,8 +79,9 @@ export function authenticate(
       } catch (error) {
         return countAndReject(error);
       }
-      return accept(context.apiKey.identity);
+      return accept(proofOfApiKey(context.apiKey));
     }
+    if ('returned' in credential) return verifyReturned(credential.returned, context).then(accept, countAndReject);
     const { token } = credential;
     const known = tokens.lookUp(token);
     if (known !== undefined) return accept(known);
@@ -102,9 +114,10 @@ function authorizationIn({ authorization }: IncomingHttpHeaders): string | undef
   return authorization === undefined || proxyLoginPattern.test(authorization) ? undefined : authorization;
 }
 
-/** Client libraries know only this scheme, so it can contain an API key too. */
+/** Client libraries know only this scheme, so it can contain the other credentials too. */
 function bearer(text: string): SentCredential {
-  return text.startsWith(apiKeyPrefix) ? { apiKey: text } : { token: text };
+  if (text.startsWith(apiKeyPrefix)) return { apiKey: text };
+  return isServiceIdentity(text) ? { returned: text } : { token: text };
 }
 
 function unauthenticated(detail: string): GrapevineError {

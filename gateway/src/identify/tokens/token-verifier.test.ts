@@ -54,7 +54,7 @@ function sign(clock: ManualClock, subject: string, lifetimeSeconds = 60): Promis
 test('a token is checked once while it is cached', async () => {
   const { clock, keys, tokens } = setUp();
   const token = await sign(clock, 'alice');
-  for (let round = 0; round < 5; round++) assert.equal((await tokens.verify(token)).subject, 'alice');
+  for (let round = 0; round < 5; round++) assert.equal((await tokens.verify(token)).identity.subject, 'alice');
   assert.equal(keys.lookups, 1);
 });
 
@@ -131,8 +131,8 @@ test('tokens of other issuers are accepted: long ones, alg Ed25519, issuer and a
       .sign(privateKey);
   for (const token of [await signed(0), await signed(100), await signed(200), await signed(0, undefined, 'EdDSA')]) {
     const identity = { subject: 'alice', scopes: ['messages:read'], ownScopes: [], claims: decodeJwt(token) };
-    assert.deepEqual(await tokens.verify(token), identity, `${token.length} characters`);
-    assert.deepEqual(tokens.lookUp(token), identity);
+    assert.deepEqual((await tokens.verify(token)).identity, identity, `${token.length} characters`);
+    assert.deepEqual(tokens.lookUp(token)?.identity, identity);
   }
   await assert.rejects(tokens.verify(await signed(0, 'cafe')), /claim aud/);
   await assert.rejects(tokens.verify(await signed(300)), /characters, expected at most 12,288/);
@@ -142,7 +142,7 @@ test('a cached token is checked once more when the keys have changed', async () 
   const { clock, keys, tokens } = setUp();
   const token = await sign(clock, 'alice');
   await tokens.verify(token);
-  assert.equal(tokens.lookUp(token)?.subject, 'alice');
+  assert.equal(tokens.lookUp(token)?.identity.subject, 'alice');
   keys.version++;
   assert.equal(tokens.lookUp(token), undefined);
   await tokens.verify(token);

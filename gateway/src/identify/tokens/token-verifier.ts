@@ -3,20 +3,17 @@ import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { tokenDigest } from '@grapevine/shared/identity/token-digest.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { LRUCache } from 'lru-cache';
-import type { Caller } from '../../request/caller.ts';
+import type { Proof } from '../../request/credential.ts';
 import { callerOf, tokenIdOf } from '../claims.ts';
 import type { Credentials } from '../credentials.ts';
-import { type Revocable, rejectRevoked } from '../revocations/revocations.ts';
+import { rejectRevoked } from '../revocations/revocations.ts';
 import { invalidToken } from './invalid-token.ts';
 import { type Issuer, issuersOf, mainIssuerOf } from './issuers.ts';
 import { claimedIssuer, signedClaims } from './signed-claims.ts';
 import type { TokenKeys } from './token-keys.ts';
 
-export interface VerifiedToken {
-  readonly identity: Caller;
-  readonly revocable: Revocable;
-  /** First wall-clock millisecond at which the token is no longer valid, including clock skew. */
-  readonly expiresMs: number;
+/** Its expiry includes the clock skew. */
+export interface VerifiedToken extends Proof {
   /** The keys of its issuer, and their version when its check began. */
   readonly keys: TokenKeys;
   readonly keysVersion: number;
@@ -64,22 +61,15 @@ export class TokenVerifier {
       rules.cacheEntries === 0 ? undefined : new LRUCache({ max: rules.cacheEntries, maxSize: rules.cacheEntries });
   }
 
-  /** Returns the identity of a token that was verified before and is still valid. */
-  lookUp(token: string): Caller | undefined {
-    return this.#cached(token)?.identity;
+  /** Returns a token that was verified before and is still valid. */
+  lookUp(token: string): VerifiedToken | undefined {
+    const known = this.#verified?.get(cacheKeyOf(token));
+    return known !== undefined && this.isStillValid(known) ? known : undefined;
   }
 
-  /**
-   * Returns the identity that `token` proves. Throws `UNAUTHENTICATED` saying what is wrong with it, `UNKNOWN_CELL` or
-   * `REVOKED`.
-   */
-  async verify(token: string): Promise<Caller> {
-    return (await this.inspect(token)).identity;
-  }
-
-  /** Like `verify`, but also returns what `isStillValid` needs. */
-  async inspect(token: string): Promise<VerifiedToken> {
-    const known = this.#cached(token);
+  /** Throws `UNAUTHENTICATED` saying what is wrong with the token, `UNKNOWN_CELL` or `REVOKED`. */
+  async verify(token: string): Promise<VerifiedToken> {
+    const known = this.lookUp(token);
     if (known !== undefined) return known;
     const fresh = await this.#check(token);
     const size = Math.min(Math.ceil(token.length / charactersPerEntry), this.#rules.cacheEntries);
@@ -95,11 +85,6 @@ export class TokenVerifier {
     const { revocations } = this.#credentials;
     if (keysVersion !== keys.version || this.#clock.wallMs() >= expiresMs) return false;
     return !revocations.covers(revocable) && revocations.isIncomplete?.(revocable) !== true;
-  }
-
-  #cached(token: string): VerifiedToken | undefined {
-    const known = this.#verified?.get(cacheKeyOf(token));
-    return known !== undefined && this.isStillValid(known) ? known : undefined;
   }
 
   async #check(token: string): Promise<VerifiedToken> {

@@ -55,10 +55,15 @@ export function limitRoute(limiters: ReadonlyMap<Route, KeyedRateLimiter>): Step
   };
 }
 
-/** Runs last, so that requests which another limit refuses cost the other callers at the address nothing. */
+/**
+ * Runs last, so that requests which another limit refuses cost the other callers at the address nothing. The address of
+ * a service that acts for its callers is not counted: their requests to it were counted at their own.
+ */
 export function limitAddress(rates: AddressRates): Step {
-  return ({ context }, _response, next) =>
-    after(rates.admit(context.identity === undefined ? 'anonymous' : 'verified', context), context, next);
+  return ({ context }, _response, next) => {
+    if (context.credential !== undefined && 'returned' in context.credential) return next();
+    return after(rates.admit(context.identity === undefined ? 'anonymous' : 'verified', context), context, next);
+  };
 }
 
 /** Synchronous if the admission is. */

@@ -1,5 +1,5 @@
 import { allRoutes } from '@grapevine/shared/config/all-routes.ts';
-import { allUpstreams } from '@grapevine/shared/config/all-upstreams.ts';
+import { actsForCaller, allUpstreams } from '@grapevine/shared/config/all-upstreams.ts';
 import { revocationUpstreams } from '@grapevine/shared/config/revocations-schema.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { type Identity, IdentitySigner } from '@grapevine/shared/identity/identity.ts';
@@ -31,6 +31,8 @@ export interface OpenUpstreams {
   readonly signIdentity: SignIdentity;
   /** Names of the upstreams that are not BFFs. */
   readonly ownServices: readonly string[];
+  /** Names of those that have `actsForCaller`. */
+  readonly actingServices: ReadonlySet<string>;
   readonly clusters: FollowedClusters;
 }
 
@@ -70,6 +72,7 @@ export async function openUpstreams(
     upstreamsId: JSON.stringify([named, options]),
     signIdentity: identitySigning(named, keysOf, clock),
     ownServices: named.flatMap(({ name, isBff }) => (isBff ? [] : [name])),
+    actingServices: new Set(named.filter(actsForCaller).map(({ name }) => name)),
     clusters: new Map(cells.map((cell) => [cell, clusterOf(cell)])),
   };
 }

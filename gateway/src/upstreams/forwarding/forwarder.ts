@@ -61,7 +61,7 @@ export class Forwarder {
     const { route, identity, cell } = context;
     if (route?.upstream === undefined) throw new Error('the request has no route with an upstream');
     const upstream = cell?.upstreams.get(route.upstream) ?? route.upstream;
-    const signedIdentity = identity === undefined ? undefined : this.#signIdentity(identity, upstream);
+    const signedIdentity = context.proof && this.#signIdentity(context.proof, upstream);
     const isRpc = hasRpcMessages(request.headers);
     const isCall = isRpc && method === 'POST';
     const headers = isCall ? withSeparateLines(request) : request.headers;
