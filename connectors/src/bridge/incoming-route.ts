@@ -98,6 +98,7 @@ export class IncomingRoute implements Stoppable {
     const before = saved.resume(this.#progress);
     const hasLostCopied = await this.#hasLost(await this.#intents.readAfter(before, grapevine));
     const source = await openSource(before ?? start, this.#receipts);
+    if (source.warning !== undefined) logger.warn(source.warning);
     // A source that waits for messages ends its wait when it is closed.
     const close = (): void => void source.close().catch(() => undefined);
     signal.addEventListener('abort', close);

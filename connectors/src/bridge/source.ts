@@ -67,6 +67,8 @@ export interface Source {
    * All messages after `start` then count as new.
    */
   readonly isRenumbered: boolean;
+  /** What the operator should change in the other system, although the route works. */
+  readonly warning?: string | undefined;
   /**
    * Resolves with the next messages in their order, at most `maxBatch`; with none if the system confirms after some
    * seconds that there are none. Throws if it does not respond in time, or if messages may have been skipped. The

@@ -66,8 +66,10 @@ async function findRows(connection: PostgresConnection, table: string, anchors: 
 
 function rowWithNewTurn(table: string, { id }: Anchor): Error {
   return new Error(
-    `the published row ${id} of ${table} has lost its server or turn, as when rows are restored through the trigger; ` +
-      'restore them with pg_restore --disable-triggers, or delete all rows that are published already',
+    `the published row ${id} of ${table} has lost its server or turn, so the trigger has run again; ` +
+      'if it was restored, repeat that with pg_restore --disable-triggers, or delete all rows that are published ' +
+      'already; if an update moved it to another partition, delete those rows, and create the trigger ' +
+      'grapevine_outbox_move as in docs/postgres-outbox.md',
   );
 }
 

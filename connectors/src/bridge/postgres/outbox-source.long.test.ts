@@ -9,7 +9,7 @@ import { PostgresServer } from '@grapevine/test/fixtures/postgres-server.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { MemoryCluster } from '../memory-cluster.fixture.ts';
-import { addOutbox } from './outbox.fixture.ts';
+import { addOutbox, partitioned } from './outbox.fixture.ts';
 import { OutboxSource } from './outbox-source.ts';
 
 const resources = new AsyncDisposableStack();
@@ -390,7 +390,8 @@ test('behind a pooler, the route leaves nothing in the session, and notices row 
   await using pooler = await PgBouncer.start(server);
   const { config, table, add } = await addOutbox(server, admin);
   await admin.query(
-    `CREATE ROLE reader; GRANT USAGE ON SCHEMA ${config.schema} TO reader; GRANT SELECT ON ${table} TO reader`,
+    `CREATE ROLE reader; GRANT USAGE ON SCHEMA ${config.schema} TO reader; GRANT SELECT ON ${table} TO reader;
+     ALTER TABLE ${table} DISABLE ROW LEVEL SECURITY`,
   );
   const session = `SELECT name, setting FROM pg_settings WHERE source = 'session' AND name <> 'application_name'
     UNION ALL SELECT 'channel', pg_listening_channels()`;
@@ -438,6 +439,112 @@ test('the user of the guide connects with a password from a file, and with TLS t
   await assert.rejects(open({ ...secure, tls: undefined }), /certificate/);
   await assert.rejects(open({ ...secure, passwordFile: undefined }), /requires a password; set passwordFile/);
   await assert.rejects(open({ ...secure, passwordFile: undefined, password: 'wrong' }), /authentication failed/);
-  await admin.query(`ALTER TABLE ${config.schema}.outbox ENABLE ROW LEVEL SECURITY`);
+  await admin.query(`DROP POLICY bridge ON ${config.schema}.outbox`);
   await assert.rejects(open(secure), /row-level security/);
+});
+
+const withChildren = `${outboxGuide.table}
+  CREATE TABLE child () INHERITS (outbox); CREATE TABLE leaf () INHERITS (child);
+  CREATE TRIGGER grapevine_outbox BEFORE INSERT ON child FOR EACH ROW EXECUTE FUNCTION grapevine_outbox();
+  CREATE TRIGGER grapevine_outbox BEFORE INSERT ON leaf FOR EACH ROW EXECUTE FUNCTION grapevine_outbox();`;
+const runIn = ({ schema }, statements) => admin.query(`SET LOCAL search_path = ${schema}; ${statements}`);
+
+test('a subscriber is refused, whichever table above or below the outbox gets the rows', async () => {
+  await admin.query(
+    `CREATE SUBSCRIPTION copy CONNECTION '' PUBLICATION outbox WITH (connect = false, slot_name = NONE)`,
+  );
+  const cases = [
+    [outboxGuide.table, 'outbox', 'outbox'],
+    [partitioned, 'outbox', 'leaf'],
+    [partitioned, 'outbox', 'archive'],
+    [partitioned, 'leaf', 'outbox'],
+    [withChildren, 'outbox', 'leaf'],
+  ];
+  for (const [statements, table, subscribed] of cases) {
+    const { config } = await addOutbox(server, admin, 'text', statements);
+    await using source = await open({ ...config, table });
+    // What `REFRESH PUBLICATION` records, without a second server.
+    await runIn(
+      config,
+      `INSERT INTO pg_subscription_rel SELECT oid, '${subscribed}'::regclass, 'r' FROM pg_subscription`,
+    );
+    await assert.rejects(source.next(), /has a replica of/, `${table} and ${subscribed}`);
+  }
+});
+
+test('a partition or child is refused if it lacks the trigger, or is a foreign table', async () => {
+  await admin.query('CREATE FOREIGN DATA WRAPPER nothing; CREATE SERVER elsewhere FOREIGN DATA WRAPPER nothing');
+  const foreign = 'DROP TABLE leaf; CREATE FOREIGN TABLE leaf';
+  const cases = [
+    [partitioned, 'ALTER TABLE leaf DISABLE TRIGGER grapevine_outbox', /leaf has no enabled trigger/],
+    [withChildren, 'DROP TRIGGER grapevine_outbox ON leaf', /leaf has no enabled trigger/],
+    [partitioned, `${foreign} PARTITION OF archive DEFAULT SERVER elsewhere`, /leaf is a foreign table/],
+    [withChildren, `${foreign} () INHERITS (child) SERVER elsewhere`, /leaf is a foreign table/],
+  ];
+  for (const [statements, change, reason] of cases) {
+    const { config } = await addOutbox(server, admin, 'text', statements);
+    await using source = await open(config);
+    await runIn(config, change);
+    await assert.rejects(source.next(), reason);
+  }
+});
+
+test('rows that move to another partition keep their turns with the trigger of the guide, which the route names', async () => {
+  for (const hasTrigger of [true, false]) {
+    const outbox = await addOutbox(server, admin, 'text', partitioned + (hasTrigger ? outboxGuide.keepTurns : ''));
+    const cluster = await publishAndErase(outbox, ['one', 'two']);
+    await outbox.add('three');
+    await runIn(outbox.config, `UPDATE outbox SET archived = true; INSERT INTO outbox (body) VALUES ('four')`);
+    await using route = startRoute(outbox.config, cluster);
+    if (hasTrigger) await route.copies('three', 'four');
+    else assert.match((await route.reaches('failing')).reason, /another partition.*grapevine_outbox_move/);
+  }
+});
+
+test('the table of the guide is closed to roles with default privileges, and an open one gets a warning', async () => {
+  await admin.query('CREATE ROLE anon');
+  const grant = (role) =>
+    `GRANT USAGE ON SCHEMA SCHEMA_NAME TO ${role}; GRANT ALL ON ALL TABLES IN SCHEMA SCHEMA_NAME TO ${role};`;
+  const disable = 'ALTER TABLE outbox DISABLE ROW LEVEL SECURITY;';
+  const warningAfter = async (statements, change) => {
+    const { config } = await addOutbox(server, admin, 'text', statements);
+    await runIn(config, change.replaceAll('SCHEMA_NAME', config.schema));
+    await using source = await open(config);
+    return source.warning;
+  };
+  assert.equal(await warningAfter(outboxGuide.table, grant('anon')), undefined);
+  assert.equal(await warningAfter(outboxGuide.table, `${disable} GRANT ALL ON outbox TO anon`), undefined);
+  assert.match(await warningAfter(outboxGuide.table, disable + grant('anon')), /outbox is open to anon/);
+  assert.match(await warningAfter(outboxGuide.table, disable + grant('PUBLIC')), /outbox is open to/);
+  assert.match(await warningAfter(partitioned, grant('anon')), /archive is open to anon/);
+
+  const { config, add } = await addOutbox(server, admin);
+  await add('private');
+  await runIn(config, grant('anon').replaceAll('SCHEMA_NAME', config.schema));
+  assert.equal((await runIn(config, 'SET LOCAL ROLE anon; SELECT FROM outbox')).at(-1).rowCount, 0);
+  await assert.rejects(runIn(config, 'SET LOCAL ROLE anon; INSERT INTO outbox DEFAULT VALUES'), /row-level security/);
+});
+
+test('with row-level security, a route publishes and deletes only while no policy can hide a row', async () => {
+  await admin.query(`CREATE ROLE readers; CREATE USER member IN ROLE readers PASSWORD 'secret'`);
+  const outboxWith = async (policies) => {
+    const outbox = await addOutbox(server, admin);
+    const { config } = outbox;
+    await runIn(config, `GRANT USAGE ON SCHEMA ${config.schema} TO member; GRANT ALL ON outbox TO member; ${policies}`);
+    return { ...outbox, config: { ...config, url: server.url('member'), password: 'secret', keepSeconds: 0 } };
+  };
+  const all = 'CREATE POLICY everything ON outbox TO readers USING (true);';
+  for (const policies of [
+    'CREATE POLICY few ON outbox USING (id > 1)',
+    'CREATE POLICY others ON outbox TO postgres USING (true)',
+    'CREATE POLICY reading ON outbox FOR SELECT USING (true)',
+    `${all} CREATE POLICY few ON outbox AS RESTRICTIVE FOR SELECT USING (id > 1)`,
+  ]) {
+    await assert.rejects(open((await outboxWith(policies)).config), /row-level security .* CREATE POLICY/, policies);
+  }
+  const { config, table, add } = await outboxWith(all);
+  for (const body of ['one', 'two']) await add(body);
+  await using route = startRoute(config);
+  await route.copies('one', 'two');
+  await until(async () => (await bodiesIn(table)).length === 1);
 });

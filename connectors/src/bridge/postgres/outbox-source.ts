@@ -6,6 +6,7 @@ import pg from 'pg';
 import type { Delay, ReceiptTopic, Source, SourceMessage, SourcePosition, Start } from '../source.ts';
 import { type Anchors, anchorOf, anchorsSchema, furthest, nextAnchor } from './anchors.ts';
 import { findPublished, type Known } from './find-published.ts';
+import { findOpenAccess } from './open-access.ts';
 import { messageOf, type OutboxRow } from './outbox-row.ts';
 import { OutboxTable } from './outbox-table.ts';
 import { anchorsAt } from './position-without-anchors.ts';
@@ -47,6 +48,7 @@ export class OutboxSource implements Source {
   /** Idempotency keys come from the rows' uuids, not from their positions. */
   readonly isRenumbered = false;
   delay: Delay | undefined;
+  warning: string | undefined;
   readonly #connection: PostgresConnection;
   readonly #table: OutboxTable;
   readonly #receipts: Receipts;
@@ -130,6 +132,7 @@ export class OutboxSource implements Source {
 
   async #resume(start: Start): Promise<void> {
     await checkDefinition(this.#connection, this.#table.name);
+    this.warning = await findOpenAccess(this.#connection, this.#table.name);
     const saved = typeof start === 'object' && 'place' in start ? start : undefined;
     let known: Known = { anchors: [] };
     // Anchors stay valid when the table or the database gets another name.

@@ -13,15 +13,24 @@ export interface TestOutbox {
   add(body: string, client?: Pick<pg.Client, 'query'>): Promise<unknown>;
 }
 
+/** The table of the guide with the partitions `current` and `archive`. The latter has the partition `leaf`. */
+export const partitioned = `${outboxGuide.table
+  .replace(' PRIMARY KEY', '')
+  .replace('\n);', ', archived boolean NOT NULL DEFAULT false) PARTITION BY LIST (archived);')}
+  CREATE TABLE current PARTITION OF outbox FOR VALUES IN (false);
+  CREATE TABLE archive PARTITION OF outbox FOR VALUES IN (true) PARTITION BY RANGE (id);
+  CREATE TABLE leaf PARTITION OF archive DEFAULT;`;
+
 /** Creates the table of the guide in a new schema, with another type for its bodies. */
 export async function addOutbox(
   server: PostgresServer,
   admin: Pick<pg.Client, 'query'>,
   bodyType = 'text',
+  statements = outboxGuide.table,
 ): Promise<TestOutbox> {
   const schema = `schema_${++count}`;
   const table = `${schema}.outbox`;
-  const definition = outboxGuide.table.replace('jsonb', bodyType);
+  const definition = statements.replace('jsonb', bodyType);
   await admin.query(`CREATE SCHEMA ${schema}; SET LOCAL search_path = ${schema}; ${definition}`);
   return {
     config: { url: server.url(), schema, table: 'outbox' },

@@ -61,14 +61,14 @@ export class PostgresConnection {
    */
   async transaction<Result>(mode: TransactionMode, table: string, work: () => Promise<Result>): Promise<Result> {
     // - The server does not notice that a client has given up while a statement waits for a lock.
-    // - Without row security, a policy causes an error instead of hiding rows.
+    // - Without row security, every policy causes an error, also one for all rows. `checkDefinition` refuses others.
     // - Compiling a statement would take longer than running it.
     // - With outdated statistics, as after a restore, a bitmap scan would fetch and sort all rows for each batch.
     // - The lock comes before the snapshot, in which a table that is rewritten later would be empty.
     await this.query(`BEGIN ISOLATION LEVEL ${mode};
       SET LOCAL statement_timeout = ${this.#timeoutMs};
       SET LOCAL idle_in_transaction_session_timeout = ${this.#timeoutMs};
-      SET LOCAL row_security = off;
+      SET LOCAL row_security = on;
       SET LOCAL jit = off;
       SET LOCAL enable_bitmapscan = off;
       LOCK TABLE ${table} IN ACCESS SHARE MODE`);
