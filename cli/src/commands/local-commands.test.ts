@@ -163,7 +163,7 @@ test('config check warns of refused addresses, missing files and misspelt scopes
 
   const password = (passwordFile) => {
     const redis = { url: 'redis://127.0.0.1:1', key: 'a', passwordFile };
-    return warningsOf({ bridge: { routes: { shop: { direction: 'in', topic: 'a', redis } } } });
+    return warningsOf({ bridge: { routes: { shop: { direction: 'in', topic: 'a', allowJobHeaders: false, redis } } } });
   };
   assert.match(await password(`${file}.none`), /^bridge\.routes\.shop\.redis\.passwordFile: this machine has no /);
   assert.equal(await password(file), '');

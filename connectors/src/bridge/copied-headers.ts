@@ -3,9 +3,12 @@ import type { Job } from '@grapevine/client/connect.ts';
 import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
 import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
 import {
+  deadLetterHeaders,
+  deadOriginHeader,
   groupHeader,
   jobAuthorHeader,
   jobKeyHeader,
+  priorityHeader,
   runHeader,
   timeHeaders,
 } from '@grapevine/shared/contracts/queues/queue-headers.ts';
@@ -35,15 +38,16 @@ interface Others {
 }
 
 const reserved: ReadonlySet<string> = new Set([...Object.values(copyHeaders), pathHeader]);
-/** Headers that are not copied: they say when and to whom queues deliver the original, or the bridge replaces them. */
-const dropped: ReadonlySet<string> = new Set([
-  ...timeHeaders,
-  groupHeader,
-  jobAuthorHeader,
-  jobKeyHeader,
-  runHeader,
-  encodingHeader,
-  pathHeader,
+/** They say when and to whom queues deliver a message. */
+const deliveryHeaders = [...timeHeaders, groupHeader, jobAuthorHeader, jobKeyHeader, runHeader];
+/** Headers that are not copied: they apply only to the original, or the bridge replaces them. */
+const dropped: ReadonlySet<string> = new Set([...deliveryHeaders, encodingHeader, pathHeader]);
+/** All headers of work queues that end users may not set either. */
+const jobHeaders: ReadonlySet<string> = new Set([
+  ...deliveryHeaders,
+  priorityHeader,
+  ...Object.values(deadLetterHeaders),
+  deadOriginHeader,
 ]);
 /** Line ends would begin another header, and systems remove spaces around values. */
 const isPlain = (value: string): boolean => value !== '' && value === value.trim() && !/[\r\n\0]/.test(value);
@@ -103,6 +107,11 @@ export function partsInHeaders(copied: Headers): CopiedParts {
     ...(contentType === undefined ? {} : { contentType }),
     ...(key === undefined ? {} : { key }),
   };
+}
+
+/** Returns the headers by which a producer cannot control jobs. */
+export function withoutJobHeaders(headers: Headers): Headers {
+  return Object.fromEntries(Object.entries(headers).filter(([name]) => !jobHeaders.has(name)));
 }
 
 /** Ignores what no bridge has written. */

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import type { Publication } from '@grapevine/client/connect.ts';
-import { partsInHeaders } from './copied-headers.ts';
+import type { IncomingConfig } from '@grapevine/shared/config/schema.ts';
+import { partsInHeaders, withoutJobHeaders } from './copied-headers.ts';
 import { textOf } from './message-body.ts';
 import { pathHeader, placeOfTopic, placesIn } from './path.ts';
 import type { Progress } from './saved-position.ts';
@@ -27,14 +28,20 @@ const ownTopics = 'bridge/';
 export class IncomingDrafts {
   readonly #place: string;
   readonly #topic: string;
+  readonly #allowsJobHeaders: boolean;
   readonly #cluster: string;
   readonly #keyPrefix: string;
   readonly #hasMarkedKeys: boolean;
 
   /** `topic`: may contain `{subject}`. */
-  constructor({ place, keyPlace, hasMarkedKeys, renumberings }: Progress, topic: string, cluster: string) {
+  constructor(
+    { place, keyPlace, hasMarkedKeys, renumberings }: Progress,
+    { topic, allowJobHeaders = true }: Pick<IncomingConfig, 'topic' | 'allowJobHeaders'>,
+    cluster: string,
+  ) {
     this.#place = place;
     this.#topic = topic;
+    this.#allowsJobHeaders = allowJobHeaders;
     this.#cluster = cluster;
     // Two routes can copy the same messages to different topics. A hash, because a name can be longer than a key.
     const parts = renumberings === 0 ? [keyPlace, topic] : [keyPlace, topic, renumberings];
@@ -57,7 +64,8 @@ export class IncomingDrafts {
     const { position, mark, headers, body, storedMs, defect } = message;
     const id = message.id ?? (this.#hasMarkedKeys ? `${position}@${mark}` : position);
     const { text, headers: encoding } = textOf(body);
-    const { headers: own, ...parts } = partsInHeaders(headers);
+    const { headers: given, ...parts } = partsInHeaders(headers);
+    const own = this.#allowsJobHeaders ? given : withoutJobHeaders(given);
     const isOwnTopic = topic.startsWith(ownTopics) && !this.#topic.startsWith(ownTopics);
     return {
       publication: {

@@ -35,7 +35,7 @@ const messageOf = (position: number, body: string | Uint8Array, headers = {}): S
 function start(
   cluster: MemoryCluster,
   all: readonly SourceMessage[],
-  { from = 'all', failures = 0, topic = 'from-nats/{subject}', source = {} } = {},
+  { from = 'all', failures = 0, topic = 'from-nats/{subject}', source = {}, ...options } = {},
 ) {
   const starts: Start[] = [];
   const openSource = async (at: Start) => {
@@ -43,7 +43,7 @@ function start(
     if (starts.length <= failures) throw new Error('no connection');
     return { ...sourceOf(all, at), ...source };
   };
-  const route = cluster.startRoute(openSource, { topic, start: from });
+  const route = cluster.startRoute(openSource, { topic, start: from, ...options });
   routes.push(route);
   return { route, starts };
 }
@@ -60,6 +60,31 @@ test('bytes that are not text are stored in base64, and a refused message is a d
   assert.deepEqual(first?.headers, { trace: 'a1', 'content-transfer-encoding': 'base64', 'grapevine-path': place });
   const letter = await until('a dead letter', () => cluster.in('bridge/test.dead')[0]);
   assert.equal(letter.headers?.['grapevine-dead-reason'], 'not an order');
+});
+
+test('allowJobHeaders: false drops the headers of work queues, also those in grapevine-others', async () => {
+  const ofJobs = {
+    'grapevine-deliver-at': '2030-01-31T08:00:00Z',
+    'grapevine-delay-ms': '5',
+    'grapevine-cron': '* * * * *',
+    'grapevine-timezone': 'UTC',
+    'grapevine-priority': 'high',
+    'grapevine-group': 'other',
+    'grapevine-run-at': '2030-01-31T08:00:00Z',
+    'grapevine-job-key': 'other',
+    'grapevine-job-author': 'ada',
+    'grapevine-dead-group': 'other',
+    'grapevine-dead-origin': 'elsewhere',
+  };
+  const others = { 'grapevine-others': JSON.stringify({ headers: ofJobs }) };
+  for (const allowJobHeaders of [false, true, undefined]) {
+    const cluster = new MemoryCluster();
+    const messages = [ofJobs, others].map((headers, i) => messageOf(i + 1, 'job', { ...headers, trace: 'a1' }));
+    start(cluster, messages, { topic: 'jobs', allowJobHeaders });
+    await until('both are copied', () => cluster.in('jobs').length === 2);
+    const expected = { ...(allowJobHeaders !== false && ofJobs), trace: 'a1', 'grapevine-path': place };
+    for (const { headers } of cluster.in('jobs')) assert.deepEqual(headers, expected);
+  }
 });
 
 test('a restarted route continues where it was, and copies nothing to a topic that had it', async () => {

@@ -114,7 +114,7 @@ export class IncomingRoute implements Stoppable {
       }
       let progress = progressAt(source, before, source.isRenumbered || hasLostCopied);
       await advance(progress);
-      const drafts = new IncomingDrafts(progress, this.#config.topic, cluster);
+      const drafts = new IncomingDrafts(progress, this.#config, cluster);
       const { receiptOf } = source;
       for (let reading: ReturnType<Source['next']> | undefined; !signal.aborted; ) {
         const messages: readonly SourceMessage[] = await (reading ?? source.next());

@@ -65,11 +65,12 @@ export class MemoryCluster {
   }
 
   /** Starts the incoming route `test` to this cluster. */
-  startRoute(openSource: IncomingPorts['openSource'], { topic = 'copies', start = 'all' } = {}): IncomingRoute {
+  startRoute(openSource: IncomingPorts['openSource'], options = {}): IncomingRoute {
     this.metrics = new Registry();
     const metrics = new RouteMetrics(this.metrics);
     const ports = { openSource, clock: systemClock, random: new SeededRandom(1), metrics, logger: recordingLog().log };
-    return new IncomingRoute('test', { direction: 'in', topic, start, acks: 1 }, { ...ports, grapevine: this });
+    const config = { direction: 'in', topic: 'copies', start: 'all', acks: 1, ...options } as const;
+    return new IncomingRoute('test', config, { ...ports, grapevine: this });
   }
 }
 

@@ -1,16 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { OutgoingConfig } from '@grapevine/shared/config/schema.ts';
+import { longestTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { Registry } from 'prom-client';
 import { PatternRoute } from './pattern-route.ts';
+import { groupOf } from './route-groups.ts';
 import { RouteMetrics } from './route-metrics.ts';
 
 const firstStart = '2026-12-01T00:00:00.000Z';
 
-function startWith(topics: readonly string[]) {
+function startWith(topics: readonly string[], groups: readonly string[] = []) {
   const started: [string, readonly string[], string][] = [];
   const route = new PatternRoute(
     'shop',
@@ -21,6 +23,7 @@ function startWith(topics: readonly string[]) {
         messages: async () => ({ messages: [{ body: firstStart }] }) as never,
         publish: async () => assert.fail('the start is known already'),
       },
+      listGroups: async () => groups,
       startRoute: (name: string, { topics: own, start }: OutgoingConfig) => {
         started.push([name, own, start]);
         return {
@@ -53,4 +56,18 @@ test('a route with too many topics reports that, and still copies as many as it 
   await until('it fails', async () => (await route.report()).state === 'failing');
   assert.match((await route.report()).reason, /101 topics match/);
   assert.equal(started.length, 100);
+});
+
+test('after a restart, topics that have a group are not displaced by newer ones', async (t) => {
+  const named = (name: string, length: number) => Array.from({ length }, (_, i) => `orders/${name}${i}`);
+  // The group of the last one ends with a hash.
+  const copied = [...named('old', 99), `orders/${'z'.repeat(longestTopicName - 7)}`];
+  const groups = [...copied.map((topic) => groupOf(`shop/${topic}`)), 'bridge/other/orders/new0'];
+  const { route, started } = startWith([...named('new', 10), ...copied], groups);
+  t.after(() => route.stop());
+  await until('it fails', async () => (await route.report()).state === 'failing');
+  assert.deepEqual(
+    started.flatMap(([, topics]) => topics),
+    copied,
+  );
 });

@@ -8,6 +8,7 @@ import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { Logger } from 'pino';
 import { ConfiguredParts } from '../worker-service/configured-parts.ts';
 import type { OutgoingReport } from './outgoing-route.ts';
+import { groupOf } from './route-groups.ts';
 import type { RouteMetrics } from './route-metrics.ts';
 import { RouteRun } from './route-run.ts';
 
@@ -18,6 +19,8 @@ export interface TopicRoute extends Stoppable {
 
 export interface PatternPorts {
   readonly grapevine: Pick<Grapevine, 'topics' | 'messages' | 'publish'>;
+  /** Returns the names of the work queues. */
+  readonly listGroups: (signal: AbortSignal) => Promise<readonly string[]>;
   readonly startRoute: (name: string, config: OutgoingConfig) => TopicRoute;
   readonly random: Random;
   readonly metrics: RouteMetrics;
@@ -77,15 +80,26 @@ export class PatternRoute implements Stoppable {
     const { signal } = run;
     this.#start ??= await this.#firstStart();
     const topics = (await this.#ports.grapevine.topics({ signal })).filter((topic) => this.#matches(topic));
+    const copied = await this.#choose(topics, signal);
     if (signal.aborted) return;
-    // Running topics come first, so that a user who creates many topics cannot displace them.
-    const isNew = (topic: string): number => Number(!this.#routes.has(topic));
-    const copied = topics.toSorted((a, b) => isNew(a) - isNew(b)).slice(0, maxTopics);
     const settings = { ...this.#config, start: this.#start };
     await this.#routes.apply(Object.fromEntries(copied.map((topic) => [topic, { ...settings, topics: [topic] }])));
     if (topics.length > maxTopics) throw new Error(`${topics.length} topics match; expected at most ${maxTopics}`);
     run.succeeded();
     await pause(lookMs, signal);
+  }
+
+  /**
+   * Returns the topics to copy. Those that are running come first, and then those that were copied before a restart, so
+   * that a user who creates many topics cannot displace them.
+   */
+  async #choose(topics: readonly string[], signal: AbortSignal): Promise<readonly string[]> {
+    if (topics.length <= maxTopics) return topics;
+    const running = topics.filter((topic) => this.#routes.has(topic));
+    if (running.length >= maxTopics) return running;
+    const groups = new Set(await this.#ports.listGroups(signal));
+    const earlier = topics.filter((topic) => groups.has(groupOf(`${this.name}/${topic}`)));
+    return [...new Set([...running, ...earlier, ...topics])].slice(0, maxTopics);
   }
 
   /**

@@ -1,3 +1,4 @@
+import { Api } from '@grapevine/client/transport/api.ts';
 import type { ConfigSources } from '@grapevine/shared/config/load.ts';
 import type { Config, RouteConfig } from '@grapevine/shared/config/schema.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
@@ -7,7 +8,9 @@ import type { StartedService } from '@grapevine/shared/service/run-service.ts';
 import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
 import type { Logger } from 'pino';
 import { EvaluatorPool } from '../expressions/evaluator-pool.ts';
+import { gatewayOptions } from '../worker-service/connect-to-gateway.ts';
 import { startWorkerService, type WorkerService } from '../worker-service/start-worker-service.ts';
+import { listGroups } from './route-groups.ts';
 import { RouteMetrics } from './route-metrics.ts';
 import { startRoute } from './start-route.ts';
 
@@ -18,6 +21,7 @@ export function startBridge(config: Config, logger: Logger, sources: ConfigSourc
   const registry = createMetrics(serviceName, instanceId(config.bridge));
   const ports = { clock: systemClock, random: systemRandom, metrics: new RouteMetrics(registry) };
   const evaluators = new EvaluatorPool();
+  const api = new Api(gatewayOptions({ ...config.bridge, cell: config.cell }));
   const service: WorkerService<RouteConfig> = {
     name: serviceName,
     partsName: 'routes',
@@ -27,6 +31,7 @@ export function startBridge(config: Config, logger: Logger, sources: ConfigSourc
       startRoute(name, route, {
         ...ports,
         grapevine,
+        listGroups: (signal) => listGroups(api, signal),
         evaluate: evaluators.evaluatorOf(route.jsonata),
         logger: logger.child({ route: name }),
       }),

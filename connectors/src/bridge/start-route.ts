@@ -1,20 +1,20 @@
-import { hash } from 'node:crypto';
 import type { Grapevine } from '@grapevine/client/connect.ts';
 import type { OutgoingConfig, RouteConfig } from '@grapevine/shared/config/schema.ts';
-import { longestTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Logger } from 'pino';
 import type { Evaluate } from '../expressions/evaluator-pool.ts';
 import { IncomingRoute } from './incoming-route.ts';
 import { OutgoingRoute } from './outgoing-route.ts';
-import { PatternRoute } from './pattern-route.ts';
+import { type PatternPorts, PatternRoute } from './pattern-route.ts';
+import { groupOf } from './route-groups.ts';
 import type { RouteMetrics } from './route-metrics.ts';
 import { openSource, openTarget } from './systems.ts';
 import { topicTarget } from './topic-target.ts';
 
 export interface RoutePorts {
   readonly grapevine: Grapevine;
+  readonly listGroups: PatternPorts['listGroups'];
   /** Absent if the route has no expressions. */
   readonly evaluate: Evaluate | undefined;
   readonly clock: Clock;
@@ -56,12 +56,4 @@ function startOutgoing(
         ? openTarget({ ...config, topics: [...whole.topics, ...config.topics] }, since)
         : topicTarget(name, config.to, cluster, grapevine),
   });
-}
-
-/** Returns the group of an outgoing route. A hash replaces the end of a name that a long topic would make too long. */
-function groupOf(route: string): string {
-  const group = `bridge/${route}`;
-  if (group.length <= longestTopicName) return group;
-  const end = `-${hash('sha256', group).slice(0, 16)}`;
-  return group.slice(0, longestTopicName - end.length) + end;
 }

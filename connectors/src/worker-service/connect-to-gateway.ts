@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { connect, type Grapevine, GrapevineError } from '@grapevine/client/connect.ts';
+import { type ConnectOptions, connect, type Grapevine, GrapevineError } from '@grapevine/client/connect.ts';
 import { cellHeader } from '@grapevine/shared/contracts/edge/cells.ts';
 import { decodeText } from '@grapevine/shared/files/decode-text.ts';
 
@@ -15,21 +15,25 @@ export interface GatewayAccess {
  * Connects to the gateway with the token or API key in `tokenFile`, which is read again when the gateway refuses it.
  */
 export function connectToGateway(
-  { gateway, tokenFile, cell }: GatewayAccess,
+  access: GatewayAccess,
   onConnection: (error: GrapevineError | undefined) => void,
 ): Grapevine {
+  return connect({ ...gatewayOptions(access), onConnection });
+}
+
+/** The options of that connection, also for calls that the library has no method for. */
+export function gatewayOptions({ gateway, tokenFile, cell }: GatewayAccess): ConnectOptions {
   const isLocal = /^https?:\/\/(localhost|127\.[\d.]+|\[::1\])([:/]|$)/.test(gateway);
   const headers = {
     // On one machine, compressing responses takes longer than sending them.
     ...(isLocal && { 'accept-encoding': 'identity' }),
     ...(cell && { [cellHeader]: cell }),
   };
-  return connect({
+  return {
     url: gateway,
     token: () => readToken(tokenFile),
-    onConnection,
     ...(Object.keys(headers).length > 0 && { fetch: fetchWith(headers) }),
-  });
+  };
 }
 
 async function readToken(file: string): Promise<string> {

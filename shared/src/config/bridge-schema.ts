@@ -143,6 +143,12 @@ const incoming = z
       })
       .describe('Topic of the copies. {subject} stands for the subject, with slashes instead of dots.'),
     start: start.unwrap().optional().describe(`${start.description} Default: new; with postgres, always all.`),
+    allowJobHeaders: z
+      .boolean()
+      .optional()
+      .describe(
+        'Whether the producers in the other system may control jobs by headers: delay, repeat or prioritize them, or hide them from groups. With false, the route drops these headers. Default: true.',
+      ),
     jsonata,
     acks,
     nats: z

@@ -80,3 +80,19 @@ test('retention without pruning gets a warning', () => {
   assert.match(ofNode({ retention }).join(), /node.pruneAfterSeconds is not set/);
   assert.deepEqual(ofNode({ retention, pruneAfterSeconds: 60 }), []);
 });
+
+test('an incoming route of any kind is advised to say whether its producers may control jobs', () => {
+  const systems = {
+    nats: { servers: ['nats://a'], stream: 'A' },
+    redis: { url: 'redis://a', key: 'a' },
+    postgres: { url: 'postgres://a@a/a' },
+  };
+  const ofRoute = (shop) =>
+    configWarnings(load(JSON.stringify({ bridge: { routes: { shop } } })), {}, { environment: {} }).join();
+  for (const [name, system] of Object.entries(systems)) {
+    const route = { direction: 'in', topic: 'a', [name]: system };
+    assert.match(ofRoute(route), /^bridge\.routes\.shop\.allowJobHeaders is not set/);
+    for (const allowJobHeaders of [true, false]) assert.equal(ofRoute({ ...route, allowJobHeaders }), '');
+  }
+  assert.equal(ofRoute({ direction: 'out', topics: ['a'], redis: systems.redis }), '');
+});

@@ -13,6 +13,7 @@ export function configWarnings(config: Config, options: unknown, sources: Config
     ...misspellings(config.gateway),
     ...authWarnings(config.gateway),
     ...refusedEndpoints(config.webhooks),
+    ...unstatedJobHeaders(config.bridge),
     ...missingFiles(options).map((file) => describeMissing(file, sources.file)),
     ...missingVoters(config.node),
     ...missingPruning(config.node),
@@ -28,6 +29,15 @@ function refusedEndpoints({ allowedAddresses, endpoints }: Config['webhooks']): 
     const reason = rules.reasonAgainst(hostname === 'localhost' ? '127.0.0.1' : hostname);
     return reason === undefined ? [] : [`webhooks.endpoints.${name}.url: ${reason}, so its webhooks will fail.`];
   });
+}
+
+function unstatedJobHeaders({ routes }: Config['bridge']): string[] {
+  return Object.entries(routes)
+    .filter(([, route]) => route.direction === 'in' && route.allowJobHeaders === undefined)
+    .map(
+      ([name]) =>
+        `bridge.routes.${name}.allowJobHeaders is not set, so its producers can delay, repeat and hide jobs. Set it to false, or to true if they should.`,
+    );
 }
 
 function describeMissing(file: MissingFile, configFile: string | undefined): string {
