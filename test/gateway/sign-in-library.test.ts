@@ -53,6 +53,17 @@ test('a client without a token follows the session: absent, begun, expired, rene
   assert.deepEqual(states, ['SIGNED_OUT', undefined, 'SIGNED_OUT']);
 });
 
+test('the client of an earlier user does not sign out the next one', async () => {
+  const jar = new CookieJar(gateway.url, publicUrl);
+  await jar.signIn('ada');
+  const ada = clientOf(jar);
+  await ada.session.user();
+  await jar.signIn('bob');
+  await assert.rejects(ada.session.signOut(), { code: 'SIGNED_OUT' });
+  assert.equal(await ada.session.user(), undefined);
+  assert.equal((await clientOf(jar).session.user()).id, 'id:bob');
+});
+
 test('an outbox sends the messages of a user only as that user', async () => {
   const jar = new CookieJar(gateway.url, publicUrl);
   const storage = memoryStorage();

@@ -164,6 +164,9 @@ describe('signing in', () => {
     await assertProblem(call, 'SIGNED_OUT', /another user/);
     assert.equal(await openSocket(jar, { origin: publicUrl }, ['chat', `session.${tag}`]), undefined);
     await until(() => gateway.logs.some(({ path, code }) => path === '/web/graphql' && code === 'SIGNED_OUT'));
+    const logout = await jar.fetch('/auth/logout', { method: 'POST', headers: { 'grapevine-session': tag } });
+    assert.deepEqual([logout.status, logout.headers.getSetCookie()], [401, []]);
+    assert.equal((await userAt(gateway, jar)).status, 200);
   });
 
   test('keeps the cookies of abandoned attempts small', async () => {

@@ -11,7 +11,7 @@ import { unmetClaim } from '../required-claims.ts';
 import type { ClusterRevocations } from '../revocations/cluster-revocations.ts';
 import type { SignIn } from './open-sign-in.ts';
 import { noPendingLogin } from './pending-logins.ts';
-import type { SessionGate } from './session-gate.ts';
+import { requireOwnSession, type SessionGate } from './session-gate.ts';
 
 /** The largest callback that a provider can post as a form. Its parameters have to fit into a URL afterwards. */
 const maxFormBytes = 8_192;
@@ -142,10 +142,11 @@ async function user({ gate }: EndpointParts, request: EdgeRequest): Promise<Repl
 /** Removes the cookie even if the revocation fails: the user may be leaving a shared computer. */
 async function logout(parts: EndpointParts, request: EdgeRequest): Promise<Reply> {
   await parts.byAddress.admit('sign-in', request.context);
-  parts.gate.requireTrustedPage(request);
+  const tag = parts.gate.requireTrustedPage(request);
+  const session = await sessionOf(parts, request);
+  if (session !== undefined) requireOwnSession(tag, session);
   request.context.responseHeaders.push(...parts.sessions.removal());
   await parts.hints.shorten(request);
-  const session = await sessionOf(parts, request);
   if (session === undefined) return undefined;
   request.context.identity = session.identity;
   request.context.credential = { session };

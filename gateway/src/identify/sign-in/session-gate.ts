@@ -40,11 +40,7 @@ export class SessionGate {
       this.#rates.check(request.context, cookie, decrypt),
     );
     const session = sessions.check(opened);
-    if (tag !== anyUser && tag !== session.tag) {
-      throw signedOut(
-        `The header Grapevine-Session must be "${anyUser}" or the tag of the user; another user may have signed in.`,
-      );
-    }
+    requireOwnSession(tag, session);
     return session;
   }
 
@@ -68,4 +64,12 @@ export class SessionGate {
     }
     return String(tag);
   }
+}
+
+/** Throws `SIGNED_OUT` if the page that has sent `tag` means another user than that of the session. */
+export function requireOwnSession(tag: string, session: Session): void {
+  if (tag === anyUser || tag === session.tag) return;
+  throw signedOut(
+    `The header Grapevine-Session must be "${anyUser}" or the tag of the user; another user may have signed in.`,
+  );
 }
