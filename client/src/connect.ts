@@ -158,7 +158,7 @@ export type PublishResult =
 export interface EraseOptions {
   /**
    * Also erases all other messages with the same key. With `messages:post`, it throws `FORBIDDEN` and erases nothing if
-   * another author has written one of them. Servers before 0.4.0 refuse it.
+   * another author has written one of them.
    */
   readonly allVersions?: boolean;
   /** Nodes that must have the erasure on disk before the call returns; 1 when absent. */
@@ -185,7 +185,7 @@ export class Grapevine {
   readonly #closing = new AbortController();
 
   constructor(options: ConnectOptions) {
-    warnOfUnknown(options, 'url', 'token', 'subject', 'onConnection', 'fetch', 'WebSocket', 'encryption');
+    warnOfUnknown(options, 'url', 'token', 'subject', 'issuer', 'onConnection', 'fetch', 'WebSocket', 'encryption');
     this.#api = new Api(options);
     this.#reads = new OwnReads(this.#api.coverage);
     this.#streams = new Streams(this.#api, options.WebSocket);
@@ -286,7 +286,7 @@ export class Grapevine {
 
   /**
    * The ids of your copies of a topic's messages that retention has removed, until `signal` is aborted. Pass the token
-   * of copies that another client has read as `since`. Ends at once with servers before 0.4.0.
+   * of copies that another client has read as `since`.
    */
   expirations(
     topic: string,

@@ -15,14 +15,11 @@ import * as documents from './document-texts.ts';
 
 export { documents };
 
-/** How servers refuse a document of a later release. */
-export const unknownDocumentCodes = ['GRAPHQL_VALIDATION_FAILED', 'OPERATION_NOT_ALLOWED'];
-
 /** Returns the form of a subscription to messages or erasures that can fail with `HISTORY_EXPIRED`. */
 export const failingIfExpired = (document: string): string =>
   document.replace('since: $since', '$&, failIfExpired: true');
 
-/** All of these forms that the library sends. */
+/** All of these forms that libraries send. */
 export const failingDocuments = (): string[] =>
   [
     documents.messageAdded,

@@ -102,26 +102,30 @@ export async function readDraft(
 
 /** Throws `TypeError` for options and bodies that cannot be sent. */
 export function draftOf(topic: string, body: unknown, given: PublishOptions): Draft {
-  // Programs without types also pass null for an absent option.
-  const options: PublishOptions = Object.fromEntries(
-    Object.entries(given).filter(([, value]) => value !== undefined && value !== null),
-  );
+  const options = withoutAbsent<PublishOptions>(given);
   const { deliverAt, delayMs, cron, timezone, priority, ...rest } = options;
   requireKnown(options);
   requireTimes(options);
-  const delivery = {
-    ...(deliverAt === undefined ? {} : { 'grapevine-deliver-at': deliverAt.toISOString() }),
-    ...(delayMs === undefined ? {} : { 'grapevine-delay-ms': String(Math.max(0, Math.ceil(delayMs))) }),
-    ...(cron === undefined ? {} : { 'grapevine-cron': cron }),
-    ...(timezone === undefined ? {} : { 'grapevine-timezone': timezone }),
-    ...(priority === undefined ? {} : { 'grapevine-priority': priority }),
-  };
+  const delivery = withoutAbsent<Record<string, string>>({
+    'grapevine-deliver-at': deliverAt?.toISOString(),
+    'grapevine-delay-ms': delayMs === undefined ? undefined : String(Math.max(0, Math.ceil(delayMs))),
+    'grapevine-cron': cron,
+    'grapevine-timezone': timezone,
+    'grapevine-priority': priority,
+  });
   const headers = Object.keys(delivery).length === 0 ? {} : { headers: { ...options.headers, ...delivery } };
   const draft = { ...rest, ...headers, topic, idempotencyKey: options.idempotencyKey ?? randomKey() };
   if (typeof body === 'string') return { ...draft, body };
   if (!isBytes(body, options)) return { contentType: json, ...draft, body: jsonText(body) };
   const encoding = { headers: { ...draft.headers, [encodingHeader]: 'base64' } };
   return { contentType: octetStream, ...draft, ...encoding, body: toBase64(body) };
+}
+
+/** Programs without types also pass null for an absent option. */
+function withoutAbsent<Members>(all: { readonly [Name in keyof Members]: Members[Name] | undefined }): Members {
+  return Object.fromEntries(
+    Object.entries(all).filter(([, value]) => value !== undefined && value !== null),
+  ) as Members;
 }
 
 /**

@@ -18,7 +18,7 @@ test('an unknown option causes one warning, and the call continues', async (t) =
   for (let round = 0; round < 2; round++) await queue.work(() => {}, { concurency: 5, timeout: 100, signal });
   await queue.work(() => {}, { concurrency: 5, timeoutMs: 100, absent: undefined, signal });
   assert.deepEqual(warnings(), [
-    'Grapevine ignores the unknown option onConection; expected url, token, subject, onConnection, fetch, WebSocket, encryption.',
+    'Grapevine ignores the unknown option onConection; expected url, token, subject, issuer, onConnection, fetch, WebSocket, encryption.',
     'Grapevine ignores the unknown option concurency; expected concurrency, signal, onLeaseLost, onError, timeoutMs, keepSealed.',
     'Grapevine ignores the unknown option timeout; expected concurrency, signal, onLeaseLost, onError, timeoutMs, keepSealed.',
   ]);

@@ -1,7 +1,6 @@
 import { Audit } from '@grapevine/client/audit.ts';
 import { requiring } from '@grapevine/client/reading/consistency.ts';
 import { readProof } from '@grapevine/client/reading/proofs.ts';
-import type { SelectionQueries } from '@grapevine/client/reading/selection.ts';
 import { Subscriptions } from '@grapevine/client/reading/subscriptions.ts';
 import { Api, type Call } from '@grapevine/client/transport/api.ts';
 import type { ConnectionListener } from '@grapevine/client/transport/connection-state.ts';
@@ -85,13 +84,13 @@ export class GatewayClient {
   /** Yields the events of a feed (see `Feed` of the library) until `signal` aborts, each once, also after an outage. */
   async *follow<Event extends { readonly consistencyToken: string }>(
     schema: z.ZodType<Event>,
-    queries: SelectionQueries,
+    query: string,
     { topics, onLost, ...options }: FollowOptions,
   ): AsyncGenerator<Event, void> {
     const api = this.#api((error) => error?.retryable && onLost(errorForUser(error, this.#target.url)));
     const itemOf = (event: Event): Event => parseInput(schema, event, 'the response of the web API', 'UPSTREAM_FAILED');
     try {
-      yield* new Subscriptions(api, new Streams(api)).follow({ queries, itemOf }, topics, options);
+      yield* new Subscriptions(api, new Streams(api)).follow({ query, itemOf }, topics, options);
     } catch (error) {
       this.#fail(error);
     }

@@ -30,7 +30,7 @@ const eventSchema = z.object({ consistencyToken: z.string(), message: messageSch
  */
 const positionSchema = z.object({ messages: z.object({ consistencyToken: z.string() }) });
 
-const queries = { ofTopic: placedDocuments().messageAdded, ofSelection: placedDocuments().selectedMessageAdded };
+const query = placedDocuments().selectedMessageAdded;
 
 export function addTail(program: Command, context: Context): void {
   const command = program
@@ -61,7 +61,7 @@ Examples:
       options.since ?? (await client.graphql(positionSchema, documents.present, { topic })).messages.consistencyToken;
     const onLost = ({ message }: Error): void =>
       void stderr.write(`grapevine: lost the stream (${printableLine(message)}); reconnecting\n`);
-    const events = client.follow(eventSchema, queries, { ...selection, since, signal, onLost });
+    const events = client.follow(eventSchema, query, { ...selection, since, signal, onLost });
     for await (const { message, consistencyToken } of events) {
       const text =
         options.json === true

@@ -1,12 +1,19 @@
 import { errorFrom, type GrapevineError } from '../client-error.ts';
 import type { Draft } from '../message.ts';
-import type { Api, Call } from '../transport/api.ts';
+import type { Api, Call, Start } from '../transport/api.ts';
+import { endsWithin } from '../transport/ends-within.ts';
 import { isTooLarge } from '../transport/json-request.ts';
 import { pause, reasonOf, retryForMs } from '../transport/retry.ts';
 import { uncompressed } from '../transport/uncompressed.ts';
 import { whenAborted } from '../transport/when-aborted.ts';
 import { FullTopics } from './full-topics.ts';
 import { charactersPerRequest, itemsPerRequest, type Published, resultsIn } from './publishing.ts';
+
+/**
+ * How long a batch keeps its order while a subscription to some of its topics finds its start, in milliseconds. That
+ * takes one request, unless bff-web hangs.
+ */
+const keepOrderMs = 1_000;
 
 /** One call of `publish`. */
 interface Publish {
@@ -32,7 +39,7 @@ export class Batch {
   /** The request in progress, or the wait for room after `QUEUE_FULL`. */
   #current: { readonly publishes: readonly Publish[]; readonly stop: AbortController } | undefined;
   /** The subscriptions that had no start position at the latest call. */
-  #after: NonNullable<Call['after']> = [];
+  #after: readonly Start[] = [];
 
   constructor(api: Api, path: string) {
     this.#api = api;
@@ -57,9 +64,14 @@ export class Batch {
 
   /** Sends one request after another, until all calls have ended. Never rejects. */
   async send(): Promise<void> {
+    const starts = this.#startsOf([...this.#open]);
+    if (starts.length > 0 && (await endsWithin(keepOrderMs, Promise.all(starts.map(({ find }) => find()))))) {
+      this.#after = [];
+    }
     try {
       while (this.#open.size > 0) {
-        const next = this.#next();
+        let next = this.#next(this.#after);
+        if (next.length === 0) next = this.#next([]);
         await (next.length > 0 ? this.#request(next) : this.#awaitRoom());
       }
     } catch (error) {
@@ -68,13 +80,18 @@ export class Batch {
     }
   }
 
-  /** The oldest calls that are not waiting for room after `QUEUE_FULL`, as many as one request takes. */
-  #next(): Publish[] {
+  /** The subscriptions for which these calls wait. */
+  #startsOf(publishes: readonly Publish[]): Start[] {
+    return this.#after.filter(({ selects }) => publishes.some(({ draft }) => selects(draft)));
+  }
+
+  /** The oldest calls that wait neither for `starts` nor for room after `QUEUE_FULL`, as many as one request takes. */
+  #next(starts: readonly Start[]): Publish[] {
     const next: Publish[] = [];
     let characters = 0;
     this.#full.review();
     for (const publish of this.#open) {
-      if (this.#full.has(publish.draft.topic)) continue;
+      if (this.#full.has(publish.draft.topic) || starts.some(({ selects }) => selects(publish.draft))) continue;
       characters += publish.length;
       if (next.length === itemsPerRequest || (next.length > 0 && characters > charactersPerRequest)) break;
       next.push(publish);
@@ -106,7 +123,8 @@ export class Batch {
       messageError = this.#finish(sent, response, mayRenew);
       return messageError;
     };
-    const call: Call = { method: 'POST', path: this.#path, headers: uncompressed, body, errorIn, after: this.#after };
+    const after = this.#startsOf(sent);
+    const call: Call = { method: 'POST', path: this.#path, headers: uncompressed, body, errorIn, after };
     try {
       await this.#api.call(call, { signal: stop.signal, retryForMs });
     } catch (error) {

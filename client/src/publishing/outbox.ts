@@ -2,6 +2,7 @@ import { errorFrom, GrapevineError } from '../client-error.ts';
 import type { BodyFor } from '../declared-types.ts';
 import { type Draft, type PublishOptions, readDraft, type UnsentMessage, unsentFrom } from '../message.ts';
 import type { Api } from '../transport/api.ts';
+import { endsWithin } from '../transport/ends-within.ts';
 import { isTooLarge } from '../transport/json-request.ts';
 import { isBriefAttempt, pause, pauseMs } from '../transport/retry.ts';
 import { whenAwake } from '../transport/waking.ts';
@@ -272,25 +273,27 @@ export class Outbox {
     const prefix = await this.#prefix();
     if (prefix === undefined) return [];
     const keys = (await this.#storage.getAllKeys()).filter((key) => key.startsWith(prefix)).sort();
-    const authorIn = (key: string): string | undefined => key.slice(prefix.length + placeDigits).split('/')[0];
+    const authorIn = (key: string): string => key.slice(prefix.length + placeDigits).split('/')[0] ?? '';
     if (keys.some(authorIn)) await learnUser();
     const author = this.#author;
-    return keys.filter((key) => !author || ['', author].includes(authorIn(key) ?? ''));
+    // Without a token, the user may be any of those whose marks begin with what is known.
+    const isOpen = !author || this.#api.credentials.ready === undefined;
+    return keys.filter((key) => includes(authorIn(key), author) || (isOpen && includes(author, authorIn(key))));
   }
 
-  /** Marks the keys of the user of a token, such as `@ada`. Empty if the user is unknown, or has a session. */
+  /**
+   * Marks the keys of the user of a token as far as the user is known: `@SUBJECT@ISSUER`, `@SUBJECT` or nothing.
+   * Releases before 0.5.0 left out the issuer. A session has no mark.
+   */
   get #author(): string {
-    const { subject } = this.#api.credentials;
-    return subject === undefined ? '' : `@${encodeURIComponent(subject)}`;
+    const { subject, issuer } = this.#api.credentials;
+    return markOf(subject) && markOf(subject) + markOf(issuer);
   }
 
   /** Waits briefly for the first token, which says who the user is. Never fails. */
   async #learnUser(): Promise<void> {
-    if (this.#author || this.#api.session) return;
-    const late = new AbortController();
-    const timer = setTimeout(() => late.abort(), firstTokenMs);
-    await this.#api.token(late.signal).catch(() => undefined);
-    clearTimeout(timer);
+    const { credentials, session } = this.#api;
+    if (!(credentials.issuer || session)) await endsWithin(firstTokenMs, credentials.token());
   }
 
   /** The beginning of the keys of this outbox; undefined until a user has signed in. */
@@ -300,6 +303,15 @@ export class Outbox {
     const owner = await session.owner();
     return owner && `${this.#name}@${owner}/`;
   }
+}
+
+function markOf(claim: unknown): string {
+  return claim === undefined ? '' : `@${encodeURIComponent(claim as string)}`;
+}
+
+/** Whether the users with the mark `wider` include those with `mark`. */
+function includes(wider: string, mark: string): boolean {
+  return `${mark}@`.startsWith(`${wider}@`);
 }
 
 function logRefused({ topic, error }: RefusedMessage): void {

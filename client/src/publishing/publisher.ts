@@ -1,6 +1,7 @@
 import type { Draft } from '../message.ts';
 import type { Api } from '../transport/api.ts';
 import { endOfTurn } from '../transport/end-of-turn.ts';
+import { endsWithin } from '../transport/ends-within.ts';
 import { Batch } from './batch.ts';
 import { type Copies, outboxPath, type Published } from './publishing.ts';
 
@@ -38,7 +39,7 @@ export class Publisher {
 
   async #sendSoon(path: string, batch: Batch): Promise<void> {
     const earlier = this.#sending.get(path);
-    if (earlier !== undefined) await atMost(maxWaitMs, earlier);
+    if (earlier !== undefined) await endsWithin(maxWaitMs, earlier);
     await endOfTurn();
     this.#open.delete(path);
     const sending = batch.send();
@@ -46,14 +47,4 @@ export class Publisher {
     await sending;
     if (this.#sending.get(path) === sending) this.#sending.delete(path);
   }
-}
-
-function atMost(ms: number, waiting: Promise<void>): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(resolve, ms);
-    void waiting.then(() => {
-      clearTimeout(timer);
-      resolve();
-    });
-  });
 }

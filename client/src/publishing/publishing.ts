@@ -70,7 +70,7 @@ export async function publishDrafts(
     body: { items },
     headers,
     errorIn,
-    after: [...api.starting],
+    after: [...api.starting].filter(({ selects }) => items.some(selects)),
   };
   return resultsIn(api, await api.call(call, options));
 }
@@ -78,7 +78,6 @@ export async function publishDrafts(
 export function outboxPath({ acks, requireAcks }: Copies): string {
   const query = [];
   if (acks !== undefined && acks !== null) query.push(`acks=${encodeURIComponent(acks)}`);
-  // Servers of release 0.2.0 do not know `requireAcks`, so it is only sent if it is needed.
   if (requireAcks === true) query.push('requireAcks=true');
   return query.length === 0 ? '/mobile/v1/outbox' : `/mobile/v1/outbox?${query.join('&')}`;
 }

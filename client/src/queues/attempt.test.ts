@@ -94,13 +94,6 @@ test('onError gets the error itself, but no postponement, and its own failure en
   ]);
 });
 
-test('at a server that cannot postpone, the job is retried at its time', async (t) => {
-  const Settle = ({ settlements }) => (settlements[0].postpone ? refusal(400, 'INVALID_ARGUMENT') : Response.json({}));
-  const { pass, settled } = workOn(t, ['a'], () => Promise.reject(new JobPostponed('closed', 9)), {}, { Settle });
-  await pass(1_000);
-  assert.deepEqual(settled().at(-1), { receipt: 'a', outcome: 'OUTCOME_RETRY', reason: 'closed', delayMs: 9 });
-});
-
 test('a cancellation aborts its job only, and no later delivery of it', async (t) => {
   const cancellations = [
     { id: 'replayed', fencingToken: '9' },

@@ -57,7 +57,7 @@ export class CancellationWatch {
         if (job.id === id && job.fencingToken < BigInt(fencingToken)) abort.abort(new JobCancelled());
       }
     }
-    // Servers of release 0.2.0 respond immediately.
+    // A poll that has failed is not repeated at once.
     if (cancellations.length === 0) await pause(Math.max(0, Math.min(waitMs, endMs - Date.now())), this.#ended);
   }
 

@@ -1,6 +1,6 @@
-import { GrapevineError } from '../client-error.ts';
+import type { GrapevineError } from '../client-error.ts';
 import type { Api } from '../transport/api.ts';
-import { pause } from '../transport/retry.ts';
+import { isRetryable, pause } from '../transport/retry.ts';
 import { callQueues, jobsPerCall } from './queue-call.ts';
 
 export interface Settlement {
@@ -85,19 +85,11 @@ export class Settlements {
     try {
       await callQueues(this.#api, 'Settle', { group: this.#group, settlements }, { retryForMs: settleForMs, onRetry });
     } catch (error) {
-      // Servers of release 0.2.0 refuse the whole call for an unknown member. There, a postponement uses an attempt.
-      if (isInvalid(error) && settlements.some(({ postpone }) => postpone)) {
-        await this.#send(settlements.map(({ postpone: _postpone, ...retry }) => retry));
-      }
       // After a long failure, the jobs go to other workers. This one continues when the connection is back.
-      else if (!(error instanceof GrapevineError && error.retryable)) this.#worker.onError(error);
+      if (!isRetryable(error)) this.#worker.onError(error);
     }
     this.#isRateLimited = false;
   }
-}
-
-function isInvalid(error: unknown): boolean {
-  return error instanceof GrapevineError && (error.code === 'INVALID_ARGUMENT' || error.code === 'BAD_REQUEST');
 }
 
 /** Returns how many settlements, from the first, fit into one call. */

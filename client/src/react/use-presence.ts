@@ -1,5 +1,6 @@
 import { useEffect, useId, useRef, useState } from 'react';
 import type { Member, Presence } from '../connect.ts';
+import { jsonText } from '../json-text.ts';
 import { keepTrying } from '../reading/keep-trying.ts';
 import { useGrapevine } from './provider.ts';
 import { requireTopic } from './require-topic.ts';
@@ -23,11 +24,12 @@ const noMembers = { members: [], count: 0, presence: undefined };
  */
 export function usePresence<State = unknown>(topic: string | undefined, state?: State): Members<State> {
   const client = useGrapevine();
-  const json: string | undefined = JSON.stringify(state);
-  const isMember = json !== undefined;
-  const latest = useRef(state);
+  const isMember = state !== undefined;
+  const { json, error: stateError } = isMember ? encoded(state) : {};
+  /** The last state that JSON can represent. */
+  const latest = useRef(json === undefined ? undefined : state);
   useEffect(() => {
-    if (isMember) latest.current = state;
+    if (json !== undefined) latest.current = state;
   });
   // Components that only look share a store. Each member has its own, because each has its own state.
   const memberId = useId();
@@ -42,7 +44,15 @@ export function usePresence<State = unknown>(topic: string | undefined, state?: 
   );
   const { presence, members, count } = joined.value ?? noMembers;
   const updateError = useUpdate(presence, json);
-  return { members, count, error: joined.error ?? updateError };
+  return { members, count, error: joined.error ?? stateError ?? updateError };
+}
+
+function encoded(state: unknown): { readonly json?: string; readonly error?: Error } {
+  try {
+    return { json: jsonText(state) };
+  } catch (error) {
+    return { error: error as Error };
+  }
 }
 
 /** Sends each new state, also the one after joining, which may have changed meanwhile. Returns why it was refused. */

@@ -32,6 +32,8 @@ export class WaitingWrites {
   readonly #waiting = new Map<string, UnsentMessage>();
   /** The idempotency keys of writes that are on their way into the outbox. */
   readonly #storing = new Set<string>();
+  /** By topic and key: resolves when the writes that wait for the content of a `Blob` have got their turn. */
+  readonly #reading = new Map<string, Promise<unknown>>();
   #refused: readonly WaitingMessage[] = [];
   /** While the outbox is being read, the idempotency keys of the writes that have changed meanwhile. */
   #changedMeanwhile: Set<string> | undefined;
@@ -96,14 +98,20 @@ export class WaitingWrites {
     const outbox = this.#outbox;
     const idempotencyKey = randomKey();
     const options = { ...given, key, idempotencyKey, headers: { ...given.headers, [writeHeader]: idempotencyKey } };
-    // The outbox keeps a `Blob` in its place while it is read, and then reports it.
-    if (outbox !== undefined && isBlob(body)) return outbox.publish(topic, body, options);
-    const message = unsentFrom(isBlob(body) ? await readDraft(topic, body, options) : draftOf(topic, body, options));
+    const name = `${topic} ${key}`;
+    const isLate = isBlob(body) || this.#reading.has(name);
+    // The outbox keeps a `Blob` in its place while it is read, and then reports it and the later writes in their order.
+    if (outbox !== undefined && isLate) return this.#inTurn(name, outbox.publish(topic, body, options));
+    const draft = isLate ? await this.#inTurn(name, readDraft(topic, body, options)) : draftOf(topic, body, options);
+    const message = unsentFrom(draft);
     this.#storing.add(idempotencyKey);
     this.#apply({ state: 'waiting', message });
     try {
       if (outbox !== undefined) return await outbox.publish(topic, body, options);
-      await this.#order.run(`${topic} ${key}`, () => this.#client.publish(topic, body, options));
+      // The client would read a `Blob` again, and send the next write meanwhile.
+      const [content, { contentType }] = isBlob(body) ? [message.bytes, message] : [body, given];
+      const send = () => this.#client.publish(topic, content, { ...options, ...(contentType && { contentType }) });
+      await this.#order.run(name, send);
       this.#apply({ state: 'sent', message });
     } catch (error) {
       this.#apply({ state: 'refused', message });
@@ -111,6 +119,20 @@ export class WaitingWrites {
     } finally {
       this.#storing.delete(idempotencyKey);
     }
+  }
+
+  /** Returns the result of `work`, but not before that of earlier calls with the same name. */
+  #inTurn<Result>(name: string, work: Promise<Result>): Promise<Result> {
+    const turn = Promise.allSettled([work, this.#reading.get(name)]);
+    const result = turn.then(() => work);
+    // Ends after the caller has continued, so that no new write can come between.
+    const ended: Promise<void> = result
+      .catch(() => undefined)
+      .then(() => {
+        if (this.#reading.get(name) === ended) this.#reading.delete(name);
+      });
+    this.#reading.set(name, ended);
+    return result;
   }
 
   #takeFromOutbox({ state, message, error }: OutboxChange): void {

@@ -1,5 +1,5 @@
 import type { GrapevineError } from '../client-error.ts';
-import { documents, unknownDocumentCodes } from '../documents.ts';
+import { documents } from '../documents.ts';
 import type { Message } from '../message.ts';
 import { resubscribe, type Transports } from '../presence/resubscribe.ts';
 import { pause, pauseMs } from '../transport/retry.ts';
@@ -39,9 +39,8 @@ export async function* followExpirations(
           yield* check(event, readPage, copies, signal);
         }
       } catch (error) {
-        const { code, retryable } = error as GrapevineError;
-        if (signal.aborted || unknownDocumentCodes.includes(code)) return;
-        if (!retryable) throw error;
+        if (signal.aborted) return;
+        if (!(error as GrapevineError).retryable) throw error;
       }
     }
   } finally {

@@ -6,7 +6,7 @@ export interface ProofData {
 
 /**
  * Reads the proof of a message, unverified, with that of its erasure if there is one. `ask` sends a document with the
- * message's id. The erasure has a request of its own, which servers of release 0.3.0 reject.
+ * message's id. The erasure has a request of its own, because most messages have none.
  */
 export async function readProof(ask: (document: string) => Promise<ProofData>): Promise<unknown> {
   const { inclusionProof } = await ask(documents.proof);

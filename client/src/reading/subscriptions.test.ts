@@ -19,13 +19,15 @@ const failure = (code) => ({ message: code, extensions: { code } });
 /** Its server loses every message that it acknowledges. `server.fault` makes HTTP requests fail. */
 function start(context) {
   const pass = simulateTime(context);
-  const server = { fault: undefined, requests: 0, published: 0, subscribers: [], sockets: [] };
+  const server = { fault: undefined, requests: 0, published: 0, topics: [], subscribers: [], sockets: [] };
   const fetch = async (_url, { body }) => {
     server.requests++;
     if (server.fault === 'CONNECTION_FAILED') throw new TypeError('Failed to fetch');
     const { items, variables } = JSON.parse(body);
     if (items) server.published += items.length;
-    if (items) return Response.json({ results: [{ id: '1', heldBy: 1 }], token: withLost });
+    if (items) server.topics.push(...items.map(({ topic }) => topic));
+    if (items) return Response.json({ results: items.map(() => ({ id: '1', heldBy: 1 })), token: withLost });
+    await server.delay;
     const { consistencyToken = present } = variables;
     const code = server.fault ?? (decodeToken(consistencyToken).has(lost) ? 'NOT_YET' : undefined);
     if (code !== undefined) return Response.json({ errors: [failure(code)] });
@@ -34,6 +36,7 @@ function start(context) {
   class WebSocket {
     readyState = 1;
     received = 0;
+    subscribers = new Map();
     constructor() {
       server.sockets.push(this);
       queueMicrotask(() => this.onopen());
@@ -43,7 +46,11 @@ function start(context) {
       const { type, id, payload: request } = JSON.parse(text);
       const send = (type, payload) => this.onmessage({ data: JSON.stringify({ id, type, payload }) });
       if (type === 'connection_init') send('connection_ack');
-      if (type === 'subscribe') server.subscribers.push({ ...request, send, cut: () => this.onclose() });
+      if (type === 'subscribe') {
+        this.subscribers.set(id, { ...request, send, cut: () => this.onclose() });
+        server.subscribers.push(this.subscribers.get(id));
+      }
+      if (type === 'complete') this.subscribers.get(id).isCompleted = true;
     }
     close() {
       this.readyState = 3;
@@ -73,6 +80,44 @@ for (const [name, publish] of Object.entries(publishes)) {
     await pass(20);
     await published;
     assert.equal(server.published, 1);
+  });
+
+  test(`${name} waits only for subscriptions that select its topic`, async (context) => {
+    const { server, client, pass } = start(context);
+    server.fault = 'UNAVAILABLE';
+    for (const topics of ['new', 'news/*', ['sports', 'newsletter']]) client.subscribe(topics);
+    void publish(client);
+    await pass(1);
+    assert.equal(server.published, 1);
+    for (const topics of ['*', 'news*', ['sports', 'ne*'], ['sports', 'news']]) {
+      const subscription = client.subscribe(topics);
+      const { published } = server;
+      void publish(client);
+      await pass(2);
+      assert.equal(server.published, published, `${topics}`);
+      await subscription.return();
+      server.fault = undefined;
+      await pass(20);
+      server.fault = 'UNAVAILABLE';
+    }
+  });
+}
+
+for (const [what, state, expected] of [
+  ['keep their order if a subscription starts', {}, ['news', 'other', 'news']],
+  ['pass those whose subscription fails', { fault: 'UNAVAILABLE' }, ['other']],
+  ['pass those whose subscription hangs', { delay: new Promise(() => undefined) }, ['other']],
+]) {
+  test(`publishes that are made together ${what}`, async (context) => {
+    const { server, client, pass } = start(context);
+    Object.assign(server, state);
+    client.subscribe('news');
+    const ending = new AbortController();
+    const calls = ['news', 'other', 'news'].map((topic) => client.publish(topic, 'mine', { signal: ending.signal }));
+    await pass(3);
+    assert.deepEqual(server.topics, expected);
+    ending.abort();
+    assert.equal((await Promise.allSettled(calls))[1].status, 'fulfilled');
   });
 }
 
@@ -213,26 +258,19 @@ test('jobs that are awaited one after another share a WebSocket, which closes wh
   assert.deepEqual(states(), ['closed', 'closed']);
 });
 
-test('a state is followed without the check at a server that does not know it', async (context) => {
-  const { server, client, reported, pass } = start(context);
-  const ended = assert.rejects((await client.state('carts')).changes().next(), { code: 'OPERATION_NOT_ALLOWED' });
+test('a state ends its other subscriptions when one of them finds the history expired', async (context) => {
+  const { server, client, pass } = start(context);
+  void (await client.state('carts')).changes().next();
   await pass(1);
-  const followers = () => server.subscribers.filter(({ query }) => query.includes('messageAdded'));
-  server.subscribers
-    .find(({ query }) => query.includes('oldestMessage'))
-    .send('error', [failure('OPERATION_NOT_ALLOWED')]);
-  for (const code of ['GRAPHQL_VALIDATION_FAILED', 'UNAVAILABLE', 'OPERATION_NOT_ALLOWED', 'OPERATION_NOT_ALLOWED']) {
-    followers()
-      .at(-1)
-      .send('error', [failure(code)]);
-    await pass(1);
-  }
+  const first = [...server.subscribers];
+  const erasures = first.find(({ query }) => query.includes('messageErased'));
+  erasures.send('error', [failure('HISTORY_EXPIRED')]);
+  await pass(5);
+  assert.equal(server.subscribers.length, 6, 'it follows the topic again');
   assert.deepEqual(
-    followers().map(({ query }) => query.includes('failIfExpired')),
-    [true, false, true, false],
+    first.filter((one) => one !== erasures).map(({ isCompleted }) => isCompleted),
+    [true, true],
   );
-  assert.deepEqual(reported, ['UNAVAILABLE', 'online']);
-  await ended;
 });
 
 test('the window of a hook drops its messages and reads again when erasures have expired', async (context) => {

@@ -1,15 +1,15 @@
 import { GrapevineError } from '../client-error.ts';
-import { documents, failingIfExpired, unknownDocumentCodes } from '../documents.ts';
+import { documents, failingIfExpired } from '../documents.ts';
 import { type Message, type MessageData, messageFrom } from '../message.ts';
 import type { MessageFilter } from '../message-filter.ts';
 import { oneByOne } from '../publishing/one-by-one.ts';
 import { opened } from '../sealing.ts';
-import type { Api } from '../transport/api.ts';
-import { pauseMs } from '../transport/retry.ts';
+import type { Api, Start } from '../transport/api.ts';
+import { isRetryable, pauseMs } from '../transport/retry.ts';
 import type { Streams } from '../transport/streams.ts';
 import { endedBy, whenAborted } from '../transport/when-aborted.ts';
 import { asSubscription } from './as-subscription.ts';
-import { anyTopicOf, type SelectionQueries, selectionRequest, type Topics } from './selection.ts';
+import { anyTopicOf, isSelected, type Topics } from './selection.ts';
 
 export interface SubscribeOptions {
   /** Start after this place, for example the `consistencyToken` of a page. The present when absent. */
@@ -20,7 +20,7 @@ export interface SubscribeOptions {
   readonly filter?: MessageFilter | undefined;
   /** Only messages that are the newest of their key, to follow the state of the topic. */
   readonly newestPerKey?: boolean | undefined;
-  /** Throws `HISTORY_EXPIRED` instead of skipping what retention has removed. Servers before 0.4.0 cannot tell. */
+  /** Throws `HISTORY_EXPIRED` instead of skipping what retention has removed. */
   readonly failIfExpired?: boolean | undefined;
 }
 
@@ -53,18 +53,18 @@ interface Resumable {
 
 /** A kind of subscription, and how its events become the items of the loop. */
 export interface Feed<Event extends Resumable, Item> {
-  /** GraphQL subscriptions with the variable `since`, whose only field has the alias `event`. */
-  readonly queries: SelectionQueries;
+  /** A GraphQL subscription with the variables `topics` and `since`, whose only field has the alias `event`. */
+  readonly query: string;
   readonly itemOf: (event: Event) => Item;
 }
 
 const messageFeed: Feed<Resumable & { readonly message: MessageData }, LiveMessage> = {
-  queries: { ofTopic: documents.messageAdded, ofSelection: documents.selectedMessageAdded },
+  query: documents.selectedMessageAdded,
   itemOf: ({ message, consistencyToken }) => ({ ...messageFrom(message), consistencyToken }),
 };
 
 const erasureFeed: Feed<Erasure, Erasure> = {
-  queries: { ofTopic: documents.messageErased, ofSelection: documents.selectedMessageErased },
+  query: documents.selectedMessageErased,
   itemOf: (event) => event,
 };
 
@@ -74,10 +74,15 @@ interface FeedVariables extends SubscribeOptions {
 }
 
 /**
- * Calls `ask` until it returns the position of the present, and makes later publishes wait for that. Throws errors that
- * a retry cannot solve, and when `signal` is aborted.
+ * Calls `ask` until it returns the position of the present, and makes later publishes to `topics` wait for that. Throws
+ * errors that a retry cannot solve, and when `signal` is aborted.
  */
-async function findStart(api: Api, ask: () => Promise<string>, signal: AbortSignal): Promise<string> {
+async function findStart(
+  api: Api,
+  topics: readonly string[],
+  ask: () => Promise<string>,
+  signal: AbortSignal,
+): Promise<string> {
   let position: Promise<string> | undefined;
   const find = (): Promise<string> => {
     position ??= ask().catch((error: unknown) => {
@@ -86,12 +91,15 @@ async function findStart(api: Api, ask: () => Promise<string>, signal: AbortSign
     });
     return position;
   };
-  // A subscription that is refused or has ended must not make a publish fail.
-  const beforePublish = (): Promise<unknown> =>
-    find().catch((error: unknown) => {
-      if (isRetryable(error)) throw error;
-    });
-  api.starting.add(beforePublish);
+  const start: Start = {
+    selects: ({ topic }) => isSelected(topic, topics),
+    // A subscription that is refused or has ended must not make a publish fail.
+    find: () =>
+      find().catch((error: unknown) => {
+        if (isRetryable(error)) throw error;
+      }),
+  };
+  api.starting.add(start);
   try {
     for (let attempt = 0; ; attempt++) {
       try {
@@ -102,12 +110,8 @@ async function findStart(api: Api, ask: () => Promise<string>, signal: AbortSign
       }
     }
   } finally {
-    api.starting.delete(beforePublish);
+    api.starting.delete(start);
   }
-}
-
-function isRetryable(error: unknown): error is GrapevineError {
-  return error instanceof GrapevineError && error.retryable;
 }
 
 /**
@@ -150,7 +154,7 @@ export class Subscriptions {
     });
     const position =
       since === undefined
-        ? findStart(this.#api, () => this.#present(anyTopicOf(topics), ended.signal), ended.signal)
+        ? findStart(this.#api, topics, () => this.#present(anyTopicOf(topics), ended.signal), ended.signal)
         : Promise.resolve(since);
     const ready = position.then(
       () => undefined,
@@ -185,17 +189,15 @@ export class Subscriptions {
   }
 
   async *#resumed<Event extends Resumable, Item>(
-    { queries, itemOf }: Feed<Event, Item>,
+    { query, itemOf }: Feed<Event, Item>,
     { since, newestPerKey, topics, filter, failIfExpired }: FeedVariables,
     signal: AbortSignal,
   ): AsyncGenerator<readonly Item[], void> {
     const { connection, coverage } = this.#api;
-    const { query, variables } = selectionRequest(queries, topics, filter);
     const onConnected = (): void => {
       if (!signal.aborted) connection.works(signal);
     };
     let wasRefused = false;
-    let isChecked = failIfExpired;
     for (let attempt = 0; ; ) {
       try {
         // Servers confirm a subscription before they ask a node, if at all. Without this read, each retry would count
@@ -203,8 +205,8 @@ export class Subscriptions {
         if (wasRefused) await this.#endOf(anyTopicOf(topics), undefined, signal);
         wasRefused = false;
         const stream = this.#streams.read<{ event: Event }>(
-          isChecked ? failingIfExpired(query) : query,
-          { ...variables, newestPerKey, since },
+          failIfExpired ? failingIfExpired(query) : query,
+          { topics, filter, newestPerKey, since },
           signal,
           onConnected,
         );
@@ -219,9 +221,6 @@ export class Subscriptions {
         }
       } catch (error) {
         if (signal.aborted || !(error instanceof GrapevineError)) throw error;
-        const isOldServer: boolean | undefined = isChecked && unknownDocumentCodes.includes(error.code);
-        isChecked = failIfExpired && !isOldServer;
-        if (isOldServer) continue;
         wasRefused = error.code !== 'CONNECTION_FAILED';
         if (!error.retryable) throw error;
         if (wasRefused) connection.fails(signal, error);

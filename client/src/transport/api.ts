@@ -1,5 +1,6 @@
 import { errorFrom, GrapevineError } from '../client-error.ts';
 import { documents } from '../documents.ts';
+import type { Draft } from '../message.ts';
 import { Coverage } from '../reading/consistency.ts';
 import { type Encryption, type Sealing, sealingOf } from '../sealing.ts';
 import { ConnectionState } from './connection-state.ts';
@@ -47,6 +48,8 @@ export interface ApiOptions {
    * the application starts offline, so that what the outbox stores before the first token is sent as no other user.
    */
   readonly subject?: string | undefined;
+  /** The same for the claim `iss`. Set it beside `subject` if users of several issuers share a device. */
+  readonly issuer?: string | undefined;
   /**
    * Is called when calls fail and are retried, with the error, and without one as soon as they succeed again: for
    * example to show that the application is offline. An error that is not `retryable` needs other credentials:
@@ -73,8 +76,15 @@ export interface Call {
    * without `mayRenew`.
    */
   readonly errorIn?: (response: unknown, mayRenew: boolean) => GrapevineError | undefined;
-  /** For a publish: the members that `Api.starting` had when it was made. Each attempt waits for them. */
-  readonly after?: readonly (() => Promise<unknown>)[];
+  /** For a publish: the members of `Api.starting` that select one of its topics. Each attempt waits for them. */
+  readonly after?: readonly Start[];
+}
+
+/** A subscription that has no start position yet. */
+export interface Start {
+  readonly selects: (draft: Pick<Draft, 'topic'>) => boolean;
+  /** Asks for the position. */
+  readonly find: () => Promise<unknown>;
 }
 
 export interface CallOptions extends RequestOptions {
@@ -94,10 +104,10 @@ export class Api {
   readonly credentials: Credentials;
   readonly coverage = new Coverage();
   /**
-   * For each subscription that has no start position yet, a function that asks for it. A publish must not overtake
-   * these: the subscription would start after the message. If one of them rejects, so does the attempt to publish.
+   * A publish must not overtake those that select its topic: the subscription would start after the message. If one of
+   * them rejects, so does the attempt to publish.
    */
-  readonly starting = new Set<() => Promise<unknown>>();
+  readonly starting = new Set<Start>();
   readonly connection: ConnectionState;
   /** Undefined for a client with a token. Otherwise the user's tag takes the place of the token. */
   readonly session: CookieSession | undefined;
@@ -128,7 +138,7 @@ export class Api {
     const session =
       'token' in options ? undefined : new CookieSession(this.url, fetch, this.connection, (user) => this.#enter(user));
     this.session = session;
-    this.credentials = new Credentials(session ? () => session.tag() : token, options.subject, session !== undefined);
+    this.credentials = new Credentials(session ? () => session.tag() : token, options, session !== undefined);
     this.#fetch = fetch;
     this.sealing = sealingOf(options);
   }
@@ -195,7 +205,7 @@ export class Api {
       const isRepeated = options.retryForMs > 0 || options.isBrief || options.isLongPoll;
       const unanswered = isRepeated ? this.#unanswered : undefined;
       try {
-        if (call.after) await unlessAborted(Promise.all(call.after.map((find) => find())), options.signal);
+        if (call.after) await unlessAborted(Promise.all(call.after.map(({ find }) => find())), options.signal);
         return await this.#sendAuthorized(call, { isBrief, unanswered, ...options });
       } catch (error) {
         if (!(error instanceof GrapevineError)) throw error;

@@ -1,8 +1,9 @@
 import { GrapevineError } from '../client-error.ts';
 import type { ConnectionState } from './connection-state.ts';
 import { type Fetch, sendJson } from './json-request.ts';
-import { pause, pauseMs } from './retry.ts';
+import { isRetryable, pause, pauseMs } from './retry.ts';
 import { recall, remember, type User } from './user.ts';
+import { whenAwake } from './waking.ts';
 
 /** Makes the gateway accept the cookie. Its value is the `tag` of the user as whom the page means to act, or `any`. */
 export const sessionHeader = 'grapevine-session';
@@ -48,6 +49,7 @@ export interface Session {
   signIn(options?: SignInOptions): void;
   /**
    * Ends the session in all tabs, and revokes it. If this throws, `user` tells whether the browser is still signed in.
+   * Throws `SIGNED_OUT` if another user has signed in since, whose session stays.
    */
   signOut(options?: SignOutOptions): Promise<void>;
 }
@@ -77,7 +79,7 @@ export class CookieSession implements Session {
     try {
       return userIn(await this.#load());
     } catch (error) {
-      const last = isTemporary(error) ? (this.#state ?? recall(this.#url)) : undefined;
+      const last = isRetryable(error) ? (this.#state ?? recall(this.#url)) : undefined;
       if (last === undefined) throw error;
       return userIn(this.#state ?? this.#enter(last));
     }
@@ -85,18 +87,14 @@ export class CookieSession implements Session {
 
   watch(listener: (user: User | undefined) => void): () => void {
     const ended = new AbortController();
-    const check = (): void => {
-      if (!document.hidden) this.user().catch(() => undefined);
-    };
     this.#listeners.add(listener);
     if (this.#state === undefined) this.#findOut(ended.signal).catch(() => undefined);
     else listener(userIn(this.#state));
     // The user may have signed in or out in another tab.
-    globalThis.document?.addEventListener('visibilitychange', check);
+    whenAwake(() => void this.user().catch(() => undefined), ended.signal);
     return () => {
       ended.abort();
       this.#listeners.delete(listener);
-      globalThis.document?.removeEventListener('visibilitychange', check);
     };
   }
 
@@ -113,7 +111,7 @@ export class CookieSession implements Session {
 
   async signOut({ atProvider = false }: SignOutOptions = {}): Promise<void> {
     try {
-      await this.#send('POST', '/auth/logout');
+      await this.#send('POST', '/auth/logout', this.#owner);
     } catch (error) {
       await this.#load().catch(() => undefined);
       throw error;
@@ -191,8 +189,8 @@ export class CookieSession implements Session {
     return state;
   }
 
-  #send(method: string, path: string): Promise<unknown> {
-    const headers = { [sessionHeader]: 'any', accept: 'application/json' };
+  #send(method: string, path: string, tag = 'any'): Promise<unknown> {
+    const headers = { [sessionHeader]: tag, accept: 'application/json' };
     const request = { method, url: this.#url + path, headers, body: undefined, credentials: 'include' } as const;
     return sendJson(this.#fetch, request, { timeoutMs });
   }
@@ -200,8 +198,4 @@ export class CookieSession implements Session {
 
 function userIn(state: User | GrapevineError): User | undefined {
   return state instanceof GrapevineError ? undefined : state;
-}
-
-function isTemporary(error: unknown): boolean {
-  return error instanceof GrapevineError && error.retryable;
 }

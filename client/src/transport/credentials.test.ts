@@ -73,6 +73,37 @@ test('users who share a device and the name of an outbox neither see nor send th
   assert.deepEqual(gateway.stored, ['bob: by Bob', 'åda/1: with a token', 'åda/1: before a token']);
 });
 
+test('an outbox tells apart users of two issuers with the same sub, and sends what release 0.4.0 stored', async (t) => {
+  const { gateway, clientWith, pass } = startGateway(t);
+  const storage = memoryStorage();
+  const visit = async (options, text) => {
+    const client = clientWith(options);
+    const outbox = client.outbox({ storage });
+    if (text) await outbox.publish('room', text);
+    await pass(1);
+    client.close();
+    return bodiesIn(outbox);
+  };
+  const staff = { token: async () => jwt('1001', { iss: 'https://staff/' }) };
+  gateway.isReachable = false;
+  await visit(staff, 'a');
+  await visit({ ...staff, subject: '1001' }, 'b');
+  await visit({ token: noBackend, subject: '1001', issuer: 'https://staff/' }, 'c');
+  assert.deepEqual(await visit({ token: noBackend, subject: '1001' }), ['a', 'b', 'c']);
+  assert.deepEqual(await visit({ token: noBackend, subject: '1001', issuer: 'customers' }), []);
+  gateway.isReachable = true;
+  for (const iss of ['customers', undefined]) {
+    for (const subject of ['1001', undefined]) {
+      assert.deepEqual(await visit({ token: async () => jwt('1001', { iss }), subject }), []);
+    }
+  }
+  assert.deepEqual(gateway.stored, []);
+  const old = JSON.stringify({ topic: 'room', body: 'old', idempotencyKey: 'k' });
+  await storage.setItem('grapevine-outbox/0000000000000001@1001/k', old);
+  await visit(staff);
+  assert.deepEqual(gateway.stored, ['1001: old', '1001: a', '1001: b', '1001: c']);
+});
+
 test('an outbox stores a message although the function for tokens does not return, and sends it later', async (t) => {
   const { gateway, clientWith, pass } = startGateway(t);
   const token = Promise.withResolvers();

@@ -26,15 +26,21 @@ export class Credentials {
   /** The call of the application's function that has not returned. There is never a second one. */
   #loading: Promise<string> | undefined;
 
-  constructor(source: TokenSource, subject?: string, isSession = false) {
+  constructor(source: TokenSource, { subject, issuer }: Omit<TokenClaims, 'grant'> = {}, isSession = false) {
     this.#source = source;
     this.#isSession = isSession;
     this.#subject = subject;
+    this.#issuer = issuer;
   }
 
   /** The claim `sub` of the user to whom the client belongs. Undefined until it is known, and for API keys. */
   get subject(): string | undefined {
     return this.#subject;
+  }
+
+  /** The claim `iss` of that user. Undefined in the same cases, and if the tokens have none. */
+  get issuer(): unknown {
+    return this.#issuer;
   }
 
   /** Calls `listener` when the client may do other things than before. Returns a function that ends this. */

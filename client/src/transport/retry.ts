@@ -1,4 +1,4 @@
-import type { GrapevineError } from '../client-error.ts';
+import { GrapevineError } from '../client-error.ts';
 import { whenAborted } from './when-aborted.ts';
 
 /** How long `publish` and reads retry, in milliseconds: a restarted server is back by then. */
@@ -66,4 +66,9 @@ export function unlessAborted<Result>(promise: Promise<Result>, signal: AbortSig
 /** The reason of an aborted signal. React Native's signals have none. */
 export function reasonOf(signal: AbortSignal): unknown {
   return signal.reason ?? Object.assign(new Error('The call was aborted.'), { name: 'AbortError' });
+}
+
+/** Whether a call that has failed with `error` can succeed later. */
+export function isRetryable(error: unknown): error is GrapevineError {
+  return error instanceof GrapevineError && error.retryable;
 }

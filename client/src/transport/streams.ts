@@ -1,7 +1,7 @@
 import { GrapevineError } from '../client-error.ts';
 import { type Api, graphqlPath } from './api.ts';
 import { LiveConnection, lostError, type SocketConstructor } from './live-connection.ts';
-import { isBriefAttempt, pauseMs, reasonOf, unlessAborted } from './retry.ts';
+import { isBriefAttempt, isRetryable, pauseMs, reasonOf, unlessAborted } from './retry.ts';
 import { SilenceLimit } from './silence-limit.ts';
 
 /** Results that may wait for their reader, and their characters: a slow reader needs little memory. */
@@ -206,7 +206,7 @@ export class Streams {
         this.#api.connection.works(this);
         return;
       } catch (error) {
-        if (!(error instanceof GrapevineError) || !error.retryable) throw error;
+        if (!isRetryable(error)) throw error;
         last = error;
       }
     }

@@ -129,16 +129,6 @@ test('a long history is erased as a whole, but not by a user who has written onl
   await shows(() => stored(topic), ['stays']);
 });
 
-test('a server that cannot erase all versions at once gets them one by one', async () => {
-  const topic = 'rooms/old-server';
-  const refusal = { errors: [{ message: 'Unknown argument.', extensions: { code: 'GRAPHQL_VALIDATION_FAILED' } }] };
-  const asOld = async (url, init) => (init.body.includes('allVersions') ? Response.json(refusal) : fetch(url, init));
-  for (const body of ['first', 'second']) await ada.publish(topic, body, { key: 'k' });
-  using room = await openRoom(await clientOf('mod', 'messages:read messages:erase', { fetch: asOld }), topic);
-  await room.now.remove(room.now.messages[0]);
-  assert.deepEqual(await stored(topic), []);
-});
-
 test('an edit keeps the headers, and the content type unless the kind of body changes', async () => {
   using room = await openRoom(ada, 'rooms/edits');
   await room.now.send('*Hi*', { contentType: 'text/markdown', headers: { thread: '7' } });
@@ -304,6 +294,31 @@ for (const hasOutbox of [false, true]) {
     );
     for (const write of board().refused) board().dismiss(write);
     await shows(() => board().refused, []);
+  });
+
+  test(`a Blob is not overtaken by the next writes of its key, ${how}`, async () => {
+    const topic = `boards/blob-${hasOutbox}`;
+    const sending = Promise.withResolvers();
+    const held = async (url, init) => {
+      if (url.includes('/outbox')) await sending.promise;
+      return fetch(url, init);
+    };
+    using board = mount(providedFor(await clientOf('ada', sharing, { fetch: held })), () => useTopicState(topic));
+    await shows(() => entriesOf(board.now), []);
+    const { set } = board.now;
+    const blob = new Blob(['blob'], { type: 'image/png' });
+    const writes = [set('avatar', 'first'), set('avatar', blob), set('avatar', 'last'), set('end', blob)];
+    try {
+      await shows(() => entriesOf(board.now).sort(), ['avatar=last', `end=${btoa('blob')}`]);
+    } finally {
+      sending.resolve();
+    }
+    await Promise.all(writes);
+    const versions = async () => {
+      const { messages } = await cluster.operator.messages(topic, { last: 9, filter: { key: 'avatar' } });
+      return messages.map(({ body, bytes, contentType }) => (bytes ? contentType : body));
+    };
+    await shows(versions, ['first', 'image/png', 'last']);
   });
 
   test(`a write is recognised under the key of its author, ${how}`, async () => {
@@ -512,6 +527,23 @@ test('a component is present with its latest state while it is mounted', async (
     await shows(states, ['away']);
   }
   await shows(states, []);
+});
+
+test('a state that JSON would change is refused, at first and later, and the last valid one stays', async () => {
+  let state = { x: 1n };
+  using member = mount({ client: ada }, () => usePresence('rooms/faithful', state));
+  const shown = () => [member.now.error?.name, member.now.members.map((one) => one.state)];
+  await shows(shown, ['TypeError', []]);
+  for (const [next, expected] of [
+    [{ x: null }, [undefined, [{ x: null }]]],
+    [{ x: Number.NaN }, ['TypeError', [{ x: null }]]],
+    [{ x: new Set([1]) }, ['TypeError', [{ x: null }]]],
+    [{ x: 2 }, [undefined, [{ x: 2 }]]],
+  ]) {
+    state = next;
+    member.render();
+    await shows(shown, expected);
+  }
 });
 
 test('a job is followed to its result', async (context) => {
