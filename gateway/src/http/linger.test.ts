@@ -43,7 +43,7 @@ test('no timer is left when the peer has closed', async (t) => {
   const { peer, socket } = await connection(t);
   lingeringClose(socket);
   peer.end();
-  await once(socket, 'close');
+  await until('it is closed', () => socket.closed);
   const destroy = t.mock.method(socket, 'destroy');
   t.mock.timers.tick(60_000);
   assert.equal(destroy.mock.callCount(), 0);

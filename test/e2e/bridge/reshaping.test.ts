@@ -4,6 +4,9 @@ import { writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
+import { Api } from '@grapevine/client/transport/api.ts';
+import { listGroups } from '../../../connectors/src/bridge/route-groups.ts';
+import { gatewayOptions } from '../../../connectors/src/worker-service/connect-to-gateway.ts';
 import { connect, type Grapevine } from '@grapevine/client/connect.ts';
 import { Webhook } from 'standardwebhooks';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
@@ -120,4 +123,10 @@ test('a webhook is filtered and reshaped, and its signature covers what is sent'
     webhooks.map(({ body, headers }) => new Webhook(secret).verify(body, headers)),
     [{ cents: 30_001 }],
   );
+});
+
+test('the bridge can list its groups, by which a pattern finds its earlier topics', async () => {
+  await settled('bridge/east', 'west');
+  const api = new Api(gatewayOptions({ gateway: cluster.gateway, tokenFile: `${cluster.dataDir}/secrets/bridge.token` }));
+  await until('the group is listed', async () => (await listGroups(api, new AbortController().signal)).includes('bridge/east'));
 });
