@@ -98,6 +98,7 @@ export class IncomingRoute implements Stoppable {
     const before = saved.resume(this.#progress);
     const hasLostCopied = await this.#hasLost(await this.#intents.readAfter(before, grapevine));
     const source = await openSource(before ?? start, this.#receipts);
+    if (source.warning !== undefined) logger.warn(source.warning);
     // A source that waits for messages ends its wait when it is closed.
     const close = (): void => void source.close().catch(() => undefined);
     signal.addEventListener('abort', close);
@@ -113,7 +114,7 @@ export class IncomingRoute implements Stoppable {
       }
       let progress = progressAt(source, before, source.isRenumbered || hasLostCopied);
       await advance(progress);
-      const drafts = new IncomingDrafts(progress, this.#config.topic, cluster);
+      const drafts = new IncomingDrafts(progress, this.#config, cluster);
       const { receiptOf } = source;
       for (let reading: ReturnType<Source['next']> | undefined; !signal.aborted; ) {
         const messages: readonly SourceMessage[] = await (reading ?? source.next());
