@@ -1,4 +1,4 @@
-/** What a token with the scope `messages:post` can do, by every operation of every API. */
+/** The keys, jobs and erasures of end users, in every API. Who may call what at all is tested in `../matrix/`. */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
@@ -21,7 +21,6 @@ import { nodeApis, untilRootsEqual } from '../node-api.ts';
 import { tokenOf as signedToken } from '../revocation/credentials.ts';
 import { type Operation, publishedOperations } from '../ways/published-operations.ts';
 
-/** Add each new operation to one of these lists. Each list has a test below. */
 const uses = {
   publishes: {
     GraphQL: 'publish publishBatch',
@@ -33,24 +32,6 @@ const uses = {
   readsSchemas: { GraphQL: 'checkMessage messageSchema messageSchemas', REST: 'checkMessage getSchema listSchemas' },
   readsJobs: { GraphQL: 'job jobUpdates', REST: 'getJob', gRPC: 'Queues/GetJob Queues/WatchJobs' },
   cancelsJobs: { GraphQL: 'cancelJob', REST: 'cancelJob', gRPC: 'Queues/CancelJob' },
-  needsRead: {
-    GraphQL: `inclusionProof message messageCount messages node topic topics
-      messageAdded messageErased oldestMessage presenceChanged signals`,
-    REST: 'listTopics listMessages readState countMessages countUnread getMessage getProof sync waitForSignals readPresence',
-    gRPC: 'Messages/Get Messages/List Messages/Count Messages/Subscribe Presence/WatchSignals Presence/WatchMembers',
-  },
-  isForbidden: {
-    GraphQL: `cluster clusterChanged messageSeen forget repair setMessageSchema removeMessageSchema queueGroup queueGroups
-      unsettledMessages deadLetters defineQueueGroup removeQueueGroup replayQueueGroup redriveDeadLetters
-      redriveDeadLetter discardDeadLetter revoke revocations limitedPrincipals
-      auditNodes nodeStatement signedHeads consistencyProof checkpoint`,
-    REST: `getConsistency setSchema removeSchema listGroups inspectGroup defineGroup removeGroup replayGroup listDeadLetters
-      redriveDeadLetters redriveDeadLetter discardDeadLetter revoke listRevocations listAuditNodes listHeads getConsistencyProof getCheckpoint`,
-    gRPC: `Cluster/Consistency Cluster/Compare Queues/Define Queues/Remove Queues/Lease Queues/Settle Queues/Extend Queues/Work
-      Queues/Abandon Queues/WaitForCancellations Queues/ListDeadLetters Queues/RedriveDeadLetter Queues/DiscardDeadLetter
-      Queues/ReportProgress Queues/Inspect Queues/Replay Queues/ListGroups Revocations/Revoke Revocations/ListRevocations
-      Audit/ListNodes Audit/ListHeads Audit/GetConsistencyProof Audit/GetCheckpoint`,
-  },
 };
 
 /** Some are patterns, contain separators or their escapes, or begin like another. */
@@ -95,21 +76,9 @@ async function stored(topic) {
   return first;
 }
 
-test('every published operation, and every field of a message, has a rule for end users', () => {
-  assert.deepEqual([...operations.keys()].sort(), Object.values(uses).flatMap(namesOf).sort());
+test('every field of a message has a rule for end users', () => {
   const fields = ['topic', 'body', 'contentType', 'key', 'headers', 'idempotencyKey'];
   assert.deepEqual(Object.keys(draftSchema.shape), fields, 'decide in draftAs whether end users may set a new field');
-});
-
-test('queues, the cluster and changes of schemas are forbidden', async () => {
-  const token = await tokenOf('*', 'messages:read messages:post');
-  for (const name of namesOf(uses.isForbidden)) assert.equal(await call(name, token), 'FORBIDDEN', name);
-});
-
-test('the scope allows no reading, not even of its own messages', async () => {
-  const token = await tokenOf('*', 'messages:post');
-  const { id } = await clientWith(token).publish('rooms/a', 'mine');
-  for (const name of namesOf(uses.needsRead)) assert.equal(await call(name, token, { id }), 'FORBIDDEN', name);
 });
 
 test('it reads the schemas of its own topics only', async () => {
