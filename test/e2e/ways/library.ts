@@ -78,17 +78,17 @@ export function libraryWay(gateway: string): Way {
 }
 
 async function send(url: string, method: Method, { token, values, until, signal }: Call): Promise<Reply> {
-  // The library retries a call above a share, and only reports that here.
-  const limited = Promise.withResolvers<never>();
+  // The library retries a call above a share, and an outbox waits for a better token. Both only report that here.
+  const refused = Promise.withResolvers<never>();
   const onConnection = (error?: GrapevineError): void => {
-    if (error?.code === 'RATE_LIMITED') limited.reject(error);
+    if (error?.code === 'RATE_LIMITED' || error?.code === 'FORBIDDEN') refused.reject(error);
   };
   const client = connect({ url, token, onConnection });
   signal.addEventListener('abort', () => client.close());
   try {
     const result = method(client, values as Known);
     const reply = result instanceof Promise ? result.then(replyOf) : replyOfStream(repliesIn(result), until);
-    return await Promise.race([reply, limited.promise]);
+    return await Promise.race([reply, refused.promise]);
   } catch (error) {
     return { code: error instanceof GrapevineError ? error.code : String(error), text: String(error) };
   }
