@@ -4,11 +4,12 @@
  * any Node from 20 on may read it. Nothing is written below node_modules.
  */
 import { execFileSync, spawn } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, unlinkSync } from 'node:fs';
 import module from 'node:module';
 import { constants, homedir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
+import { fileURLToPath } from 'node:url';
 
 /** `up --single` runs the services in this process, so it needs the program that contains them. */
 const isSingle = process.argv.includes('--single');
@@ -23,6 +24,7 @@ export async function runInstalled() {
   const { packageName, version } = wantedRuntime();
   const cache = cacheFolder();
   if (isRecentEnough(process.versions.node, version)) {
+    requireBuilt();
     if (isSingle) (await import('./single-process.js')).saveMemory();
     process.env.NODE_COMPILE_CACHE ??= join(cache, 'compiled');
     module.enableCompileCache(process.env.NODE_COMPILE_CACHE);
@@ -33,6 +35,16 @@ export async function runInstalled() {
   const runtime = join(folder, 'node_modules', packageName, 'bin/node');
   if (!existsSync(runtime)) await install(`${packageName}@${version}`, cache, folder);
   handOver(runtime);
+}
+
+/** The script `prepare` builds `dist/`. A package manager that may not run it packs the rest without a warning. */
+function requireBuilt() {
+  if (existsSync(commandLine)) return;
+  fail(
+    'this package was not built, because its script "prepare" did not run, as with ignore-scripts=true.\n' +
+      'In a checkout of Grapevine, run `npm pack --ignore-scripts=false`, and install the file that it writes. ' +
+      'That file needs no scripts.',
+  );
 }
 
 /** Returns the package with the pinned Node for this platform. */
@@ -62,37 +74,48 @@ async function install(specifier, cache, folder) {
   process.stderr.write(`Installing ${specifier} into ${cache} (first start only) `);
   const progress = setInterval(() => process.stderr.write('.'), progressMs);
   let unfinished;
+  let failure;
   try {
     mkdirSync(cache, { recursive: true });
     unfinished = mkdtempSync(join(cache, 'new-'));
-    // `--prefix` also moves npm's global configuration, which may name a company's registry, proxy or certificate
-    // authorities.
-    const globalConfig = execFileSync('npm', ['config', 'get', 'globalconfig'], {
-      cwd: unfinished,
-      encoding: 'utf8',
-    }).trim();
-    const places = ['--prefix', unfinished, '--globalconfig', globalConfig];
-    await runNpm(['install', ...places, '--ignore-scripts', '--no-audit', '--no-fund', specifier]);
-    if (!existsSync(folder)) renameSync(unfinished, folder);
-    process.stderr.write(' done.\n');
+    await installWithProjectSettings(specifier, unfinished);
+    renameSync(unfinished, folder);
   } catch (error) {
-    // Another start may have finished the installation meanwhile.
-    if (!existsSync(folder)) {
-      process.stderr.write('\n');
-      fail(
-        `cannot install the Node version that it needs: ${error.message}\nCheck the connection to the package registry, ` +
-          'or set GRAPEVINE_CACHE_DIR to a folder that can be written to. With Node 26 or newer, nothing has to be installed.',
-      );
-    }
-  } finally {
-    clearInterval(progress);
-    if (unfinished !== undefined) rmSync(unfinished, { recursive: true, force: true });
+    failure = error;
   }
+  clearInterval(progress);
+  if (unfinished !== undefined) rmSync(unfinished, { recursive: true, force: true });
+  // Another start may have finished the installation meanwhile.
+  process.stderr.write(existsSync(folder) ? ' done.\n' : '\n');
+  if (existsSync(folder)) return;
+  fail(
+    `cannot install the Node version that it needs: ${failure.message}\n` +
+      'Check that npm is installed and reaches the registry in your .npmrc, or set GRAPEVINE_CACHE_DIR to a folder ' +
+      'that can be written to. With Node 26 or newer, nothing has to be installed.',
+  );
 }
 
-function runNpm(args) {
+/**
+ * `--prefix` also moves the global and the project's configuration of npm, which may name a company's registry, token,
+ * proxy or certificate authorities. The project is the one that has this package. The current folder does not count,
+ * because any folder could then choose the program that all later starts run.
+ */
+async function installWithProjectSettings(specifier, destination) {
+  const askNpm = (cwd, ...args) => execFileSync('npm', args, { cwd, encoding: 'utf8' }).trim();
+  const [abovePackages] = fileURLToPath(new URL('..', import.meta.url)).split('/node_modules/');
+  // In a workspace, this is the root, whose configuration npm uses.
+  const project = askNpm(abovePackages || '/', 'prefix');
+  const settings = join(destination, '.npmrc');
+  const places = ['--prefix', destination, '--globalconfig', askNpm(destination, 'config', 'get', 'globalconfig')];
+  symlinkSync(join(project, '.npmrc'), settings);
+  // Paths in the configuration are relative to the current folder.
+  await runNpm(project, ['install', ...places, '--ignore-scripts', '--no-audit', '--no-fund', specifier]);
+  unlinkSync(settings);
+}
+
+function runNpm(cwd, args) {
   return new Promise((resolve, reject) => {
-    const child = spawn('npm', args, { stdio: ['ignore', 'pipe', 'pipe'] });
+    const child = spawn('npm', args, { cwd, stdio: ['ignore', 'pipe', 'pipe'] });
     let output = '';
     for (const stream of [child.stdout, child.stderr])
       stream.on('data', (text) => {

@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { cp, readdir, readFile, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import { dirname, join } from 'node:path';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
+import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
+
+/** Puts a package without `dist/` into the project in `folder`, and returns its `bin/`. */
+async function installUnbuilt(folder: string): Promise<string> {
+  const bin = join(folder, 'node_modules/grapevine/bin');
+  for (const file of ['../package.json', 'grapevine.js', 'installed.js', 'runtime/package.json']) {
+    await cp(join(import.meta.dirname, file), join(bin, file));
+  }
+  await writeFile(join(folder, 'package.json'), '{}');
+  return bin;
+}
+
+function runCommand(bin: string, home: string) {
+  const env = { PATH: `${dirname(process.execPath)}:${process.env.PATH}`, HOME: home, XDG_CACHE_HOME: home };
+  return promisify(execFile)(process.execPath, [join(bin, 'grapevine.js'), '--version'], { cwd: home, env });
+}
+
+test('a package that was packed without its scripts says how to get a complete one', async () => {
+  await using folder = await temporaryFolder();
+  await assert.rejects(runCommand(await installUnbuilt(folder.path), folder.path), {
+    code: 1,
+    stderr: /^grapevine: this package was not built.*npm pack --ignore-scripts=false/s,
+  });
+});
+
+test("the first start asks the project's registry for Node, with its token, from any folder", async () => {
+  await using project = await temporaryFolder();
+  await using home = await temporaryFolder();
+  const requests: string[] = [];
+  await using registry = createServer(({ url, headers }, response) => {
+    requests.push(`${url} ${headers.authorization}`);
+    response.writeHead(404).end('{}');
+  });
+  await once(registry.listen(0, '127.0.0.1'), 'listening');
+  const address = `//127.0.0.1:${registry.address().port}/`;
+  const bin = await installUnbuilt(project.path);
+  const runtime = join(bin, 'runtime/package.json');
+  await writeFile(runtime, (await readFile(runtime, 'utf8')).replaceAll(/"\d\d\./g, '"999.'));
+  await writeFile(join(project.path, '.npmrc'), `registry=http:${address}\n${address}:_authToken=secret\n`);
+  const ofUser = `registry=http://127.0.0.1:${await lastingPort()}/\nfetch-retries=0\nupdate-notifier=false\n`;
+  await writeFile(join(home.path, '.npmrc'), ofUser);
+
+  await assert.rejects(runCommand(bin, home.path), { code: 1, stderr: /cannot install the Node version.*\.npmrc/s });
+  assert.match(requests.join('\n'), /^\/node-\S+ Bearer secret$/m);
+  assert.deepEqual(await readdir(join(home.path, 'grapevine')), [], 'a failed installation leaves nothing');
+});
