@@ -2,11 +2,20 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NpmPackage } from './bundled-packages.ts';
 
+export interface Component {
+  readonly name: string;
+  readonly version?: string | undefined;
+  /** An SPDX expression. */
+  readonly license?: string | undefined;
+  /** A library in C, which is no npm package. */
+  readonly isNative?: boolean;
+}
+
 /**
  * Writes `sbom.cdx.json` to `dist`, in the format CycloneDX 1.6. `npm audit` does not see packages that are bundled, so
  * scanners of vulnerabilities need this list. It has no time and no serial number: equal sources give equal files.
  */
-export function writeBillOfMaterials(dist: string, product: NpmPackage, bundled: readonly NpmPackage[]): void {
+export function writeBillOfMaterials(dist: string, product: NpmPackage, bundled: readonly Component[]): void {
   const byUrl = new Map(bundled.map(componentOf).map((component) => [component.purl, component]));
   const components = [...byUrl.values()].sort((a, b) => (a.purl < b.purl ? -1 : 1));
   const metadata = { component: componentOf(product) };
@@ -14,12 +23,12 @@ export function writeBillOfMaterials(dist: string, product: NpmPackage, bundled:
   writeFileSync(join(dist, 'sbom.cdx.json'), `${JSON.stringify(bill, undefined, 2)}\n`);
 }
 
-function componentOf({ name, version, license }: NpmPackage) {
+function componentOf({ name, version, license, isNative }: Component) {
   return {
     type: 'library',
     name,
     version,
-    purl: `pkg:npm/${name.replace('@', '%40')}@${version}`,
+    purl: `pkg:${isNative ? 'generic' : 'npm'}/${name.replace('@', '%40')}${version === undefined ? '' : `@${version}`}`,
     ...(license !== undefined && { licenses: [{ expression: license }] }),
   };
 }

@@ -15,6 +15,7 @@ import { bundle } from './bundle.ts';
 import { packagesOf, packagesOfConsole } from './bundled-packages.ts';
 import { buildLibraries } from './libraries.ts';
 import { writeLicenses } from './licenses.ts';
+import { prebuiltPartsOf } from './prebuilt-parts.ts';
 import { programEntries } from './program-entries.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -54,7 +55,8 @@ const inKeeper = await bundle({
 });
 const bundled = packagesOf([...inPrograms, ...inLibraries, ...inKeeper]);
 writeLicenses(output, bundled);
-writeBillOfMaterials(output, manifest, [...bundled, ...packagesOfConsole(join(root, 'bff-web/console/dist'))]);
+const inConsole = packagesOfConsole(join(root, 'bff-web/console/dist'));
+writeBillOfMaterials(output, manifest, [...bundled.flatMap(prebuiltPartsOf), ...bundled, ...inConsole]);
 for (const asset of globSync(assets, { cwd: root })) {
   cpSync(join(root, asset), join(output, asset), { recursive: true });
 }

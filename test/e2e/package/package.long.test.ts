@@ -127,13 +127,15 @@ test('each package has the licences of the code that it bundles', async () => {
   assert.match(await read(libraryProject, 'licenses.txt'), /^@noble\/hashes [\d.]+ \(MIT\)\n\n.*?Copyright/ms);
 });
 
-test('each package has a bill of materials, with the packages of the console', async () => {
+test('each package has a bill of materials, with the packages of the console and of GraphiQL', async () => {
   const bundledIn = async ({ path }: HostProject) => {
     const { components } = JSON.parse(await readFile(join(path, 'node_modules/grapevine/dist/sbom.cdx.json'), 'utf8'));
     return components.map(({ purl }) => purl).join('\n');
   };
   const complete = await bundledIn(project);
-  for (const name of ['express', 'opossum', 'preact']) assert.match(complete, new RegExp(`^pkg:npm/${name}@\\d`, 'm'));
+  for (const name of ['express', 'opossum', 'preact', 'monaco-editor', 'markdown-it']) {
+    assert.match(complete, new RegExp(`^pkg:npm/${name}@\\d`, 'm'));
+  }
   assert.match(await bundledIn(libraryProject), /^pkg:npm\/%40noble\/hashes@\d/m);
   assert.doesNotMatch(await bundledIn(libraryProject), /express/);
 });
