@@ -31,6 +31,7 @@ export class Relay {
   readonly #following = new Map<string, Following>();
   readonly #copies = new ListCopies((source, topic) => this.#following.get(source)?.due.add(topic));
   #expiry: Timer | undefined;
+  #isClosed = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -68,12 +69,14 @@ export class Relay {
 
   /** Ends all streams. Their BFFs follow other nodes. */
   close(): void {
+    this.#isClosed = true;
+    this.#expiry?.close();
     for (const { follower } of this.#following.values()) follower.end();
   }
 
   #afterChange(): void {
     for (const following of this.#following.values()) this.#sendMembers(following);
-    if (this.#expiry !== undefined || this.#copies.size === 0) return;
+    if (this.#isClosed || this.#expiry !== undefined || this.#copies.size === 0) return;
     const expire = (): void => {
       this.#expiry = undefined;
       this.#copies.expire(this.#clock.monotonicMs());
