@@ -94,11 +94,14 @@ export class GatewayClient {
       yield* new Subscriptions(api, new Streams(api)).follow({ queries, itemOf }, topics, options);
     } catch (error) {
       this.#fail(error);
+    } finally {
+      api.connection.close();
     }
   }
 
-  #api(onConnection: ConnectionListener = () => undefined): Api {
-    return new Api({ ...this.#target, onConnection, fetch: this.#fetch });
+  /** With `onConnection`, the client probes the gateway during an outage until its `connection` is closed. */
+  #api(onConnection?: ConnectionListener): Api {
+    return new Api({ ...this.#target, ...(onConnection && { onConnection }), fetch: this.#fetch });
   }
 
   readonly #fetch: typeof fetch = async (url, init) => {
