@@ -6,24 +6,35 @@ import { type EventData, mock, run } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import type { Failure } from './file-report.ts';
+import { awaitLeftovers, listOpen, trackResources } from './leftovers.ts';
+
+export type TestProcessRequest =
+  | { readonly type: 'run'; readonly file: string; readonly closingMs: number }
+  | { readonly type: 'list' };
 
 export type TestProcessMessage =
   | { readonly type: 'passed' }
   | { readonly type: 'failed'; readonly failure: Failure }
   | { readonly type: 'output'; readonly text: string }
+  | { readonly type: 'open'; readonly resources: readonly string[] }
   | { readonly type: 'ended'; readonly success: boolean; readonly processorSeconds: number };
 
+trackResources();
 process.on('disconnect', () => {
   // Ctrl-C reaches only the runner. The servers that tests have started are in the process group of this process.
   process.on('exit', () => process.kill(-process.pid, 'SIGTERM'));
   process.exit();
 });
-process.on('message', async (file: string) => {
+process.on('message', async (request: TestProcessRequest) => {
+  if (request.type === 'list') return send({ type: 'open', resources: listOpen() });
   // Node ends a run when the event loop is empty. A file that leaves a socket open therefore hangs, as it would in a
   // process of its own.
   process.channel?.unref();
   const before = processorSeconds();
-  const success = await runFile(file);
+  const success = await runFile(request.file);
+  // A test that fails often skips its clean-up, and this process is not used again.
+  const left = success ? await awaitLeftovers(request.closingMs) : [];
+  if (left.length > 0) fail({ reason: ['left open:', ...left].join('\n') });
   process.channel?.ref();
   send({ type: 'ended', success, processorSeconds: processorSeconds() - before });
 });

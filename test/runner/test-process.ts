@@ -2,7 +2,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
 import { FileReport } from './file-report.ts';
 import { root } from './test-files.ts';
-import type { TestProcessMessage } from './test-process-main.ts';
+import type { TestProcessMessage, TestProcessRequest } from './test-process-main.ts';
 
 /** A process in an endless loop never runs its handler of SIGTERM, and is killed after this many milliseconds. */
 const stopMs = 10_000;
@@ -11,6 +11,8 @@ const stopMs = 10_000;
  * has reported nothing for this many milliseconds.
  */
 const silenceAfterFailureMs = 120_000;
+/** After its tests, a file's timers and sockets get this many milliseconds to end. Only a leak takes them all. */
+const defaultClosingMs = 60_000;
 /**
  * By default, V8 collects the whole heap, with the modules of all earlier files, after every 64 MB of buffers. That
  * takes a quarter of the time of tests with a store. With these flags, it waits until heap and buffers have grown by
@@ -27,18 +29,22 @@ export class TestProcess implements Disposable {
   #report: FileReport | undefined;
   #endFile = (): void => {};
   #silence: NodeJS.Timeout | undefined;
+  /** Why the file fails, while its process is asked what it has open. */
+  #hang: { readonly reason: string; readonly timer: NodeJS.Timeout } | undefined;
 
-  async run(file: string, timeoutMs: number): Promise<FileReport> {
+  async run(file: string, timeoutMs: number, closingMs = defaultClosingMs): Promise<FileReport> {
     const report = new FileReport(file);
     this.#report = report;
     const hang = `did not end within ${timeoutMs / 1_000} s: a test hangs, or something is left open`;
-    using _timer = setTimeout(() => this.#failFile(hang), timeoutMs);
+    using _timer = setTimeout(() => this.#failHang(hang), timeoutMs);
     await new Promise<void>((resolve) => {
       this.#endFile = resolve;
       this.#child ??= this.#start();
-      this.#child.send(file);
+      this.#child.send({ type: 'run', file, closingMs } satisfies TestProcessRequest);
     });
     clearTimeout(this.#silence);
+    clearTimeout(this.#hang?.timer);
+    this.#hang = undefined;
     if (report.failures.length > 0) this[Symbol.dispose]();
     return report;
   }
@@ -78,18 +84,27 @@ export class TestProcess implements Disposable {
     clearTimeout(this.#silence);
     if (message.type === 'failed' || report.failures.length > 0) {
       this.#silence = setTimeout(
-        () => this.#failFile('was ended, because it hung after a failure'),
+        () => this.#failHang('was ended, because it hung after a failure'),
         silenceAfterFailureMs,
       );
     }
     if (message.type === 'passed') report.passed++;
     else if (message.type === 'failed') report.addFailure(message.failure);
     else if (message.type === 'output') report.addOutput(message.text);
+    else if (message.type === 'open') this.#failFile([this.#hang?.reason, ...message.resources].join('\n'));
+    else if (this.#hang !== undefined) this.#failFile(this.#hang.reason);
     else {
       report.processorSeconds = message.processorSeconds;
       if (message.success || report.failures.length > 0) this.#endFile();
       else this.#failFile('failed outside its tests; see its output');
     }
+  }
+
+  /** Adds what the process has open to `reason`, unless it is too busy to respond. */
+  #failHang(reason: string): void {
+    if (this.#hang !== undefined) return;
+    this.#hang = { reason, timer: setTimeout(() => this.#failFile(reason), stopMs) };
+    this.#child?.send({ type: 'list' } satisfies TestProcessRequest);
   }
 
   #failFile(reason: string): void {

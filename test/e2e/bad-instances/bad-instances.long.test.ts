@@ -33,15 +33,20 @@ async function withFault(url: string): Promise<string> {
     );
     incoming.pipe(outgoing).on('error', () => response.destroy());
   });
+  const tunnels = [];
   front.on('upgrade', ({ url: path, headers }, near) => {
     const far = connectTcp(Number(new URL(url).port), '127.0.0.1');
     const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
     far.write(`GET ${path} HTTP/1.1\r\n${lines.join('')}\r\n`);
     for (const socket of [near, far]) socket.on('error', () => {});
+    tunnels.push(near, far);
     near.pipe(far).pipe(near);
   });
   await once(front.listen(0, '127.0.0.1'), 'listening');
-  resources.defer(() => void front.close().closeAllConnections());
+  resources.defer(() => {
+    front.close().closeAllConnections();
+    for (const socket of tunnels) socket.destroy();
+  });
   return `http://127.0.0.1:${front.address().port}`;
 }
 
