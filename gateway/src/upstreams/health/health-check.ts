@@ -116,6 +116,8 @@ export class HealthCheck {
     if (result === 'failed' && !health.passesChecks && shouldLeave) this.#instance.streams.dismiss();
     this.#silentChecks = this.#hasNews() || result !== 'timeout' ? 0 : this.#silentChecks + 1;
     if (result === 'timeout') this.#leaveIfFrozen();
+    // Ending the last call of a removed instance stops its checks.
+    if (this.#timer === undefined) return;
     const isUndecided = this.#silentChecks > 0 && this.#silentChecks < hungAfter;
     this.#schedule(isUndecided && this.#mayHurry() ? 0 : 1);
   }

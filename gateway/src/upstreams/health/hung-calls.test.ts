@@ -8,16 +8,20 @@ import { test } from 'node:test';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { startRunningGateway } from '../../testing/running-gateway.ts';
+import { UpstreamInstance } from './upstream-instance.ts';
 
 /** An empty message of gRPC. */
 const message = Buffer.alloc(5);
 
-/** Begins a response to each request, except to health checks. Nothing more gets out once it hangs. */
-async function startUpstream(t) {
+/** Begins a response to each request, by default except to health checks. Nothing gets out once it hangs. */
+async function startUpstream(t, passesChecks = false) {
   const upstream = { address: '', checks: 0, hangs: false };
   const server = createServer().on('stream', (stream, { ':path': path, 'content-type': type = 'text/plain' }) => {
     stream.on('error', () => {});
-    if (path === '/readyz') return void upstream.checks++;
+    if (path === '/readyz') {
+      upstream.checks++;
+      return passesChecks && stream.respond({}, { endStream: true });
+    }
     stream.respond({ 'content-type': type });
     stream.write(message);
   });
@@ -64,17 +68,23 @@ test('a call ends with UNAVAILABLE when its upstream hangs, so that the client t
   assert.equal(await until('the call ends', () => call.status), '14');
 });
 
-test('it also ends if the instance was removed from its upstream before', async (t) => {
-  await using folder = await temporaryFolder();
-  const path = join(folder.path, 'instances');
-  const [upstream, next] = [await startUpstream(t), await startUpstream(t)];
-  await writeFile(path, `${upstream.address}\n`);
-  const call = await openCall(t, await startGateway(t, { kind: 'file', path }));
-  await writeFile(path, `${next.address}\n`);
-  await until('the gateway knows the next instance', () => next.checks > 0);
-  upstream.hangs = true;
-  assert.equal(await until('the call ends', () => call.status), '14');
-});
+for (const isSound of [false, true]) {
+  test(`it also ends if a ${isSound ? 'sound' : 'sick'} instance has replaced this one, whose checks then stop`, async (t) => {
+    await using folder = await temporaryFolder();
+    const path = join(folder.path, 'instances');
+    const [upstream, next] = [await startUpstream(t), await startUpstream(t, isSound)];
+    await writeFile(path, `${upstream.address}\n`);
+    const call = await openCall(t, await startGateway(t, { kind: 'file', path }));
+    await writeFile(path, `${next.address}\n`);
+    await until('the gateway knows the next instance', () => next.checks > 0);
+    upstream.hangs = true;
+    assert.equal(await until('the call ends', () => call.status), '14');
+    const probes = t.mock.method(UpstreamInstance.prototype, 'probe').mock;
+    const probesOf = ({ address }) => probes.calls.filter((probe) => probe.this.url === `http://${address}`).length;
+    await until('the next instance is checked several times', () => probesOf(next) >= 4);
+    assert.equal(probesOf(upstream), 0);
+  });
+}
 
 test('half a response of a hung upstream does not look complete', async (t) => {
   const upstream = await startUpstream(t);
