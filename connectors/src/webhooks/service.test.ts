@@ -6,6 +6,7 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
+import { ConnectionState } from '@grapevine/client/transport/connection-state.ts';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import { makeApiKey } from '@grapevine/shared/identity/api-key.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
@@ -85,7 +86,7 @@ before(async () => {
   await writeFile(`${folder}/token`, `${key}\n`);
 });
 
-test('sends webhooks with an API key, follows changes of the configuration, and reports its state', async () => {
+test('sends webhooks with an API key, follows changes of the configuration, and reports its state', async (t) => {
   await configure('first');
   const sources = { file: `${folder}/grapevine.yaml`, environment: {} };
   const service = await startWebhooks(loadConfig(sources), recordingLog().log, sources);
@@ -122,4 +123,8 @@ test('sends webhooks with an API key, follows changes of the configuration, and 
   await service.reload?.();
   await until('the service is not ready', async () => (await read('/readyz')).status === 503);
   assert.equal((await read('/healthz')).status, 200);
+
+  const closes = t.mock.method(ConnectionState.prototype, 'close').mock;
+  await stop();
+  assert.equal(closes.callCount(), 1, 'a service that stops during an outage no longer probes the gateway');
 });

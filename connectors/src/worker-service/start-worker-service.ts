@@ -47,6 +47,7 @@ export async function startWorkerService<Settings>(
   });
 
   await using opened = new AsyncDisposableStack();
+  opened.defer(() => grapevine.close());
   const server = createOperationsServer({ registry, reports: { [`/${partsName}`]: report }, failure: () => failure });
   const portFlag = `${name}.port or GRAPEVINE_${name.toUpperCase()}__PORT`;
   const http = await listen(server, { name, host, port, portFlag, drainMs: 0 });
