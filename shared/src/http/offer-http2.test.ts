@@ -16,7 +16,10 @@ before(async () => {
     request.pipe(response);
   });
   const http2 = createHttp2Server((_request, response) => response.end());
-  offerHttp2(server, (socket) => http2.emit('connection', socket));
+  offerHttp2(server, (socket) => {
+    socket.once('end', () => socket.destroy());
+    http2.emit('connection', socket);
+  });
   server.on('clientError', ({ code }: NodeJS.ErrnoException, socket) => {
     errors.push(code);
     socket.end('refused');
