@@ -1,4 +1,6 @@
 import { fileURLToPath } from 'node:url';
+import { serveGraphQL } from '@grapevine/shared/bff/graphql/graphql-endpoint.ts';
+import type { ReportFor } from '@grapevine/shared/bff/graphql/graphql-errors.ts';
 import { createBffServer } from '@grapevine/shared/bff/http/bff-server.ts';
 import { gatewayEndpoints } from '@grapevine/shared/bff/http/gateway-endpoints.ts';
 import { observeRequests, type RequestObservers } from '@grapevine/shared/bff/http/observe-requests.ts';
@@ -10,10 +12,8 @@ import { bffProbes } from '@grapevine/shared/service/health.ts';
 import { traceRequests } from '@grapevine/shared/telemetry/tracing/trace-requests.ts';
 import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import express, { type RequestHandler, Router } from 'express';
-import type { ReportFor } from './graphql/graphql-errors.ts';
 import { createGraphQLServer, graphqlPath, type Yoga, type YogaParts } from './graphql/yoga.ts';
 import { graphiqlPage } from './http/graphiql.ts';
-import { serveGraphQL } from './http/graphql-endpoint.ts';
 import type { OpenStreams } from './http/http-results.ts';
 import { PersistedOperations } from './limits/persisted-operations.ts';
 import { WebMetrics } from './metrics.ts';

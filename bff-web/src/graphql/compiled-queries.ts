@@ -1,3 +1,4 @@
+import { directivesOf } from '@grapevine/shared/bff/graphql/document-limits.ts';
 import {
   type DocumentNode,
   type ExecutionArgs,
@@ -9,7 +10,6 @@ import {
 } from 'graphql';
 import { type CompiledQuery, compileQuery, isCompiledQuery } from 'graphql-jit';
 import type { Plugin } from 'graphql-yoga';
-import { directivesOf } from '../limits/document-limits.ts';
 
 /**
  * Executions after which an operation is compiled. Compiling takes as long as tens of executions, so it is not worth it

@@ -1,4 +1,7 @@
 import type { TopicState } from '@grapevine/shared/bff/cluster-client/streams/topic-changes.ts';
+import { type CheckedContext, type Cost, withCost } from '@grapevine/shared/bff/graphql/operation-checks.ts';
+import { standsWithTopics } from '@grapevine/shared/bff/graphql/operation-cost.ts';
+import type { HttpContext, Transport } from '@grapevine/shared/bff/graphql/transport.ts';
 import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import {
@@ -10,10 +13,8 @@ import {
 } from 'graphql';
 import { type GraphQLParams, isAsyncIterable, type Plugin } from 'graphql-yoga';
 import { LRUCache } from 'lru-cache';
-import { type CheckedContext, type Cost, withCost } from '../limits/operation-checks.ts';
-import { standsWithTopics } from '../limits/operation-cost.ts';
 import type { WebMetrics } from '../metrics.ts';
-import type { GraphContext, HttpContext, PageSource, Transport } from './graph-context.ts';
+import type { GraphContext, PageSource } from './graph-context.ts';
 
 export interface CachedResponse {
   /** The result without `extensions`, which differ between requests. */

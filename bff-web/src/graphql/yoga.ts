@@ -1,19 +1,21 @@
 import type { TopicChanges } from '@grapevine/shared/bff/cluster-client/streams/topic-changes.ts';
+import { useDocuments } from '@grapevine/shared/bff/graphql/documents.ts';
+import type { ReportFor } from '@grapevine/shared/bff/graphql/graphql-errors.ts';
+import { useHttpParams } from '@grapevine/shared/bff/graphql/http-params.ts';
+import { useOperationChecks } from '@grapevine/shared/bff/graphql/operation-checks.ts';
+import { useResponseSize } from '@grapevine/shared/bff/graphql/response-size.ts';
+import type { Transport } from '@grapevine/shared/bff/graphql/transport.ts';
+import { yogaOptions } from '@grapevine/shared/bff/graphql/yoga-options.ts';
 import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
 import type { BffWebConfig } from '@grapevine/shared/config/schema.ts';
 import { createYoga, type YogaServerInstance } from 'graphql-yoga';
-import { useHttpParams } from '../http/http-params.ts';
 import { type OpenStreams, useHttpResults } from '../http/http-results.ts';
-import { useOperationChecks } from '../limits/operation-checks.ts';
 import { type PersistedOperations, usePersistedOperations } from '../limits/persisted-operations.ts';
-import { useResponseSize } from '../limits/response-size.ts';
 import type { WebMetrics } from '../metrics.ts';
 import { schema } from '../schema/schema.ts';
 import { useSharedResults } from '../subscriptions/shared-results.ts';
 import { useCompiledQueries } from './compiled-queries.ts';
-import { useDocuments } from './documents.ts';
-import { contextOf, type GraphContext, type GraphSources, type Transport } from './graph-context.ts';
-import type { ReportFor } from './graphql-errors.ts';
+import { contextOf, type GraphContext, type GraphSources } from './graph-context.ts';
 import { ResponseCache, useResponseCache } from './response-cache.ts';
 
 export const graphqlPath = '/web/graphql';
@@ -35,6 +37,7 @@ export type Yoga = YogaServerInstance<{ readonly transport: Transport }, GraphCo
 export function createGraphQLServer(parts: YogaParts): Yoga {
   const { config, metrics } = parts;
   return createYoga<{ readonly transport: Transport }, GraphContext>({
+    ...yogaOptions,
     schema,
     graphqlEndpoint: graphqlPath,
     context: ({ transport }) => contextOf(transport, parts),
@@ -49,17 +52,5 @@ export function createGraphQLServer(parts: YogaParts): Yoga {
       useSharedResults(parts, config.maxResponseBytes, parts.shares),
       useHttpResults(parts.reportFor, parts.streams, config.slowReaderMs),
     ],
-    // Our plugins read bodies, cache documents and convert errors. The gateway handles CORS, and the router serves
-    // pages.
-    parserAndValidationCache: false,
-    multipart: false,
-    maxRequestBodySize: false,
-    maskedErrors: false,
-    logging: false,
-    cors: false,
-    landingPage: false,
-    graphiql: false,
-    // Yoga's health check cannot be turned off, and takes every URL with this ending. No URL ends with a space.
-    healthCheckEndpoint: ' ',
   });
 }

@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { brotliCompress, constants, gzip } from 'node:zlib';
+import { negotiator, preferredType } from '@grapevine/shared/bff/graphql/accepted-types.ts';
 import type { Middleware } from '@grapevine/shared/bff/http/bff-server.ts';
 import { clientHas, etagOf } from '@grapevine/shared/bff/http/etag.ts';
-import { negotiator, preferredType } from './accepted-types.ts';
 
 /** The page contains all of its scripts and styles. The policy allows requests to this server only. */
 const policy = [

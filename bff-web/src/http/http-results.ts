@@ -1,9 +1,10 @@
 import type { ServerResponse } from 'node:http';
+import { eventStream } from '@grapevine/shared/bff/graphql/accepted-types.ts';
+import { presentResult, type ReportFor } from '@grapevine/shared/bff/graphql/graphql-errors.ts';
+import type { HttpContext } from '@grapevine/shared/bff/graphql/transport.ts';
 import type { ExecutionResult } from 'graphql';
 import { getSSEProcessor, isAsyncIterable, type Plugin } from 'graphql-yoga';
-import type { GraphContext, HttpContext } from '../graphql/graph-context.ts';
-import { presentResult, type ReportFor } from '../graphql/graphql-errors.ts';
-import { eventStream } from './accepted-types.ts';
+import type { GraphContext } from '../graphql/graph-context.ts';
 import { subscriberResults } from './subscriber-results.ts';
 
 /** The responses of the subscriptions that are open. */

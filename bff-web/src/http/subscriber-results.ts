@@ -3,9 +3,9 @@ import {
   type TimedItems,
   withReadTimeout,
 } from '@grapevine/shared/bff/cluster-client/streams/read-timeout.ts';
+import { graphQLErrorOf } from '@grapevine/shared/bff/graphql/graphql-errors.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { ExecutionResult } from 'graphql';
-import { graphQLErrorOf } from '../graphql/graphql-errors.ts';
 
 export interface Subscriber extends ReadTimeout {
   /** Prepares a result for the client. */

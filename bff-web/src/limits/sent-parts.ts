@@ -1,4 +1,5 @@
 import type { SentParts } from '@grapevine/shared/bff/cluster-client/feeds/subscription.ts';
+import { selectedPlaces } from '@grapevine/shared/bff/graphql/selected-places.ts';
 import {
   GraphQLIncludeDirective,
   type GraphQLResolveInfo,
@@ -6,7 +7,6 @@ import {
   getDirectiveValues,
   type SelectionNode,
 } from 'graphql';
-import { selectedPlaces } from './selected-places.ts';
 
 /**
  * Returns what the results of a subscription contain of each message. Measuring them would be too late: one large

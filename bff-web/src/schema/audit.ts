@@ -5,6 +5,7 @@ import {
   prefixProof,
   statementOf,
 } from '@grapevine/shared/bff/cluster-client/operators/audit-calls.ts';
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import {
   type AuditNode,
   auditScopes,
@@ -21,7 +22,7 @@ import {
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { requireScope } from '@grapevine/shared/identity/identity.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 import { MemberStateType } from './consistency.ts';
 import { SignedHeadType } from './inclusion-proof.ts';
 

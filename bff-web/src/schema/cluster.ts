@@ -3,11 +3,12 @@ import {
   type ConsistencyReport,
   consistencyReport,
 } from '@grapevine/shared/bff/cluster-client/operators/consistency-report.ts';
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { GraphContext } from '../graphql/graph-context.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 import { ComparisonType } from './comparison.ts';
 import { ClusterNodeType, ConsistencyReportType } from './consistency.ts';
 import { FiguresType } from './figures.ts';

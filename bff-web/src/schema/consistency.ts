@@ -3,9 +3,10 @@ import type {
   NodeReport,
   PairReport,
 } from '@grapevine/shared/bff/cluster-client/operators/consistency-report.ts';
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import { type CatchUp, memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { AgreementType } from './agreement.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 import { PairStateType } from './comparison.ts';
 import { ForkType } from './fork.ts';
 import { SignedHeadType } from './inclusion-proof.ts';

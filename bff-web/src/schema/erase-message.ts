@@ -1,8 +1,9 @@
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { allVersionsText, eraseRequestSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { decodeToken, joinTokens } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 
 interface ErasePayload {
   readonly id: string;

@@ -1,9 +1,10 @@
 import { type ForgetReport, forgetNode } from '@grapevine/shared/bff/cluster-client/operators/forget-node.ts';
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import type { MissingLog } from '@grapevine/shared/contracts/cluster/forget.ts';
 import { nodeNameSchema } from '@grapevine/shared/contracts/cluster/repair.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 import { MemberStateType } from './consistency.ts';
 
 const MissingLogType = builder.objectRef<MissingLog>('MissingLog').implement({

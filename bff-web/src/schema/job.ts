@@ -1,10 +1,11 @@
 import { cancelJob } from '@grapevine/shared/bff/cluster-client/queues/cancel-job.ts';
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
 import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { type JobStatus, jobIdsSchema, type PublicJobStatus } from '@grapevine/shared/contracts/queues/job-api.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 import { groupOf } from './queue-group.ts';
 
 export const JobStatusType = builder.objectRef<JobStatus>('JobStatus').implement({

@@ -1,6 +1,7 @@
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import { Exposition } from '../history/exposition.ts';
 import { type LimitedReport, limitedIn, maxLimited } from '../history/limited-list.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 
 const LimitedPrincipalType = builder.objectRef<LimitedReport>('LimitedPrincipal').implement({
   description: 'A principal whose requests were refused because it had reached a limit.',

@@ -1,9 +1,10 @@
 import type { MessageEvent } from '@grapevine/shared/bff/cluster-client/feeds/subscription.ts';
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { failIfExpiredText } from '@grapevine/shared/contracts/positions/expired-history.ts';
 import { isEndUser } from '@grapevine/shared/shares/end-user.ts';
 import { sentParts } from '../limits/sent-parts.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 import { MessageType } from './message.ts';
 import { readSelection, SelectionFilterInput, topicArguments } from './selection.ts';
 import { startToken } from './start-token.ts';

@@ -1,3 +1,4 @@
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import type { MessagesResponse } from '@grapevine/shared/contracts/node-api.ts';
@@ -5,7 +6,7 @@ import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { messageCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { pageCursors } from '@grapevine/shared/contracts/positions/page-cursors.ts';
 import type { GraphContext } from '../graphql/graph-context.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 import { MessageType } from './message.ts';
 import { filterArguments, filterCosts } from './message-filter.ts';
 import { type PageArguments, readMessagePage } from './page-arguments.ts';

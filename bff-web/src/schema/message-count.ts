@@ -1,8 +1,9 @@
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { type MessageCount, requirePosition } from '@grapevine/shared/contracts/messages/message-count.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 import { readToken } from './page-arguments.ts';
 
 const MessageCountType = builder.objectRef<MessageCount>('MessageCount').implement({

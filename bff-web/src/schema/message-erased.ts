@@ -1,7 +1,8 @@
 import type { ErasureEvent } from '@grapevine/shared/bff/cluster-client/feeds/subscription.ts';
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { failIfExpiredText } from '@grapevine/shared/contracts/positions/expired-history.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 import { readSelection, topicArguments } from './selection.ts';
 import { startToken } from './start-token.ts';
 

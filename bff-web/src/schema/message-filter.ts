@@ -1,8 +1,9 @@
 import type { PageRequest } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { messageFilterSchema, normalFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
 import { z } from 'zod';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 
 const MessageFilterType = builder.inputType('MessageFilter', {
   description:

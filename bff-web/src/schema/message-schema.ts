@@ -1,3 +1,4 @@
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import {
   type SchemaInfo,
@@ -9,7 +10,7 @@ import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { decodeToken, joinTokens } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import type { GraphContext } from '../graphql/graph-context.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 
 const patternDescription = 'A topic name, or a prefix followed by *.';
 

@@ -1,8 +1,9 @@
 import type { Sighting } from '@grapevine/shared/bff/cluster-client/streams/sightings.ts';
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { requireScope } from '@grapevine/shared/identity/identity.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 
 const SightingType = builder.objectRef<Sighting>('Sighting').implement({
   description: 'A node now returns a message to readers.',

@@ -1,3 +1,4 @@
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
 import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
@@ -7,7 +8,7 @@ import type { Draft, Message, PublicMessage } from '@grapevine/shared/contracts/
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import { topicRule } from '@grapevine/shared/log/topic-syntax.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 import { InclusionProofType } from './inclusion-proof.ts';
 import { NodeType } from './node.ts';
 

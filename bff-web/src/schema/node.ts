@@ -1,3 +1,4 @@
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
@@ -5,7 +6,7 @@ import type { Topic } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { fromBase64Url, toBase64Url } from '@grapevine/shared/encoding/base64url.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 
 export const NodeType = builder.interfaceRef<Message | Topic>('Node').implement({
   description: 'An object that can be read by its id (Relay global object identification).',

@@ -1,7 +1,8 @@
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import type { OldestMessage } from '../subscriptions/oldest-messages.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 
 const OldestMessageType = builder.objectRef<OldestMessage>('OldestMessage').implement({
   description: 'Where a topic begins. Both fields are null if it has no messages.',

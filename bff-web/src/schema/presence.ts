@@ -1,7 +1,8 @@
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import type { Member, PresenceChange } from '@grapevine/shared/bff/presence/shown-members.ts';
 import { listedMembers } from '@grapevine/shared/contracts/cluster/relay.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 
 const PresenceMemberType = builder.objectRef<Member>('PresenceMember').implement({
   description: 'A client that is present in a topic.',

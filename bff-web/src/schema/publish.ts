@@ -1,5 +1,6 @@
 import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import { ofOne } from '@grapevine/shared/bff/cluster-client/of-one.ts';
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { type Draft, draftSchema, type Message } from '@grapevine/shared/contracts/messages/message.ts';
@@ -14,7 +15,7 @@ import { readerOf } from '@grapevine/shared/identity/reader-of.ts';
 import { z } from 'zod';
 import type { GraphContext } from '../graphql/graph-context.ts';
 import { createLoaders, type Loaders } from '../graphql/loaders.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 import { draftFields, MessageType } from './message.ts';
 
 const PublishInputType = builder.inputType('PublishInput', {

@@ -1,11 +1,12 @@
 import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import type { Group, GroupActivity, ListPart, WorkerReport } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { groupNameSchema } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 import { settingFields } from './group-settings.ts';
 import { readSize, readTopicCursor, topicCursor } from './page-arguments.ts';
 

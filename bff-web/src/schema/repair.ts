@@ -1,3 +1,4 @@
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import {
   maxMessagesListed,
   maxRangesListed,
@@ -9,7 +10,7 @@ import {
 } from '@grapevine/shared/contracts/cluster/repair.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 
 const RepairStateType = builder.enumType('RepairState', {
   values: {

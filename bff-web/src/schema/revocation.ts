@@ -1,3 +1,4 @@
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import {
   type RecordedRevocation,
   type RevocationsResponse,
@@ -9,7 +10,7 @@ import {
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 
 const RevocationKindType = builder.enumType('RevocationKind', {
   description: 'What was revoked. A session is revoked when its user signs out.',

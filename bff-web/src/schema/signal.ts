@@ -1,6 +1,7 @@
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import type { Signal } from '@grapevine/shared/bff/presence/watched-topics.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 
 const SignalType = builder.objectRef<Signal>('Signal').implement({
   description: 'A message that is not stored. It arrives at most once.',

@@ -1,4 +1,5 @@
 import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { requireTopicPattern } from '@grapevine/shared/contracts/messages/topic-pattern.ts';
 import type { Topic, TopicsResponse } from '@grapevine/shared/contracts/node-api.ts';
@@ -6,7 +7,7 @@ import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { readerOf } from '@grapevine/shared/identity/reader-of.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
-import { builder, type FieldRules } from './builder.ts';
+import { builder } from './builder.ts';
 import { MessageConnectionType, readMessages } from './message-connection.ts';
 import { filterArguments, filterCosts } from './message-filter.ts';
 import { NodeType, topicId } from './node.ts';

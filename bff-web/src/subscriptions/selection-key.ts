@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
+import { standsWithTopics } from '@grapevine/shared/bff/graphql/operation-cost.ts';
 import { type OperationDefinitionNode, print, type ValidatedSubscriptionArgs, visit } from 'graphql';
-import { standsWithTopics } from '../limits/operation-cost.ts';
 
 /** What an operation asks about each event. */
 interface Selection {

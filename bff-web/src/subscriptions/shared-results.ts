@@ -1,3 +1,4 @@
+import { ResultSize } from '@grapevine/shared/bff/graphql/result-size.ts';
 import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
 import {
   createSourceEventStream,
@@ -10,7 +11,6 @@ import {
 import { isAsyncIterable, type Plugin } from 'graphql-yoga';
 import { contextOf, type GraphContext, type GraphSources } from '../graphql/graph-context.ts';
 import { EventLimits, type MeasuredEvent } from '../limits/event-limits.ts';
-import { ResultSize } from '../limits/result-size.ts';
 import { selectionKey } from './selection-key.ts';
 
 /** Yoga's convention for a result whose JSON is known. */

@@ -1,14 +1,14 @@
 import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import { graphQLErrorOf } from '@grapevine/shared/bff/graphql/graphql-errors.ts';
+import { type PlannedOperation, rootFieldsOf, rulesOf } from '@grapevine/shared/bff/graphql/operation-cost.ts';
+import type { Transport } from '@grapevine/shared/bff/graphql/transport.ts';
 import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { isEndUser } from '@grapevine/shared/shares/end-user.ts';
 import { type ExecutionResult, GraphQLError, getOperationAST } from 'graphql';
 import type { SubscribePayload } from 'graphql-ws';
 import type { GraphQLParams } from 'graphql-yoga';
-import type { Transport } from '../graphql/graph-context.ts';
-import { graphQLErrorOf } from '../graphql/graphql-errors.ts';
 import type { Yoga } from '../graphql/yoga.ts';
-import { type PlannedOperation, rootFieldsOf, rulesOf } from '../limits/operation-cost.ts';
 import type { PersistedOperations } from '../limits/persisted-operations.ts';
 
 export interface OperationParts {

@@ -1,5 +1,6 @@
 import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import { slowReader } from '@grapevine/shared/bff/cluster-client/streams/read-timeout.ts';
+import { graphQLErrorOf, presentErrors, type ReportFor } from '@grapevine/shared/bff/graphql/graphql-errors.ts';
 import { isDeeperThan } from '@grapevine/shared/contracts/input/json-depth.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
@@ -14,7 +15,6 @@ import {
   type SubscribePayload,
 } from 'graphql-ws';
 import { isAsyncIterable } from 'graphql-yoga';
-import { graphQLErrorOf, presentErrors, type ReportFor } from '../graphql/graphql-errors.ts';
 import type { ClientSocket, SocketListener } from './client-socket.ts';
 import type { EncodedResult } from './shared-results.ts';
 import { type OperationParts, startOperation } from './socket-operations.ts';

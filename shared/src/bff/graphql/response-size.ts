@@ -1,13 +1,13 @@
-import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
-import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { isEndUser } from '@grapevine/shared/shares/end-user.ts';
 import { type ExecutionArgs, type ExecutionResult, getOperationAST } from 'graphql';
 import { isAsyncIterable, type Plugin } from 'graphql-yoga';
-import type { GraphContext } from '../graphql/graph-context.ts';
-import { graphQLErrorOf } from '../graphql/graphql-errors.ts';
+import { GrapevineError, toGrapevineError } from '../../errors/grapevine-error.ts';
+import { isEndUser } from '../../shares/end-user.ts';
+import type { Shares } from '../shares/shares.ts';
 import { fragmentsOf } from './document-limits.ts';
+import { graphQLErrorOf } from './graphql-errors.ts';
 import { ResultLimit, ResultSize } from './result-size.ts';
 import { selectedPlaces } from './selected-places.ts';
+import type { Transport } from './transport.ts';
 
 /** Smaller results are not counted towards a share again: their reads were, and aliases cannot have added much. */
 const countedBytes = 256 * 1024;
@@ -23,7 +23,7 @@ const maxPlaces = 3;
  * Limits the bytes of a response. Also refuses at once the subscriptions of end users that repeat a large field; their
  * events are limited by `EventLimits`. List it before the response cache, which serializes.
  */
-export function useResponseSize(maxBytes: number, shares: Shares): Plugin<GraphContext> {
+export function useResponseSize(maxBytes: number, shares: Shares): Plugin<Transport> {
   return {
     onExecute: ({ args, context: { caller } }) => ({
       onExecuteDone({ result, setResult }) {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type ExecutionResult, GraphQLError } from 'graphql';
-import type { ResultType } from '../http/accepted-types.ts';
+import type { ErrorCode } from '../../errors/catalogue.ts';
+import { GrapevineError } from '../../errors/grapevine-error.ts';
+import type { ResultType } from './accepted-types.ts';
 import { presentErrors, presentResult } from './graphql-errors.ts';
 
 const report = (_code: ErrorCode, cause?: unknown): void => assert.equal(cause, undefined);

@@ -1,4 +1,3 @@
-import type { BffWebConfig } from '@grapevine/shared/config/schema.ts';
 import {
   type ASTVisitor,
   type DocumentNode,
@@ -12,6 +11,7 @@ import {
   type ValidationRule,
   visit,
 } from 'graphql';
+import type { BffWebConfig } from '../../config/schema.ts';
 
 export type DocumentLimits = Pick<BffWebConfig, 'mode' | 'maxDepth' | 'maxAliases'>;
 

@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import express, { type Request } from 'express';
 import { LRUCache } from 'lru-cache';
+import { GrapevineError } from '../../errors/grapevine-error.ts';
 
 export const eventStream = 'text/event-stream';
 /** Media types of a single result. The client's weights decide only within one list; an earlier list wins. */

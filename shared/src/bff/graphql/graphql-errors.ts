@@ -1,10 +1,10 @@
-import { failureHeader, partialFailureHeader } from '@grapevine/shared/contracts/headers.ts';
-import { errorHeaders } from '@grapevine/shared/contracts/problem.ts';
-import { catalogue, type ErrorCode, isErrorCode } from '@grapevine/shared/errors/catalogue.ts';
-import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type ExecutionResult, GraphQLError } from 'graphql';
 import type { GraphQLHTTPExtensions } from 'graphql-yoga';
-import type { ResultType } from '../http/accepted-types.ts';
+import { failureHeader, partialFailureHeader } from '../../contracts/headers.ts';
+import { errorHeaders } from '../../contracts/problem.ts';
+import { catalogue, type ErrorCode, isErrorCode } from '../../errors/catalogue.ts';
+import { GrapevineError, toGrapevineError } from '../../errors/grapevine-error.ts';
+import type { ResultType } from './accepted-types.ts';
 
 /** Codes of Yoga whose names differ in the catalogue. */
 const renamed: Readonly<Record<string, ErrorCode>> = { OPERATION_RESOLUTION_FAILURE: 'GRAPHQL_VALIDATION_FAILED' };

@@ -1,11 +1,11 @@
 import type { IncomingMessage } from 'node:http';
-import { problemHeaders, problemOf } from '@grapevine/shared/contracts/problem.ts';
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { readJson } from '@grapevine/shared/http/read-json.ts';
 import type { GraphQLParams, Plugin } from 'graphql-yoga';
-import type { GraphContext, HttpContext } from '../graphql/graph-context.ts';
-import { readToken } from '../schema/page-arguments.ts';
+import { decodeToken } from '../../contracts/positions/consistency-token.ts';
+import { problemHeaders, problemOf } from '../../contracts/problem.ts';
+import { GrapevineError } from '../../errors/grapevine-error.ts';
+import { readJson } from '../../http/read-json.ts';
 import { eventStream } from './accepted-types.ts';
+import type { HttpContext, Transport } from './transport.ts';
 
 const mediaTypes = ['application/json', 'application/graphql+json'];
 
@@ -14,14 +14,14 @@ const mediaTypes = ['application/json', 'application/graphql+json'];
  * HTTP gets a problem document. A client of event streams gets the error as an event instead, because it would retry a
  * request with an error status.
  */
-export function useHttpParams(maxBytes: number): Plugin<GraphContext, HttpContext> {
+export function useHttpParams(maxBytes: number): Plugin<Transport, HttpContext> {
   return {
     onRequestParse({ requestParser, setRequestParser, serverContext: { req, transport }, fetchAPI }) {
       setRequestParser(async (request) => {
         let body: object | undefined;
         try {
           if (request.method === 'POST') body = await readRequest(req, maxBytes);
-          readToken(transport.consistency);
+          if (transport.consistency !== undefined) decodeToken(transport.consistency);
         } catch (error) {
           if (!(error instanceof GrapevineError) || transport.resultType === eventStream) throw error;
           const problem = JSON.stringify(problemOf(error, transport.caller.requestId));

@@ -1,4 +1,3 @@
-import { limits } from '@grapevine/shared/contracts/limits.ts';
 import {
   type DocumentNode,
   type FieldNode,
@@ -15,8 +14,9 @@ import {
   visit,
   visitWithTypeInfo,
 } from 'graphql';
-import type { FieldRules } from '../schema/builder.ts';
+import { limits } from '../../contracts/limits.ts';
 import { fragmentsOf } from './document-limits.ts';
+import type { FieldRules } from './field-rules.ts';
 
 /** One operation of a validated document, with its variables. */
 export interface PlannedOperation {

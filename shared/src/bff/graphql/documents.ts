@@ -1,9 +1,9 @@
-import type { BffWebConfig } from '@grapevine/shared/config/schema.ts';
-import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { type DocumentNode, GraphQLError, parse, type Source, specifiedRules, validate } from 'graphql';
 import type { Plugin } from 'graphql-yoga';
 import { LRUCache } from 'lru-cache';
-import { type DocumentLimits, limitRules } from '../limits/document-limits.ts';
+import type { BffWebConfig } from '../../config/schema.ts';
+import type { ErrorCode } from '../../errors/catalogue.ts';
+import { type DocumentLimits, limitRules } from './document-limits.ts';
 
 /** Documents in the cache; an application has tens of them. */
 const maxDocuments = 1_000;

@@ -1,12 +1,18 @@
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { type Identity, requireScope } from '@grapevine/shared/identity/identity.ts';
-import { type ExecutionArgs, type ExecutionResult, GraphQLError, getOperationAST, getVariableValues } from 'graphql';
+import {
+  type ExecutionArgs,
+  type ExecutionResult,
+  GraphQLError,
+  getOperationAST,
+  getVariableValues,
+  type OperationTypeNode,
+} from 'graphql';
 import { type GraphQLParams, isAsyncIterable, type Plugin } from 'graphql-yoga';
-import type { GraphContext } from '../graphql/graph-context.ts';
-import { graphQLErrorOf } from '../graphql/graphql-errors.ts';
-import { eventStream, notAcceptable } from '../http/accepted-types.ts';
-import type { WebMetrics } from '../metrics.ts';
+import { GrapevineError } from '../../errors/grapevine-error.ts';
+import { type Identity, requireScope } from '../../identity/identity.ts';
+import { eventStream, notAcceptable } from './accepted-types.ts';
+import { graphQLErrorOf } from './graphql-errors.ts';
 import { costOf, type PlannedOperation, rootFieldsOf, rulesOf } from './operation-cost.ts';
+import type { Transport } from './transport.ts';
 
 export interface Cost {
   readonly total: number;
@@ -23,13 +29,16 @@ export interface CheckedContext {
  * exceed `maxCost`, and the variables must be valid. If the operation is rejected, the response contains only this
  * error, so that it can have its own HTTP status.
  */
-export function useOperationChecks(maxCost: number, metrics: WebMetrics): Plugin<GraphContext & CheckedContext> {
+export function useOperationChecks(
+  maxCost: number,
+  metrics?: { countOperation(type: OperationTypeNode): void },
+): Plugin<Transport & CheckedContext> {
   /** Returns the cost of an operation, or why it is rejected. */
-  const check = (args: ExecutionArgs, { caller, reportCost }: GraphContext): number | GraphQLError => {
+  const check = (args: ExecutionArgs, { caller, reportCost }: Transport): number | GraphQLError => {
     const { schema, document, operationName, variableValues } = args;
     const operation = getOperationAST(document, operationName);
     if (operation == null) return new GraphQLError('Could not determine what operation to execute.');
-    metrics.countOperation(operation.operation);
+    metrics?.countOperation(operation.operation);
     const planned = { schema, document, operation, variables: variableValues ?? {} };
     try {
       const cost = allowedCost(planned, caller.identity, maxCost);

@@ -1,8 +1,8 @@
-import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { Identity } from '@grapevine/shared/identity/identity.ts';
-import { isEndUser } from '@grapevine/shared/shares/end-user.ts';
 import type { ExecutionResult } from 'graphql';
+import { limits } from '../../contracts/limits.ts';
+import { GrapevineError } from '../../errors/grapevine-error.ts';
+import type { Identity } from '../../identity/identity.ts';
+import { isEndUser } from '../../shares/end-user.ts';
 
 /** Bytes of JSON for one character: `\u0000`. */
 const mostBytesPerCharacter = 6;

@@ -1,19 +1,23 @@
 import type { ServerResponse } from 'node:http';
-import type { Middleware } from '@grapevine/shared/bff/http/bff-server.ts';
-import { deadlineOf } from '@grapevine/shared/bff/http/time-left.ts';
-import { consistencyHeader, costHeader } from '@grapevine/shared/contracts/headers.ts';
-import { decodeToken, joinTokens } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
-import { requestIdOf } from '@grapevine/shared/http/problem-handler.ts';
-import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
-import { verifyGateway } from '@grapevine/shared/identity/verify-gateway.ts';
-import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { HttpTransport } from '../graphql/graph-context.ts';
-import type { Yoga } from '../graphql/yoga.ts';
+import type { YogaServerInstance } from 'graphql-yoga';
+import { consistencyHeader, costHeader } from '../../contracts/headers.ts';
+import { decodeToken, joinTokens } from '../../contracts/positions/consistency-token.ts';
+import { closeSignal } from '../../http/close-signal.ts';
+import { requestIdOf } from '../../http/problem-handler.ts';
+import type { IdentityVerifier } from '../../identity/identity.ts';
+import { verifyGateway } from '../../identity/verify-gateway.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Middleware } from '../http/bff-server.ts';
+import { deadlineOf } from '../http/time-left.ts';
 import { acceptedTypes } from './accepted-types.ts';
+import type { HttpTransport, Transport } from './transport.ts';
 
 /** Verifies the caller of a GraphQL request, chooses the type of its result, and passes it to Yoga. */
-export function serveGraphQL(yoga: Yoga, verifier: IdentityVerifier, clock: Clock): Middleware {
+export function serveGraphQL<Context extends Transport>(
+  yoga: YogaServerInstance<{ readonly transport: Transport }, Context>,
+  verifier: IdentityVerifier,
+  clock: Clock,
+): Middleware {
   const { handle } = yoga;
   return (request, response) => {
     const { headers } = request;
