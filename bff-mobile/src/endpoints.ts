@@ -6,6 +6,7 @@ import { jobEndpoints } from './routes/jobs.ts';
 import { messageEndpoints } from './routes/message.ts';
 import { countEndpoints } from './routes/message-count.ts';
 import { outboxEndpoints } from './routes/outbox.ts';
+import { overviewEndpoints } from './routes/overview.ts';
 import { presenceEndpoints } from './routes/presence.ts';
 import { publishEndpoints } from './routes/publish.ts';
 import { queueEndpoints } from './routes/queues.ts';
@@ -19,6 +20,7 @@ import { unreadEndpoints } from './routes/unread.ts';
 
 /** The whole API, in the order of its reference. */
 export const endpoints: readonly Endpoint[] = [
+  ...overviewEndpoints,
   ...topicEndpoints,
   ...pageEndpoints,
   ...countEndpoints,

@@ -4,6 +4,7 @@ import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { expected } from '@grapevine/shared/contracts/input/expected.ts';
 import { tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
+import { requireToken } from '@grapevine/shared/contracts/positions/client-positions.ts';
 import { decodeToken, joinTokens } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Parameter } from '../endpoint.ts';
 
@@ -39,10 +40,12 @@ export const earlierToken: Parameter = {
 
 /**
  * Returns the consistency token that the response must cover; undefined if the request has none. Throws
- * `INVALID_ARGUMENT` for an invalid one.
+ * `INVALID_ARGUMENT` or `INVALID_CURSOR` for an invalid one.
  */
 export function requiredConsistency({ headers }: IncomingMessage): string | undefined {
-  return parseInput(tokenHeaderSchema, headers[consistencyHeader], consistencyHeader);
+  const token = parseInput(tokenHeaderSchema, headers[consistencyHeader], consistencyHeader);
+  if (token !== undefined) requireToken(consistencyHeader, token);
+  return token;
 }
 
 /**

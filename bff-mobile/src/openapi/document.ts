@@ -21,7 +21,7 @@ const tags = [
 ];
 
 /** Version of the API. The first number is part of the path; the second one increases with every addition. */
-const apiVersion = '1.2';
+const apiVersion = '1.3';
 
 /**
  * Returns the OpenAPI 3.1 document of the mobile API, generated from the schemas that validate requests and responses.

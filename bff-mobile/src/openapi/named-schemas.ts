@@ -8,9 +8,10 @@ type Json = Readonly<Record<string, unknown>>;
  * each item of that list. Without a name, generators make a type for each place.
  */
 const placesByName: Readonly<Record<string, readonly string[]>> = {
-  Message: ['MessagePage.items', 'StatePage.items', 'Delta.items'],
+  Message: ['MessagePage.items', 'StatePage.items', 'Delta.items', 'TopicOverview.last'],
+  TopicOverview: ['Overview.items'],
   Topic: ['TopicPage.items'],
-  ReadPosition: ['ReadPositions.items'],
+  ReadPosition: ['ReadPositions.items', 'OverviewRequest.positions'],
   UnreadCount: ['UnreadCounts.items'],
   Head: ['Proof.head', 'Proof.erasure.head', 'Heads.items'],
   OutboxItem: ['Outbox.items'],

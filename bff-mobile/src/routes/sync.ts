@@ -1,3 +1,4 @@
+import { requireToken } from '@grapevine/shared/contracts/positions/client-positions.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { expected } from '@grapevine/shared/contracts/input/expected.ts';
 import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
@@ -23,7 +24,9 @@ import { pollDelta } from '../long-poll.ts';
 const maxWaitSeconds = 25;
 
 const syncQuerySchema = z.strictObject({
-  since: clientTokenSchema.optional().describe('The token of the last sync. Default: start with the oldest messages.'),
+  since: clientTokenSchema
+    .optional()
+    .describe('The `token` of the last sync, of an overview or of a page. Default: start with the oldest messages.'),
   topics: z
     .string()
     .max(selectionLimits.topicsLength)
@@ -86,6 +89,7 @@ export const syncEndpoints = [
     errors: [...readErrors, 'INVALID_CURSOR', 'NOT_YET', 'HISTORY_EXPIRED'],
     async handle({ request, caller, query: given }, ports) {
       const { wait, since, newestPerKey, failIfExpired, topics = ['*'], filter, ...query } = given;
+      if (since !== undefined) requireToken('since', since);
       // A first read has no copy that could be outdated.
       const isChecked = failIfExpired === 'true' && since !== undefined;
       const selection = parseSelection(topics, withoutNullFields(messageFilterSchema, filter));

@@ -55,6 +55,9 @@ export const messagePageSchema = z.object({
     .describe(
       'Only on a page that ends with the newest message. Pass it as `after` at any later time to get the messages that have arrived since.',
     ),
+  token: tokenSchema.describe(
+    'Covers everything that the node had. After a page that ends with the newest message, pass it as `since` to `/sync`.',
+  ),
 });
 
 /** The newest message of each key, in topic order like other pages. */
@@ -83,7 +86,7 @@ export const pageEndpoints = [
       'Grapevine-Consistency',
     ),
     errors: [...readErrors, 'INVALID_TOPIC', 'INVALID_CURSOR', 'NOT_YET'],
-    handle: (call, ports) => readPage(call, ports, false, ({ items, next, resume }) => ({ items, next, resume })),
+    handle: (call, ports) => readPage(call, ports, false, (page) => page),
   }),
   endpoint({
     method: 'get',
@@ -107,7 +110,7 @@ export const pageEndpoints = [
   }),
 ];
 
-type Page = z.output<typeof messagePageSchema> & z.output<typeof statePageSchema>;
+type Page = z.output<typeof messagePageSchema>;
 
 async function readPage<Body>(
   { request, caller, query }: Call<z.output<typeof messagesQuerySchema>, unknown>,

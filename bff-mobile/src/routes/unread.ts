@@ -1,6 +1,7 @@
+import { requireToken } from '@grapevine/shared/contracts/positions/client-positions.ts';
 import { boundedList } from '@grapevine/shared/contracts/input/bounded-list.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { messageCountSchema, requirePosition } from '@grapevine/shared/contracts/messages/message-count.ts';
+import { messageCountSchema } from '@grapevine/shared/contracts/messages/message-count.ts';
 import { topicNameSchema } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
@@ -13,14 +14,14 @@ import { endpoint } from '../endpoint.ts';
 /** Counts that one request has under way: as many reads as an end user may run at a time. */
 const concurrentCounts = 2;
 
-const positionSchema = z.strictObject({
+export const positionSchema = z.strictObject({
   topic: topicNameSchema,
   since: clientTokenSchema
     .optional()
     .describe('The consistency token up to which the user has read this topic. Default: nothing was read.'),
 });
 
-const unreadCountSchema = z.object({
+export const unreadCountSchema = z.object({
   topic: z.string(),
   count: size.max(limits.unreadMessages),
   exact: messageCountSchema.shape.exact,
@@ -54,7 +55,7 @@ export const unreadEndpoints = [
     async handle({ request, caller, body }, { cluster }) {
       const reader = { ...caller, signal: closeSignal(request.socket) };
       const consistency = requiredConsistency(request);
-      for (const { since } of body.items) requirePosition({ since });
+      requireTokens('items', body.items);
       const items: z.output<typeof unreadCountSchema>[] = [];
       for (let at = 0; at < body.items.length; at += concurrentCounts) {
         const counts = body.items.slice(at, at + concurrentCounts).map(async ({ topic, since }) => {
@@ -66,3 +67,10 @@ export const unreadEndpoints = [
     },
   }),
 ];
+
+/** Throws `INVALID_CURSOR` for the first invalid token in the list `name`. */
+export function requireTokens(name: string, positions: readonly z.output<typeof positionSchema>[]): void {
+  for (const [index, { since }] of positions.entries()) {
+    if (since !== undefined) requireToken(`${name}.${index}.since`, since);
+  }
+}

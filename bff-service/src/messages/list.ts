@@ -6,8 +6,8 @@ import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import type { MessagesResponse } from '@grapevine/shared/contracts/node-api.ts';
-import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { checkCursor, messageCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
+import { requireCursor, requireToken } from '@grapevine/shared/contracts/positions/client-positions.ts';
+import { messageCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { pageCursors } from '@grapevine/shared/contracts/positions/page-cursors.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { z } from 'zod';
@@ -39,8 +39,8 @@ export async function listMessages(
   if (after !== undefined && before !== undefined) {
     throw new GrapevineError('INVALID_ARGUMENT', 'Expected after or before, found both.');
   }
-  if (after !== undefined) checkCursor(after);
-  if (before !== undefined && before !== endOfTopic) checkCursor(before);
+  if (after !== undefined) requireCursor('after', after);
+  if (before !== undefined && before !== endOfTopic) requireCursor('before', before);
   const direction = before === undefined ? 'forward' : 'backward';
   const found = await cluster.messages(caller, topic, {
     limit,
@@ -102,8 +102,8 @@ function countThatFits(messages: readonly Message[], { protocolName }: HandlerCo
 }
 
 /** Returns a client's consistency token; undefined if there is none. Throws `INVALID_CURSOR` for an invalid one. */
-export function readToken(token: string): string | undefined {
+export function readToken(token: string, name = 'consistency_token'): string | undefined {
   if (token === '') return undefined;
-  decodeToken(token);
+  requireToken(name, token);
   return token;
 }

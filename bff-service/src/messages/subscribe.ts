@@ -42,7 +42,7 @@ async function* withHeartbeats(
 ): AsyncGenerator<readonly SubscribeEvent[], void, undefined> {
   const topics = request.topic === '' ? request.topics : [request.topic, ...request.topics];
   const selection = parseSelection(topics.length === 0 ? ['*'] : topics, givenFilter(request.filter));
-  const since = readToken(request.since) ?? (await cluster.currentToken());
+  const since = readToken(request.since, 'since') ?? (await cluster.currentToken());
   const { newestPerKey, failIfExpired } = request;
   const events = cluster.stream(caller, { ...selection, since, newestPerKey, failIfExpired });
   let wake = (_token: string): void => {};

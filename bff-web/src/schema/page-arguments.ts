@@ -1,7 +1,6 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { topicNameSchema } from '@grapevine/shared/contracts/messages/topic-name.ts';
-import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { checkCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
+import { requireCursor, requireToken } from '@grapevine/shared/contracts/positions/client-positions.ts';
 import { fromBase64Url, toBase64Url } from '@grapevine/shared/encoding/base64url.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { readFilter } from './message-filter.ts';
@@ -35,8 +34,8 @@ export function readMessagePage(args: PageArguments): MessagePageRequest {
   return {
     limit: args.last == null ? readSize('first', args.first) : readSize('last', args.last),
     direction: args.last == null ? 'forward' : 'backward',
-    after: readCursor(args.after),
-    before: readCursor(args.before),
+    after: readCursor('after', args.after),
+    before: readCursor('before', args.before),
     consistency: readToken(args.consistencyToken),
     newestPerKey: args.newestPerKey ?? false,
     ...readFilter(args.filter),
@@ -50,9 +49,9 @@ export function readSize(name: 'first' | 'last', value: Optional<number>): numbe
 }
 
 /** Returns the validated token; `undefined` if there is none. */
-export function readToken(token: Optional<string>): string | undefined {
+export function readToken(token: Optional<string>, name = 'consistencyToken'): string | undefined {
   if (token == null) return undefined;
-  decodeToken(token);
+  requireToken(name, token);
   return token;
 }
 
@@ -69,11 +68,11 @@ export function readTopicCursor(cursor: Optional<string>): string | undefined {
   const bytes = fromBase64Url(cursor);
   const name = topicNameSchema.safeParse(new TextDecoder().decode(bytes));
   if (bytes !== undefined && name.success) return name.data;
-  throw new GrapevineError('INVALID_CURSOR', 'Expected a cursor exactly as it was received.');
+  throw new GrapevineError('INVALID_CURSOR', 'after: expected the cursor of a topic exactly as it was received.');
 }
 
-function readCursor(cursor: Optional<string>): string | undefined {
+function readCursor(name: string, cursor: Optional<string>): string | undefined {
   if (cursor == null) return undefined;
-  checkCursor(cursor);
+  requireCursor(name, cursor);
   return cursor;
 }

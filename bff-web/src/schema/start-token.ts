@@ -6,5 +6,5 @@ import { readToken } from './page-arguments.ts';
  * after that, so a client gets everything that is published after it.
  */
 export async function startToken(cluster: ClusterClient, since: string | null | undefined): Promise<string> {
-  return readToken(since) ?? (await cluster.currentToken());
+  return readToken(since, 'since') ?? (await cluster.currentToken());
 }

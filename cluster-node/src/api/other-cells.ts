@@ -1,4 +1,4 @@
-import type { OperationName } from '@grapevine/shared/contracts/operations.ts';
+import type { OperationName, RequestOf } from '@grapevine/shared/contracts/operations.ts';
 import { decodeToken, isClosing, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { decodeCursor, splitCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -35,8 +35,7 @@ export async function rejectOtherCells(
   operation: OperationName,
   request: Readonly<Record<string, unknown>>,
 ): Promise<void> {
-  for (const field of ['consistency', ...(placeFields[operation] ?? [])]) {
-    const text = request[field];
+  for (const [field, text] of placesIn(operation, request)) {
     if (typeof text !== 'string') continue;
     const isCursor = field === 'after' || field === 'before';
     const place = isCursor ? vectorOfCursor(text) : decodeToken(text);
@@ -47,6 +46,15 @@ export async function rejectOtherCells(
     const message = `This ${what} is from another cell: it names no log that ${service.name} of the cell ${cell} knows.`;
     throw new GrapevineError('INVALID_CURSOR', message);
   }
+}
+
+function placesIn(operation: OperationName, request: Readonly<Record<string, unknown>>): [Field, unknown][] {
+  const fields: Field[] = ['consistency', ...(placeFields[operation] ?? [])];
+  const positions = operation === 'readOverview' ? (request as RequestOf<'readOverview'>).positions : [];
+  return [
+    ...fields.map((field): [Field, unknown] => [field, request[field]]),
+    ...positions.map(({ since }): [Field, unknown] => ['since', since]),
+  ];
 }
 
 function vectorOfCursor(cursor: string): Vector {

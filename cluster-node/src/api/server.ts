@@ -1,3 +1,4 @@
+import { overviewHandler } from './messages/overview-handler.ts';
 import type { RequestListener } from 'node:http';
 import { type OperationName, operations, type queueOperations } from '@grapevine/shared/contracts/operations.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -97,6 +98,7 @@ function nodeApi(options: NodeHttpOptions, streams: Streams): RequestListener {
   const handlers: Handlers<Exclude<OperationName, keyof typeof queueOperations>> = {
     ...publishHandlers(service, batches),
     ...topicHandlers(service),
+    readOverview: overviewHandler(service),
     ...messageHandlers(service, treeHash),
     ...eraseHandler(service),
     ...streamHandlers(service, streams),

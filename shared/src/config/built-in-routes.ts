@@ -130,7 +130,8 @@ export const builtInRoutes: RouteInput[] = [
     scopes: publishers,
   },
   { ...mobileApi, name: 'mobile-topic', path: '/mobile/v1/topics/{topic}/**' },
-  // A read, although its method is POST.
+  // Reads, although their method is POST.
+  { ...mobileCalls, name: 'mobile-overview', path: '/mobile/v1/overview', scopes: operations.readOverview.scope },
   { ...mobileCalls, name: 'mobile-unread', path: '/mobile/v1/unread', scopes: operations.countUnread.scope },
   schemasApi,
   { ...schemasApi, name: 'mobile-schema', path: '/mobile/v1/schemas/{pattern}/**' },

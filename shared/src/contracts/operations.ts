@@ -30,6 +30,7 @@ import { limits } from './limits.ts';
 import { messageSchema } from './messages/message.ts';
 import { messageCountSchema } from './messages/message-count.ts';
 import * as schemas from './messages/message-schema.ts';
+import { overviewRequestSchema, overviewResponseSchema } from './messages/overview.ts';
 import { publishRequestSchema, publishResponseSchema } from './messages/publish.ts';
 import { publishBatchResponseSchema, publishBatchSchema } from './messages/publish-batch.ts';
 import { topicOfSegment } from './messages/topic-name.ts';
@@ -131,6 +132,23 @@ const messageOperations = {
     query: consistentQuery.extend({ limit: limitParameter, after: textParameter.optional() }),
     response: api.topicsResponseSchema,
     node: 'lastWriter',
+  },
+  /**
+   * Like `listTopics` for a selection, with the last message and the result of `countUnread` for each topic. Nodes of
+   * release 0.4.0 respond with `NOT_FOUND`, so that others are asked.
+   */
+  readOverview: {
+    method: 'POST',
+    path: '/v1/overview',
+    scope: 'messages:read',
+    query: consistentQuery.extend({ limit: limitParameter, after: textParameter.optional() }),
+    body: overviewRequestSchema,
+    // A position for each topic, with the longest token that a BFF accepts.
+    maxBytes: 1024 * kib,
+    response: overviewResponseSchema,
+    repeatable: true,
+    onlyReads: true,
+    node: 'withData',
   },
   readMessages: {
     method: 'GET',

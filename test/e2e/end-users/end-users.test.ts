@@ -36,7 +36,8 @@ const uses = {
   needsRead: {
     GraphQL: `inclusionProof message messageCount messages node topic topics
       messageAdded messageErased oldestMessage presenceChanged signals`,
-    REST: 'listTopics listMessages readState countMessages countUnread getMessage getProof sync waitForSignals readPresence',
+    REST: `readOverview listTopics listMessages readState countMessages countUnread getMessage getProof sync waitForSignals
+      readPresence`,
     gRPC: 'Messages/Get Messages/List Messages/Count Messages/Subscribe Presence/WatchSignals Presence/WatchMembers',
   },
   isForbidden: {

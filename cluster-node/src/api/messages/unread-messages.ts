@@ -11,19 +11,21 @@ const maxPages = 10;
 /**
  * Counts the messages that others have written in a topic after `since`. Versions of one key count once, and not at
  * all if they are edits or the key has ended. `useUnread` of the client library has the same rule, and a test
- * compares the two.
+ * compares the two. With `until`, which must name every log, messages that it does not cover are left out.
  */
 export function countUnreadMessages(
   views: Pick<Views, 'since'>,
   topic: string,
   since: Vector,
   reader: string,
+  until?: Vector,
 ): MessageCount {
   const unread = new Set<string>();
   let position = since;
   for (let page = 0; page < maxPages; page++) {
     const { items, vector, more } = views.since(position, new Set([topic]), limits.pageSize);
     for (const { id, entry } of items) {
+      if (until !== undefined && entry.seq >= (until.get(entry.origin) ?? 0)) continue;
       const name = entry.key === undefined ? `id ${id}` : `key ${entry.key}`;
       const bodyLength = entry.body === undefined ? entry.bodyLength : entry.body.length;
       if (entry.key !== undefined && bodyLength === 0) unread.delete(name);

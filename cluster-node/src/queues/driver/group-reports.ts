@@ -1,3 +1,4 @@
+import { requireCursor } from '@grapevine/shared/contracts/positions/client-positions.ts';
 import { decodeCursor, encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import type {
   GroupList,
@@ -187,6 +188,7 @@ function cursorOf({ hlc, origin, seq }: TopicPlace): string {
 
 /** Throws `INVALID_CURSOR`. */
 function placeOf(cursor: string): TopicPlace {
+  requireCursor('after', cursor);
   const { hlc, ...place } = decodeCursor(cursor);
   return { ...place, hlc: hlcFromHex(hlc) };
 }

@@ -12,6 +12,7 @@ import {
   type RequestOf,
   type ResponseOf,
 } from '../../contracts/operations.ts';
+import { requireCursor } from '../../contracts/positions/client-positions.ts';
 import { readingPlace, splitCursor } from '../../contracts/positions/cursor.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 import { hasScope } from '../../identity/identity.ts';
@@ -196,6 +197,8 @@ export class ClusterClient implements Stoppable {
     topic: string,
     { newestPerKey = false, ...page }: PageRequest,
   ): Promise<MessagesResponse> {
+    if (page.after !== undefined) requireCursor('after', page.after);
+    if (page.before !== undefined) requireCursor('before', page.before);
     const after = page.after === undefined ? undefined : readingPlace(page.after);
     const before = page.before === undefined ? undefined : splitCursor(page.before);
     const request = { ...page, topic, after: after?.position, before: before?.position };

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { GraphQLParams, Plugin } from 'graphql-yoga';
-import { decodeToken } from '../../contracts/positions/consistency-token.ts';
+import { consistencyHeader } from '../../contracts/headers.ts';
+import { requireToken } from '../../contracts/positions/client-positions.ts';
 import { problemHeaders, problemOf } from '../../contracts/problem.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 import { readJson } from '../../http/read-json.ts';
@@ -21,7 +22,7 @@ export function useHttpParams(maxBytes: number): Plugin<Transport, HttpContext> 
         let body: object | undefined;
         try {
           if (request.method === 'POST') body = await readRequest(req, maxBytes);
-          if (transport.consistency !== undefined) decodeToken(transport.consistency);
+          if (transport.consistency !== undefined) requireToken(consistencyHeader, transport.consistency);
         } catch (error) {
           if (!(error instanceof GrapevineError) || transport.resultType === eventStream) throw error;
           const problem = JSON.stringify(problemOf(error, transport.caller.requestId));

@@ -31,7 +31,7 @@ export class FairClusterClient extends ClusterClient {
   }
 
   override readonly call: ClusterClient['call'] = (caller, name, request) =>
-    operations[name].method === 'GET'
+    operations[name].method === 'GET' || 'onlyReads' in operations[name]
       ? this.#read(caller, (reader) => super.call(reader, name, request))
       : super.call(caller, name, request);
 

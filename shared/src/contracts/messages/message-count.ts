@@ -2,8 +2,7 @@
 import { z } from 'zod';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 import { limits } from '../limits.ts';
-import { decodeToken } from '../positions/consistency-token.ts';
-import { checkCursor } from '../positions/cursor.ts';
+import { requireCursor, requireToken } from '../positions/client-positions.ts';
 
 export const messageCountSchema = z.object({
   count: z.int().min(0).max(limits.countedMessages),
@@ -27,7 +26,7 @@ export function requirePosition({ after, since }: ReaderPosition): ReaderPositio
   if (after !== undefined && since !== undefined) {
     throw new GrapevineError('INVALID_ARGUMENT', 'Expected after or since, found both.');
   }
-  if (after !== undefined) checkCursor(after);
-  if (since !== undefined) decodeToken(since);
+  if (after !== undefined) requireCursor('after', after);
+  if (since !== undefined) requireToken('since', since);
   return { after, since };
 }

@@ -1,0 +1,125 @@
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { type MobileUnderTest, post, startMobile } from '../mobile.fixture.ts';
+import { overviewSchema } from './overview.ts';
+
+let mobile: MobileUnderTest;
+before(async () => {
+  mobile = await startMobile(1);
+});
+after(() => mobile.stop());
+
+const as = (subject, scopes = ['messages:read']) => mobile.identity({ subject, scopes });
+const json = async (path, init = {}) => (await mobile.call(path, init)).json();
+const overview = async (body, search = '', headers = as('bob')) =>
+  overviewSchema.strict().parse(await json(`/overview${search}`, post(body, headers)));
+const brief = ({ items }) => items.map(({ topic, last, unread }) => `${topic} ${last?.body} ${unread}`);
+
+test('20 rooms take one call to a node and at most 6 kB, and a sync from the token gets just what came later', async () => {
+  const rooms = Array.from({ length: 20 }, (_, i) => `rooms/r${String(i).padStart(2, '0')}`);
+  const send = (body) => {
+    const items = rooms.map((topic) => ({ topic, body, idempotencyKey: `${topic} ${body}` }));
+    return json('/outbox', post({ items }));
+  };
+  const { token: since } = await send('read');
+  await send('See you at eight?');
+  await mobile.publish('roomsmith', 'not a room');
+  const [node] = mobile.cluster.nodes;
+  node.requests.length = 0;
+  const screen = await overview({ topics: ['rooms/*'], positions: rooms.slice(1).map((topic) => ({ topic, since })) });
+  assert.equal(node.requests.filter(({ caller }) => caller.subject === 'bob').length, 1);
+  assert.deepEqual(
+    brief(screen),
+    rooms.map((room, i) => `${room} See you at eight? ${i === 0 ? 2 : 1}`),
+  );
+  assert.equal(screen.next, null);
+  assert.ok(gzipSync(JSON.stringify(screen)).length < 3_000);
+  const { id } = await mobile.publish('rooms/r07', 'later');
+  const { items } = await json(`/sync?topics=rooms/*&since=${screen.token}`);
+  assert.deepEqual(
+    items.map((message) => message.id),
+    [id],
+  );
+});
+
+test('a count and a sync from its token add up, while others write', async () => {
+  const topics = Array.from({ length: 10 }, (_, i) => `busy/${i}`);
+  for (const topic of topics) await mobile.publish(topic, 'first');
+  const written = 12;
+  const writing = Array.from({ length: written }, () => mobile.publish('busy/9', 'more'));
+  const screen = await overview({ topics });
+  await Promise.all(writing);
+  const { items } = await json(`/sync?topics=busy/9&limit=100&since=${screen.token}`);
+  assert.equal(screen.items.at(-1).unread + items.length, 1 + written);
+});
+
+test('it lists names and patterns in pages, without topics that are empty or not readable', async () => {
+  for (const topic of ['list/a', 'list/b', 'list/c', 'list/secret']) await mobile.publish(topic, 'x');
+  const reader = as('bob', ['messages:read:list/a', 'messages:read:list/b*', 'messages:read:list/c']);
+  const body = { topics: ['list/c', 'list/none', 'list/*'] };
+  const first = await overview(body, '?limit=2', reader);
+  const second = await overview(body, `?limit=2&after=${first.next}`, reader);
+  assert.deepEqual([brief(first), brief(second), second.next], [['list/a x 1', 'list/b x 1'], ['list/c x 1'], null]);
+  assert.deepEqual(brief(await overview({ topics: ['list/a'] }, '', as('ada'))), ['list/a x 0']);
+});
+
+test('an erased message is not the last one', async () => {
+  await mobile.publish('erasing', 'kept');
+  const { id } = await mobile.publish('erasing', 'erased');
+  await mobile.call(`/messages/${id}`, { method: 'DELETE' });
+  assert.deepEqual(brief(await overview({ topics: ['erasing'] })), ['erasing kept 1']);
+});
+
+test('the page of an end user ends before its messages exceed the limit', async () => {
+  // JSON takes six bytes for each of these characters.
+  const body = '\u0001'.repeat(80_000);
+  const count = Math.ceil(limits.endUserPageBytes / (6 * body.length));
+  for (let i = 0; i < count; i++) await mobile.publish(`large/${i}`, body);
+  const { items, next } = await overview(
+    { topics: ['large/*'] },
+    '',
+    as('bob', ['messages:read:large/*', 'messages:post']),
+  );
+  assert.deepEqual([items.length, next], [count - 1, `large/${count - 2}`]);
+});
+
+test('while the nodes do not know the operation, the error names the release', async (t) => {
+  const [node] = mobile.cluster.nodes;
+  node.failure = new GrapevineError('NOT_FOUND', 'There is no resource at /v1/overview.');
+  t.after(() => {
+    node.failure = undefined;
+  });
+  assert.match((await json('/overview', post({}))).detail, /needs release 0\.5\.0/);
+});
+
+test('a sync starts at the token of a page, and errors tell it from the cursor', async () => {
+  await mobile.publish('places', 'old');
+  const { token, resume } = await json('/topics/places/messages?before=end');
+  await mobile.publish('places', 'new');
+  const { items } = await json(`/sync?topics=places&since=${token}`);
+  assert.deepEqual(
+    items.map(({ body }) => body),
+    ['new'],
+  );
+  const position = [{ topic: 'places', since: resume }];
+  const notToken = 'expected a consistency token, found a cursor';
+  const notCursor = 'expected a cursor, found a consistency token';
+  for (const [expected, path, init] of [
+    [`since: ${notToken}`, `/sync?since=${resume}`],
+    [`since: ${notToken}`, `/sync?since=${resume}&wait=1`],
+    [`since: ${notToken}`, `/topics/places/count?since=${resume}`],
+    [`items.0.since: ${notToken}`, '/unread', post({ items: position })],
+    [`positions.0.since: ${notToken}`, '/overview', post({ positions: position })],
+    [`grapevine-consistency: ${notToken}`, '/topics', { headers: { 'grapevine-consistency': resume } }],
+    [`after: ${notCursor}`, `/topics/places/messages?after=${token}`],
+    [`before: ${notCursor}`, `/topics/places/state?before=${token}`],
+    [`after: ${notCursor}`, `/topics/places/count?after=${token}`],
+    ['since: expected a consistency token exactly as it was received', '/sync?since=now'],
+  ]) {
+    const { code, detail } = await json(path, init);
+    assert.deepEqual([code, detail.slice(0, expected.length)], ['INVALID_CURSOR', expected], path);
+  }
+});

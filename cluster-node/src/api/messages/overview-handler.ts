@@ -1,0 +1,40 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { parseSelection } from '@grapevine/shared/contracts/messages/selection.ts';
+import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
+import { encodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
+import type { NodeFacade } from '../../node/node-facade.ts';
+import { messageJson } from '../../storage/views/message-json.ts';
+import { readableViews } from '../../storage/views/readable-views.ts';
+import { resumeVector } from '../consistency.ts';
+import type { Handler } from '../dispatcher.ts';
+import { countThatFits } from './response-size.ts';
+import { countUnreadMessages } from './unread-messages.ts';
+
+export function overviewHandler(service: NodeFacade): Handler<'readOverview'> {
+  return async ({ topics, positions, limit, after }, { identity }) => {
+    const access = topicAccess(identity, 'messages:read').within(parseSelection(topics).topics);
+    const views = readableViews(service.views, access);
+    const read = new Map<string, Vector | undefined>();
+    for (const { topic, since } of positions) read.set(topic, await resumeVector(service, since));
+
+    // Nothing waits between these reads, so topics, last messages and vector are of one moment.
+    const found = views.topics(limit + 1, after === undefined ? undefined : requireTopicName(after));
+    const names = found.slice(0, limit).map(({ name }) => name);
+    const newest = names.flatMap((topic) => views.page({ topic, limit: 1, direction: 'backward' }).items);
+    const vector = views.vector();
+    const until = service.views.expand(vector);
+
+    const messages = (await service.bodies.complete(newest)).map(messageJson);
+    const lasts = names.map((name) => messages.find(({ topic }) => topic === name) ?? null);
+    const items = [];
+    for (const [index, topic] of names.slice(0, countThatFits(identity, lasts)).entries()) {
+      // One count can take as long as ten pages. Other requests get their turn in between.
+      await nextTurn();
+      const unread = countUnreadMessages(views, topic, read.get(topic) ?? new Map(), identity.subject, until);
+      items.push({ topic, last: lasts[index] ?? undefined, unread });
+    }
+    const next = found.length > items.length ? (items.at(-1)?.topic ?? null) : null;
+    return { items, next, token: encodeToken(vector) };
+  };
+}

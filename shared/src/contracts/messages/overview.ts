@@ -1,0 +1,28 @@
+/** The first screen of an app: topics, each with its last message and the number of unread ones. */
+import { z } from 'zod';
+import { boundedList } from '../input/bounded-list.ts';
+import { tokenSchema } from '../input/identifiers.ts';
+import { limits } from '../limits.ts';
+import { messageSchema } from './message.ts';
+import { messageCountSchema } from './message-count.ts';
+import { selectionLimits } from './selection.ts';
+import { topicNameSchema } from './topic-name.ts';
+
+export const overviewRequestSchema = z.strictObject({
+  /** Names and patterns; see `parseSelection`. */
+  topics: boundedList(z.string(), 1, selectionLimits.topics),
+  /** The token up to which the caller has read a topic. In other topics, it has read nothing. */
+  positions: boundedList(
+    z.strictObject({ topic: topicNameSchema, since: tokenSchema.optional() }),
+    0,
+    limits.unreadTopics,
+  ),
+});
+
+export const overviewResponseSchema = z.object({
+  /** `last` is absent if the message was erased while the node read it. */
+  items: z.array(z.object({ topic: z.string(), last: messageSchema.optional(), unread: messageCountSchema })),
+  next: z.string().nullable(),
+  /** The moment that the response shows: no later message is a last one, or is counted. */
+  token: tokenSchema,
+});
