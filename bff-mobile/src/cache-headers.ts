@@ -27,7 +27,7 @@ export const sharedMessage = {
 const revalidated = { [gatewayCacheHeader]: `public, max-age=0, stale-if-error=${staleIfErrorSeconds}` };
 
 /** Lets the gateway cache a page, but revalidate it for every request, so that clients see new messages immediately. */
-export function sharedPage({ headers }: IncomingMessage): Readonly<Record<string, string>> {
+export function sharedPage({ headers }: Pick<IncomingMessage, 'headers'>): Readonly<Record<string, string>> {
   // A response for a consistency token is specific to one client, so caching it does not help others.
   return headers[consistencyHeader] === undefined ? revalidated : {};
 }

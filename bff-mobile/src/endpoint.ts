@@ -41,8 +41,11 @@ export function endpoint<Query extends z.ZodObject, Body, Result>(declared: Endp
   return declared;
 }
 
+/** What handlers read of a request. */
+export type EndpointRequest = Pick<BffRequest, 'headers' | 'params' | 'originalUrl' | 'baseUrl' | 'socket'>;
+
 export interface Call<Query, Body> {
-  readonly request: BffRequest;
+  readonly request: EndpointRequest;
   readonly caller: Caller;
   readonly query: Query;
   readonly body: Body;

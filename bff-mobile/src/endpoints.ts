@@ -1,4 +1,5 @@
 import type { Endpoint } from './endpoint.ts';
+import { withQueryForm } from './query-form.ts';
 import { auditEndpoints } from './routes/audit.ts';
 import { consistencyEndpoints } from './routes/consistency.ts';
 import { deadLetterEndpoints } from './routes/dead-letters.ts';
@@ -38,4 +39,4 @@ export const endpoints: readonly Endpoint[] = [
   ...revocationEndpoints,
   ...auditEndpoints,
   ...consistencyEndpoints,
-];
+].flatMap(withQueryForm);

@@ -65,7 +65,11 @@ export function sendText(
  * Returns a `Link` to the next page (RFC 8288): the URL of this request with `parameter` set to `cursor`. The last page
  * has none.
  */
-export function nextLink({ originalUrl }: BffRequest, parameter: string, cursor: string | null): Headers {
+export function nextLink(
+  { originalUrl }: Pick<BffRequest, 'originalUrl'>,
+  parameter: string,
+  cursor: string | null,
+): Headers {
   if (cursor === null) return {};
   const [path = '', search] = originalUrl.split('?', 2);
   const query = new URLSearchParams(search);

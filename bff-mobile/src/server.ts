@@ -78,7 +78,8 @@ function addResource(router: Router, path: string, handlers: ReadonlyMap<Endpoin
 }
 
 function rejectUnknownPath({ url = '', originalUrl }: BffRequest): never {
-  throw unknownPath({ url: originalUrl }, url.startsWith('/topics/') ? ' Write a slash in a topic name as %2F.' : '');
+  const hint = ' Write a slash in a name as %2F, or put the name into the query: /topics/~/messages?topic=a/b.';
+  throw unknownPath({ url: originalUrl }, /^\/(topics|queues|schemas)\//.test(url) ? hint : '');
 }
 
 /**

@@ -1,12 +1,11 @@
 /** The consistency header, with which clients read their own writes. */
-import type { IncomingMessage } from 'node:http';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { expected } from '@grapevine/shared/contracts/input/expected.ts';
 import { tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { requireToken } from '@grapevine/shared/contracts/positions/client-positions.ts';
 import { decodeToken, joinTokens } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import type { Parameter } from '../endpoint.ts';
+import type { EndpointRequest, Parameter } from '../endpoint.ts';
 
 /**
  * Longest accepted consistency token in characters, enough for 279 origins. The BFF sends it to a node in the URL, and
@@ -42,7 +41,7 @@ export const earlierToken: Parameter = {
  * Returns the consistency token that the response must cover; undefined if the request has none. Throws
  * `INVALID_ARGUMENT` or `INVALID_CURSOR` for an invalid one.
  */
-export function requiredConsistency({ headers }: IncomingMessage): string | undefined {
+export function requiredConsistency({ headers }: EndpointRequest): string | undefined {
   const token = parseInput(tokenHeaderSchema, headers[consistencyHeader], consistencyHeader);
   if (token !== undefined) requireToken(consistencyHeader, token);
   return token;
@@ -52,7 +51,7 @@ export function requiredConsistency({ headers }: IncomingMessage): string | unde
  * Returns a function that joins the response's token with that of `request`, so that a client that always sends its
  * last token never reads an older state. Call it before anything is stored, because it throws for an invalid token.
  */
-export function tokenJoiner(request: IncomingMessage): (token: string) => string {
+export function tokenJoiner(request: EndpointRequest): (token: string) => string {
   const required = requiredConsistency(request);
   const earlier = required === undefined ? undefined : decodeToken(required);
   return (token) => joinTokens(token, earlier);

@@ -5,10 +5,13 @@ import { scopes } from '@grapevine/shared/contracts/scopes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { commonErrors } from '../contract/errors.ts';
 import type { Endpoint } from '../endpoint.ts';
-import { endpoints } from '../endpoints.ts';
+import { endpoints as allEndpoints } from '../endpoints.ts';
 import { type MobileUnderTest, post, startMobile, withScopes } from '../mobile.fixture.ts';
 import { checkResponse } from '../testing/described-response.ts';
 import { openApiDocument } from './document.ts';
+
+/** A form with the name in the query has the handler and the responses of the other one. */
+const endpoints = allEndpoints.filter(({ id }) => !id.endsWith('ByQuery'));
 
 let mobile: MobileUnderTest;
 let id: string;
@@ -117,6 +120,35 @@ test('every operation responds as described, and with 304 to its own ETag', asyn
   }
 });
 
+test('every name in a path can be in the query instead, and a missing one is an error', async () => {
+  const named = endpoints.filter(({ path }) => /\{(topic|group|pattern)\}/.test(path));
+  assert.ok(named.length > 20);
+  for (const operation of named) {
+    const [placeholder, name] = /\{(topic|group|pattern)\}/.exec(operation.path);
+    const form = allEndpoints.find(({ id }) => id === `${operation.id}ByQuery`);
+    const [address, init] = requestFor({ ...operation, path: operation.path.replace(placeholder, '~') });
+    const send = (value) => mobile.call(`${address}${address.includes('?') ? '&' : '?'}${name}=${value}`, init);
+    assert.equal((await mobile.call(address, init)).status, 400, form.id);
+    const [inPath] = requestFor({ ...operation, path: operation.path.replace(placeholder, 'a%20b') });
+    const [invalid, expected] = [await (await send('a%20b')).json(), await (await mobile.call(inPath, init)).json()];
+    assert.deepEqual([invalid.code, invalid.detail], [expected.code, expected.detail], form.id);
+    const response = await send('in/query');
+    assert.notEqual(response.status, 400, form.id);
+    await checkResponse(form, response);
+  }
+});
+
+test('pages with the topic in the query link to the next one, and are validated for their own topic', async () => {
+  for (const body of ['1', '2']) await mobile.call('/topics/~/messages?topic=in/pages', post({ body }));
+  const first = await mobile.call('/topics/~/messages?topic=in/pages&limit=1');
+  const second = await mobile.call(/<\/mobile\/v1(.*)>/.exec(first.headers.get('link'))[1]);
+  assert.deepEqual([(await first.json()).items[0].body, (await second.json()).items[0].body], ['1', '2']);
+  const headers = { 'if-none-match': first.headers.get('etag') };
+  assert.equal((await mobile.call('/topics/~/messages?topic=in/pages&limit=1', { headers })).status, 304);
+  assert.equal((await mobile.call('/topics/~/messages?topic=other&limit=1', { headers })).status, 200);
+  assert.equal((await mobile.call('/topics/~/messages?topic=other&before=end&after=x')).status, 400);
+});
+
 test('the document describes a publish that too few nodes have in time', async () => {
   const publish = endpoints.find((operation) => operation.id === 'publish');
   assert.ok(publish !== undefined);
@@ -183,6 +215,6 @@ test('document and page need no authentication, and the page may load nothing', 
   const page = await open('/docs');
   assert.match(String(page.headers.get('content-security-policy')), /^default-src 'none'; style-src 'sha256-/);
   const html = await page.text();
-  for (const { path, summary } of endpoints) assert.ok(html.includes(path) && html.includes(summary), path);
+  for (const { path, summary } of allEndpoints) assert.ok(html.includes(path) && html.includes(summary), path);
   assert.equal((await fetch(page.url, { method: 'POST' })).status, 405);
 });

@@ -106,7 +106,13 @@ function parameters({ parameters: described }: Endpoint): readonly Json[] {
 function queryParameters({ query }: Endpoint): readonly Json[] {
   return Object.entries(query?.shape ?? {}).map(([name, schema]) => {
     const { description, ...rest } = jsonSchema(schema as z.ZodType, 'input');
-    return { name, in: 'query', required: false, description, schema: rest };
+    return {
+      name,
+      in: 'query',
+      required: !(schema as z.ZodType).safeParse(undefined).success,
+      description,
+      schema: rest,
+    };
   });
 }
 

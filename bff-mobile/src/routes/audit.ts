@@ -4,7 +4,6 @@ import {
   headsPage,
   prefixProof,
 } from '@grapevine/shared/bff/cluster-client/operators/audit-calls.ts';
-import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
 import {
   auditNodeSchema,
   auditScopes,
@@ -22,7 +21,7 @@ import { wholeNumber } from '@grapevine/shared/contracts/input/whole-number.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { z } from 'zod';
 import { ifNoneMatch } from '../contract/requests.ts';
-import { content, endpoint, type Parameter } from '../endpoint.ts';
+import { content, endpoint, type Parameter, type EndpointRequest } from '../endpoint.ts';
 
 const nodeParameter: Parameter = {
   name: 'node',
@@ -97,10 +96,10 @@ export const auditEndpoints = [
   }),
 ];
 
-function nodeOf({ params }: BffRequest): string {
+function nodeOf({ params }: EndpointRequest): string {
   return parseInput(nodeNameSchema, params['node'], 'node');
 }
 
-function logOf({ params }: BffRequest): LogRequest {
+function logOf({ params }: EndpointRequest): LogRequest {
   return parseInput(logRequestSchema, params, 'path');
 }

@@ -1,5 +1,4 @@
 import { cancelJob } from '@grapevine/shared/bff/cluster-client/queues/cancel-job.ts';
-import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
 import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
 import { expected } from '@grapevine/shared/contracts/input/expected.ts';
 import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
@@ -16,7 +15,7 @@ import {
 import { z } from 'zod';
 import { ifNoneMatch } from '../contract/requests.ts';
 import { size } from '../contract/responses.ts';
-import { content, endpoint, type Parameter } from '../endpoint.ts';
+import { content, endpoint, type Parameter, type EndpointRequest } from '../endpoint.ts';
 import { groupOf, groupParameter, queueErrors } from './queues.ts';
 
 /**
@@ -98,7 +97,7 @@ export const jobEndpoints = [
   }),
 ];
 
-export function jobIdOf({ params }: BffRequest): string {
+export function jobIdOf({ params }: EndpointRequest): string {
   return parseInput(hashSchema, params['id'], 'id', 'NOT_FOUND');
 }
 

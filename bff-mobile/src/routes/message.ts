@@ -1,4 +1,3 @@
-import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
 import { messageProofSchema } from '@grapevine/shared/contracts/cluster/proof.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { expected } from '@grapevine/shared/contracts/input/expected.ts';
@@ -13,7 +12,7 @@ import { earlierToken, lookupToken, requiredConsistency, tokenJoiner } from '../
 import { readErrors } from '../contract/errors.ts';
 import { messageETag, messageSchema, messageView } from '../contract/message.ts';
 import { ifNoneMatch, writeQuerySchema } from '../contract/requests.ts';
-import { content, endpoint, type Parameter } from '../endpoint.ts';
+import { content, endpoint, type Parameter, type EndpointRequest } from '../endpoint.ts';
 
 const idParameter: Parameter = {
   name: 'id',
@@ -100,7 +99,7 @@ function tokenOf({ origin, seq }: { readonly origin: string; readonly seq: numbe
 }
 
 /** Returns the id in the path. Throws `NOT_FOUND` for a malformed one, because no message can have it. */
-function idOf({ params }: BffRequest): string {
+function idOf({ params }: EndpointRequest): string {
   const id = hashSchema.safeParse(params['id']);
   if (id.success) return id.data;
   throw new GrapevineError('NOT_FOUND', 'There is no such message; expected an id with 64 hexadecimal digits.');

@@ -1,11 +1,10 @@
-import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
 import { sessionSchema } from '@grapevine/shared/bff/presence/admission.ts';
 import { checkInMs } from '@grapevine/shared/bff/presence/presence.ts';
 import { listedMembers } from '@grapevine/shared/contracts/cluster/relay.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { z } from 'zod';
 import { bodyErrors } from '../contract/errors.ts';
-import { content, endpoint, type Parameter } from '../endpoint.ts';
+import { content, endpoint, type Parameter, type EndpointRequest } from '../endpoint.ts';
 import { topicOf, topicParameter } from './topic-messages.ts';
 
 const memberSchema = z.object({
@@ -77,6 +76,6 @@ export const presenceEndpoints = [
   }),
 ];
 
-function placeOf(request: BffRequest): { topic: string; session: string } {
+function placeOf(request: EndpointRequest): { topic: string; session: string } {
   return { topic: topicOf(request), session: String(request.params['session']) };
 }

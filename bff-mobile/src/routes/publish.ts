@@ -1,5 +1,4 @@
 import { ofOne } from '@grapevine/shared/bff/cluster-client/of-one.ts';
-import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
 import { headerText } from '@grapevine/shared/bff/http/header-text.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { hashSchema, originSchema, tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
@@ -13,7 +12,7 @@ import { publishErrors } from '../contract/errors.ts';
 import { messageETag } from '../contract/message.ts';
 import { publishQuerySchema } from '../contract/requests.ts';
 import { idMayChange, size } from '../contract/responses.ts';
-import { endpoint } from '../endpoint.ts';
+import { endpoint, type EndpointRequest } from '../endpoint.ts';
 import { topicOf, topicParameter } from './topic-messages.ts';
 
 /** The body of a publish. The topic is in the path, and the idempotency key in a header. */
@@ -88,7 +87,7 @@ export const publishEndpoints = [
   }),
 ];
 
-function idempotencyKeyOf({ headers }: BffRequest): string | undefined {
+function idempotencyKeyOf({ headers }: EndpointRequest): string | undefined {
   const key = headers[idempotencyKeyHeader];
   const text = typeof key === 'string' && key !== '' ? headerText(key) : key;
   return parseInput(idempotencyKeySchema, text, idempotencyKeyHeader);

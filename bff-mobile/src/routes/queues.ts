@@ -1,6 +1,5 @@
 import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
-import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
 import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { topicOfSegment, topicPathSegmentSchema } from '@grapevine/shared/contracts/messages/topic-name.ts';
@@ -17,7 +16,7 @@ import { z } from 'zod';
 import { bodyErrors } from '../contract/errors.ts';
 import { cursorSchema, ifNoneMatch, limitSchema, namesQuerySchema } from '../contract/requests.ts';
 import { next, size } from '../contract/responses.ts';
-import { content, endpoint, type Parameter } from '../endpoint.ts';
+import { content, endpoint, type Parameter, type EndpointRequest } from '../endpoint.ts';
 import { nextLink, type Reply } from '../reply.ts';
 
 export const queueErrors: readonly ErrorCode[] = ['NO_QUORUM'];
@@ -192,7 +191,7 @@ export const queueEndpoints = [
   }),
 ];
 
-export function groupOf({ params }: BffRequest): string {
+export function groupOf({ params }: EndpointRequest): string {
   return parseInput(groupNameSchema, topicOfSegment(String(params['group'])), 'group');
 }
 

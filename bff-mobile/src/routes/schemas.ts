@@ -1,4 +1,3 @@
-import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
@@ -13,7 +12,7 @@ import { z } from 'zod';
 import { earlierToken, requiredConsistency, tokenJoiner, tokenParameter } from '../contract/consistency-header.ts';
 import { bodyErrors, publishErrors } from '../contract/errors.ts';
 import { flagSchema, ifNoneMatch, writeQuerySchema } from '../contract/requests.ts';
-import { content, endpoint, type Parameter } from '../endpoint.ts';
+import { content, endpoint, type Parameter, type EndpointRequest } from '../endpoint.ts';
 
 const patternParameter: Parameter = {
   name: 'pattern',
@@ -180,7 +179,7 @@ export const schemaEndpoints = [
   }),
 ];
 
-function patternOf({ params }: BffRequest): string {
+function patternOf({ params }: EndpointRequest): string {
   return parseInput(topicPatternSchema, nameInSegment(String(params['pattern'])), 'pattern');
 }
 

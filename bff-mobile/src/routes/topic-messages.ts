@@ -1,4 +1,3 @@
-import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { messageFilterSchema } from '@grapevine/shared/contracts/messages/message-filter.ts';
@@ -13,7 +12,7 @@ import { readErrors } from '../contract/errors.ts';
 import { messageSchema, messageView } from '../contract/message.ts';
 import { cursorSchema, ifNoneMatch, limitSchema } from '../contract/requests.ts';
 import { next } from '../contract/responses.ts';
-import { type Call, content, type EndpointPorts, endpoint, type Parameter } from '../endpoint.ts';
+import { type Call, content, type EndpointPorts, endpoint, type Parameter, type EndpointRequest } from '../endpoint.ts';
 import { nextLink, type Reply } from '../reply.ts';
 
 /**
@@ -154,6 +153,6 @@ async function readPage<Body>(
   return { headers: { ...headers, ...sharedPage(request) }, body };
 }
 
-export function topicOf({ params }: BffRequest): string {
+export function topicOf({ params }: EndpointRequest): string {
   return topicOfSegment(String(params['topic']));
 }
