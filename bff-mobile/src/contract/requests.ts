@@ -1,5 +1,6 @@
 /** Parts of requests that several endpoints have. */
 
+import { expected } from '@grapevine/shared/contracts/input/expected.ts';
 import { wholeNumber } from '@grapevine/shared/contracts/input/whole-number.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { topicNameSchema } from '@grapevine/shared/contracts/messages/topic-name.ts';
@@ -19,7 +20,10 @@ export const namesQuerySchema = z.strictObject({
   after: topicNameSchema.optional().describe('A topic name. The page starts after it, in byte order of the names.'),
 });
 
-export const flagSchema = z.enum(['true', 'false']).transform((value) => value === 'true');
+/** A boolean in a query or a header, in any case: clients in Python write `True`. */
+export const flagSchema = z
+  .stringbool({ truthy: ['true'], falsy: ['false'], ...expected('true or false') })
+  .meta({ type: 'boolean' });
 
 export const writeQuerySchema = z.strictObject({
   acks: wholeNumber(1, limits.acks)

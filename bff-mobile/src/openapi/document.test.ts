@@ -85,6 +85,23 @@ test('objects have names, and there are no alternatives, as code generators for 
   assert.deepEqual(schemas.Delta.properties.items.items, { $ref: '#/components/schemas/Message' });
 });
 
+test('generators get 64-bit integers, booleans, and only patterns that they can copy', async () => {
+  const document = openApiDocument();
+  JSON.stringify(document, (name, part) => {
+    const isLarge = [part?.type].flat().includes('integer') && !(part.maximum < 2 ** 31);
+    if (isLarge) assert.equal(part.format, 'int64', name);
+    if (typeof part?.pattern === 'string') assert.doesNotMatch(part.pattern, /"|30042/);
+    assert.notDeepEqual(part?.enum, ['true', 'false'], name);
+    return part;
+  });
+  const { schema } = document.paths['/sync'].get.parameters.find(({ name }) => name === 'erasures');
+  assert.equal(schema.type, 'boolean');
+  for (const [flag, erased] of Object.entries({ true: [], True: [], false: undefined, False: undefined })) {
+    const response = await mobile.call(`/sync?topics=none&erasures=${flag}`);
+    assert.deepEqual([response.status, (await response.json()).erased], [200, erased], flag);
+  }
+});
+
 test('every optional field of a request can be null', async () => {
   const { schemas } = openApiDocument().components;
   const withNulls = (example, { $ref, properties, required = [], items }) => {

@@ -2,7 +2,7 @@ import { problemContentType, problemSchema } from '@grapevine/shared/contracts/p
 import { catalogue, type ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { z } from 'zod';
 import { commonErrors } from '../contract/errors.ts';
-import { type Endpoint, type ResponseDescription, responseHeaders } from '../endpoint.ts';
+import { type Endpoint, type RequestBody, type ResponseDescription, responseHeaders } from '../endpoint.ts';
 import { endpoints } from '../endpoints.ts';
 import { reference, withNamedParts } from './named-schemas.ts';
 
@@ -86,11 +86,16 @@ function operationObject(operation: Endpoint): Json {
       : {
           requestBody: {
             required: true,
-            content: { 'application/json': { schema: reference(body.name), example: body.example } },
+            content: { 'application/json': { schema: reference(body.name), ...exampleOf(body) } },
           },
         }),
     responses: Object.fromEntries([...operation.responses.map(responseEntry), ...errors(operation)]),
   };
+}
+
+/** A body without declared fields gets no example, because openapi-generator-plus fails on it. */
+function exampleOf({ of, example }: RequestBody<unknown>): Json {
+  return jsonSchema(of, 'input')['properties'] === undefined ? {} : { example };
 }
 
 function parameters({ parameters: described }: Endpoint): readonly Json[] {
@@ -140,11 +145,20 @@ function errors({ errors: own }: Endpoint): readonly [string, Json][] {
     ]);
 }
 
-const retryAfter = { description: 'Seconds to wait before a retry.', schema: { type: 'integer', minimum: 0 } };
+const retryAfter = {
+  description: 'Seconds to wait before a retry.',
+  schema: { type: 'integer', format: 'int64', minimum: 0 },
+};
 
 function tellsWhen(code: ErrorCode): boolean {
   return catalogue[code].status === 429 || catalogue[code].status === 503;
 }
+
+/**
+ * Generators copy patterns into source code, some without escaping quotes. Go's regular expressions repeat at most
+ * 1,000 times.
+ */
+const unportablePattern = /["']|\d{4}\}/;
 
 /** Converts a schema to JSON Schema 2020-12, which OpenAPI 3.1 uses. */
 function jsonSchema(schema: z.ZodType, io: 'input' | 'output'): Json {
@@ -157,6 +171,10 @@ function jsonSchema(schema: z.ZodType, io: 'input' | 'output'): Json {
       if (made.format === 'date-time' || made.type === 'integer') delete made.pattern;
       if (made.maximum === Number.MAX_SAFE_INTEGER) delete made.maximum;
       if (made.minimum === Number.MIN_SAFE_INTEGER) delete made.minimum;
+      // Without a format, generators choose 32 bits for integers, and a decimal type or 32 bits for other numbers.
+      if (made.type === 'integer' && (made.maximum ?? Number.POSITIVE_INFINITY) >= 2 ** 31) made.format = 'int64';
+      if (made.type === 'number') made.format = 'double';
+      if (made.pattern !== undefined && unportablePattern.test(made.pattern)) delete made.pattern;
       // Later versions may add fields to responses, so clients must accept unknown ones. Types of values, as in
       // `headers`, are kept.
       if (io === 'output' && Object.keys(made.additionalProperties ?? {}).length === 0)

@@ -1,6 +1,5 @@
 import { messageProofSchema } from '@grapevine/shared/contracts/cluster/proof.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
-import { expected } from '@grapevine/shared/contracts/input/expected.ts';
 import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { allVersionsText } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
@@ -11,7 +10,7 @@ import { sharedMessage } from '../cache-headers.ts';
 import { earlierToken, lookupToken, requiredConsistency, tokenJoiner } from '../contract/consistency-header.ts';
 import { readErrors } from '../contract/errors.ts';
 import { messageETag, messageSchema, messageView } from '../contract/message.ts';
-import { ifNoneMatch, writeQuerySchema } from '../contract/requests.ts';
+import { flagSchema, ifNoneMatch, writeQuerySchema } from '../contract/requests.ts';
 import { content, endpoint, type Parameter, type EndpointRequest } from '../endpoint.ts';
 
 const idParameter: Parameter = {
@@ -22,7 +21,7 @@ const idParameter: Parameter = {
 };
 
 const eraseQuerySchema = writeQuerySchema.extend({
-  allVersions: z.enum(['true', 'false'], expected('true or false')).optional().describe(allVersionsText),
+  allVersions: flagSchema.optional().describe(allVersionsText),
 });
 
 export const messageEndpoints = [
@@ -67,7 +66,7 @@ export const messageEndpoints = [
     async handle({ request, caller, query }, { cluster }) {
       const joined = tokenJoiner(request);
       const consistency = requiredConsistency(request);
-      const allVersions = query.allVersions === 'true' || undefined;
+      const allVersions = query.allVersions || undefined;
       const { token } = await cluster.erase(caller, { ids: [idOf(request)], ...query, allVersions, consistency });
       return { status: 204, headers: { [consistencyHeader]: joined(token) } };
     },

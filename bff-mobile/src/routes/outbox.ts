@@ -12,7 +12,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { z } from 'zod';
 import { earlierToken, tokenJoiner } from '../contract/consistency-header.ts';
 import { publishErrors } from '../contract/errors.ts';
-import { publishQuerySchema } from '../contract/requests.ts';
+import { flagSchema, publishQuerySchema } from '../contract/requests.ts';
 import { idMayChange, size } from '../contract/responses.ts';
 import { endpoint, type Parameter } from '../endpoint.ts';
 
@@ -28,17 +28,17 @@ const outboxBodySchema = z.strictObject({
 });
 const outboxItemSchema = draftSchema.required({ idempotencyKey: true });
 
-const flagSchema = z.enum(['true', 'false']).optional();
+const flagHeaderSchema = flagSchema.default(false);
 const inOrderParameter: Parameter = {
   name: 'Grapevine-In-Order',
   in: 'header',
-  schema: flagSchema,
+  schema: flagHeaderSchema,
   description: 'With `true`, all items after one that gets QUEUE_FULL get this error too, so that none overtakes it.',
 };
 const atomicParameter: Parameter = {
   name: 'Grapevine-Atomic',
   in: 'header',
-  schema: flagSchema,
+  schema: flagHeaderSchema,
   description: 'With `true`, no item is stored if one is refused. The others get its error too.',
 };
 
@@ -117,7 +117,7 @@ export const outboxEndpoints = [
     errors: [...publishErrors, 'INVALID_CURSOR', 'TOO_FEW_COPIES'],
     async handle({ request, caller, query, body }, { cluster }) {
       const joined = tokenJoiner(request);
-      const isSet = (name: string): boolean => parseInput(flagSchema, request.headers[name], name) === 'true';
+      const isSet = (name: string): boolean => parseInput(flagHeaderSchema, request.headers[name], name);
       const mode = { isInOrder: isSet(inOrderHeader), isAtomic: isSet(atomicHeader) };
       const { results, token: written } = await deliver(cluster, caller, body.items.map(slotOf), query, mode);
       if (written === undefined) return { body: { results } };

@@ -1,6 +1,5 @@
 import { requireToken } from '@grapevine/shared/contracts/positions/client-positions.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
-import { expected } from '@grapevine/shared/contracts/input/expected.ts';
 import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { jsonParameter } from '@grapevine/shared/contracts/input/query-parameters.ts';
 import { wholeNumber } from '@grapevine/shared/contracts/input/whole-number.ts';
@@ -14,7 +13,7 @@ import { withoutNullFields } from '../contract/absent-fields.ts';
 import { clientTokenSchema, requiredConsistency, tokenParameter } from '../contract/consistency-header.ts';
 import { readErrors } from '../contract/errors.ts';
 import { messageSchema, messageView } from '../contract/message.ts';
-import { ifNoneMatch, limitSchema } from '../contract/requests.ts';
+import { flagSchema, ifNoneMatch, limitSchema } from '../contract/requests.ts';
 import { content, endpoint } from '../endpoint.ts';
 import { pollDelta } from '../long-poll.ts';
 
@@ -41,21 +40,17 @@ const syncQuerySchema = z.strictObject({
     .describe(
       'Only messages that have all of these values, as JSON: `{"key":"…","author":"…","headers":{"name":"…"}}`. The token also covers the others. It does not apply to erasures.',
     ),
-  newestPerKey: z
-    .enum(['true', 'false'], expected('true or false'))
+  newestPerKey: flagSchema
     .optional()
     .describe(
       'Whether to return only messages that are the newest of their `key`, to follow the state of a topic: start with the `token` of the first page of its state. An empty body ends the key.',
     ),
-  failIfExpired: z
-    .enum(['true', 'false'], expected('true or false'))
+  failIfExpired: flagSchema
     .optional()
     .describe(`${failIfExpiredText} After a start without \`since\`, send it only once \`more\` has been false.`),
   limit: limitSchema,
-  erasures: z
-    .enum(['true', 'false'], expected('true or false'))
-    .default('false')
-    .transform((text) => text === 'true')
+  erasures: flagSchema
+    .default(false)
     .describe(
       'With `true`, the response also lists messages that were erased, so that clients can remove their copies.',
     ),
@@ -88,17 +83,17 @@ export const syncEndpoints = [
     ),
     errors: [...readErrors, 'INVALID_CURSOR', 'NOT_YET', 'HISTORY_EXPIRED'],
     async handle({ request, caller, query: given }, ports) {
-      const { wait, since, newestPerKey, failIfExpired, topics = ['*'], filter, ...query } = given;
+      const { wait, since, newestPerKey = false, failIfExpired, topics = ['*'], filter, ...query } = given;
       if (since !== undefined) requireToken('since', since);
       // A first read has no copy that could be outdated.
-      const isChecked = failIfExpired === 'true' && since !== undefined;
+      const isChecked = failIfExpired === true && since !== undefined;
       const selection = parseSelection(topics, withoutNullFields(messageFilterSchema, filter));
       const required = requiredConsistency(request);
       const read = async (from: string | undefined, consistency: string | undefined) => {
         const response = await ports.cluster.call(caller, 'sync', {
           ...query,
           ...syncQueryOf(selection),
-          newestPerKey: newestPerKey === 'true',
+          newestPerKey,
           since: from,
           consistency,
         });
@@ -110,7 +105,7 @@ export const syncEndpoints = [
         ...query,
         since,
         required,
-        newestPerKey: newestPerKey === 'true',
+        newestPerKey,
         failIfExpired: isChecked,
         waitMs: wait * 1_000,
       };
