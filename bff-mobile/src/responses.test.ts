@@ -81,7 +81,8 @@ describe('unchanged pages', () => {
     assert.equal((await readWith('messages:read')).status, 304);
     assert.equal((await readWith('messages:write')).status, 403);
     const other = await readWith('messages:read:other');
-    assert.deepEqual([other.status, await other.json()], [200, { items: [], next: null }]);
+    const token = other.headers.get('grapevine-consistency');
+    assert.deepEqual([other.status, await other.json()], [200, { items: [], next: null, token }]);
   });
 });
 

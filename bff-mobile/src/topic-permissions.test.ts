@@ -5,9 +5,11 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { endpoints } from './endpoints.ts';
+import { endpoints as allEndpoints } from './endpoints.ts';
 import { type MobileUnderTest, post, startMobile } from './mobile.fixture.ts';
 
+/** A form with the name in the query has the handler of the other one. The matrix test tries both. */
+const endpoints = allEndpoints.filter(({ id }) => !id.endsWith('ByQuery'));
 const secret = { topic: 'team-a/plans', body: 'launch at dawn', key: 'apollo', headers: { code: 'umbrella' } };
 /** A group requires permission to read its topics, whether they exist or not. */
 const missing = { topic: 'team-b/none', pattern: 'team-b/none', id: '0'.repeat(64), group: 'team-a/none' };
@@ -94,6 +96,7 @@ test('a message can be published only to topics that the caller may write', asyn
     (path) => `/queues/{group}/${path}`,
   );
   const known = [
+    '/overview',
     '/unread',
     '/topics/{topic}/messages',
     '/outbox',
@@ -104,11 +107,12 @@ test('a message can be published only to topics that the caller may write', asyn
   ];
   assert.deepEqual(writes, known, 'add new ones here');
   const headers = mobile.identity(outsider);
-  const unread = await mobile.call(writes[0], post({ items: [{ topic: secret.topic }] }, headers));
+  assert.deepEqual((await (await mobile.call('/overview', post({}, headers))).json()).items, []);
+  const unread = await mobile.call('/unread', post({ items: [{ topic: secret.topic }] }, headers));
   assert.equal((await unread.json()).items[0].count, 0);
-  const check = (pattern) => mobile.call(urlOf(writes[4], { pattern }), post({ body: '1' }, headers));
+  const check = (pattern) => mobile.call(urlOf('/schemas/{pattern}/check', { pattern }), post({ body: '1' }, headers));
   assert.deepEqual([(await check(secret.topic)).status, (await check('team-b/none')).status], [404, 404]);
-  const publish = (topic) => mobile.call(urlOf(writes[1], { topic }), post({ body: 'x' }, headers));
+  const publish = (topic) => mobile.call(urlOf('/topics/{topic}/messages', { topic }), post({ body: 'x' }, headers));
   assert.equal((await publish('team-b/lobby')).status, 201);
   const refused = await publish(secret.topic);
   assert.deepEqual([refused.status, (await refused.json()).code], [403, 'FORBIDDEN']);

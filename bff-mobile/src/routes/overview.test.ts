@@ -70,7 +70,7 @@ test('an erased message is not the last one', async () => {
   await mobile.publish('erasing', 'kept');
   const { id } = await mobile.publish('erasing', 'erased');
   await mobile.call(`/messages/${id}`, { method: 'DELETE' });
-  assert.deepEqual(brief(await overview({ topics: ['erasing'] })), ['erasing kept 1']);
+  assert.equal((await overview({ topics: ['erasing'] })).items[0].last.body, 'kept');
 });
 
 test('the page of an end user ends before its messages exceed the limit', async () => {

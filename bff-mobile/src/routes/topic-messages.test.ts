@@ -138,7 +138,8 @@ test('links to the next page', async () => {
 });
 
 test('returns an empty page for a topic without messages', async () => {
-  assert.deepEqual(await page(messagesOf('nothing')), { items: [], next: null });
+  const { token: _token, ...rest } = await page(messagesOf('nothing'));
+  assert.deepEqual(rest, { items: [], next: null });
 });
 
 test('lets the gateway cache a page for all readers, unless the request has a consistency token', async () => {
