@@ -358,7 +358,7 @@ groups:
           runbook_url: docs/runbooks.md#grapevinegraphqlerrors
       - alert: GrapevineSlow
         expr: >-
-          histogram_quantile(0.99, sum by (route, le) (rate(grapevine_gateway_request_seconds_bucket{route!~"web-events|mobile-sync|mobile-job|service-lease",status!="1xx"}[5m]))) > 1
+          histogram_quantile(0.99, sum by (route, le) (rate(grapevine_gateway_request_seconds_bucket{route!~"web-events|mobile-sync|mobile-graphql|mobile-signals|mobile-job|service-lease",status!="1xx"}[5m]))) > 1
         for: 10m
         labels:
           severity: warning

@@ -1,5 +1,8 @@
 /** Starts the service for tests, with a cluster of in-memory nodes. */
 
+import { Shares } from '@grapevine/shared/bff/shares/shares.ts';
+import { configSchema } from '@grapevine/shared/config/schema.ts';
+import { LimitedPrincipals } from '@grapevine/shared/shares/limited-principals.ts';
 import type { Feeds } from '@grapevine/shared/bff/cluster-client/feeds/feeds.ts';
 import type { GrantedScope } from '@grapevine/shared/contracts/scopes.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
@@ -37,7 +40,10 @@ export async function startMobile(nodes = 3, requestTimeoutMs = 30_000): Promise
   const parts = await startBffParts('bff-mobile', nodes, requestTimeoutMs);
   const { nodeCluster: cluster, client, logged, identity } = parts;
   const changes = client.followChanges();
-  const server = createMobileServer({ ...parts, cluster: client, logger: parts.log, changes, maxRequestBytes });
+  const { endUsers, bffWeb: graphqlLimits } = configSchema.parse({});
+  const shares = new Shares(endUsers, new LimitedPrincipals(parts.registry, parts.clock), parts.clock);
+  const ports = { ...parts, cluster: client, logger: parts.log, changes, shares };
+  const server = createMobileServer({ ...ports, maxRequestBytes, graphqlLimits });
   const http = await listen(server, { name: 'bff-mobile', host: '127.0.0.1', port: 0, portFlag: '-', drainMs: 0 });
   const call = (path: string, init: RequestInit = {}): Promise<Response> =>
     fetch(`${http.url}/mobile/v1${path}`, { ...init, headers: { ...identity(), ...headersOf(init) } });

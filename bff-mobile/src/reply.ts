@@ -23,7 +23,10 @@ const minCompressedBytes = 1_024;
 const brotliQuality = 5;
 
 /** Compresses with Brotli, gzip or deflate, as the client prefers. */
-const compress = compression({ threshold: 0, brotli: { params: { [constants.BROTLI_PARAM_QUALITY]: brotliQuality } } });
+export const compress = compression({
+  threshold: minCompressedBytes,
+  brotli: { params: { [constants.BROTLI_PARAM_QUALITY]: brotliQuality } },
+});
 
 /** Sends a reply with its body as JSON. */
 export function sendReply(request: BffRequest, response: ServerResponse, reply: Reply<unknown>): void {

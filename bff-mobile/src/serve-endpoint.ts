@@ -18,7 +18,7 @@ export interface ServePorts extends EndpointPorts {
   readonly maxRequestBytes: number;
 }
 
-const noQuerySchema = z.strictObject({});
+export const noQuerySchema = z.strictObject({});
 
 /** Checks caller, scope, query and body as the endpoint declares them, calls its handler and sends the reply. */
 export function serveEndpoint(endpoint: Endpoint, ports: ServePorts): Middleware {
@@ -41,7 +41,8 @@ export function serveEndpoint(endpoint: Endpoint, ports: ServePorts): Middleware
   };
 }
 
-function bodyOf({ of, documented = of, label = 'request' }: RequestBody<unknown>, json: unknown): unknown {
+/** Decodes the JSON of a request body. */
+export function bodyOf({ of, documented = of, label = 'request' }: RequestBody<unknown>, json: unknown): unknown {
   return parseInput(of, withoutNullFields(documented, json), label);
 }
 

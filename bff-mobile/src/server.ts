@@ -16,12 +16,13 @@ import { type NextFunction, Router } from 'express';
 import { clientCacheHeaders } from './cache-headers.ts';
 import type { Endpoint } from './endpoint.ts';
 import { endpoints } from './endpoints.ts';
+import { type GraphQLPorts, routeGraphQL } from './graphql/graphql-route.ts';
 import { serveDocument, servePage } from './openapi/serve-documentation.ts';
 import { sendReply } from './reply.ts';
 import { type ServePorts, serveEndpoint } from './serve-endpoint.ts';
 import { UnchangedPages } from './unchanged-pages.ts';
 
-export interface ServerPorts extends Omit<ServePorts, 'pages'>, GatewayEndpointPorts, RequestObservers {
+export interface ServerPorts extends Omit<ServePorts, 'pages'>, GraphQLPorts, GatewayEndpointPorts, RequestObservers {
   /** Certificates, if gateways have to use TLS. */
   readonly tls?: MutualTls | undefined;
   /** Receives spans; undefined if tracing is off. */
@@ -30,7 +31,7 @@ export interface ServerPorts extends Omit<ServePorts, 'pages'>, GatewayEndpointP
 
 /**
  * Creates the server for the mobile API without starting it. The gateway sends complete paths, which begin with
- * `/mobile/v1`.
+ * `/mobile`.
  */
 export function createMobileServer(ports: ServerPorts): Server {
   const router = Router();
@@ -38,18 +39,19 @@ export function createMobileServer(ports: ServerPorts): Server {
   for (const [path, serve] of gatewayEndpoints(ports)) router.post(path, serve);
   const help = 'Time from the request line to the end of the response, by route.';
   router.use(observeRequests(ports, { help, byRoute: true }));
-  router.use('/mobile/v1', apiRouter(ports));
+  const servePorts = { ...ports, pages: new UnchangedPages(ports.changes) };
+  router.use('/mobile', traceRequests(ports.tracing));
+  router.use('/mobile/v1', apiRouter(servePorts));
+  routeGraphQL(router, servePorts);
   for (const [path, serve] of bffProbes(ports)) router.get(path, serve);
   return createBffServer(router, ports.logger, ports.tls);
 }
 
-function apiRouter(ports: ServerPorts): Router {
+function apiRouter(ports: ServePorts): Router {
   // One URL per resource: variants in case or with a trailing slash would be separate cache entries.
   const router = Router({ caseSensitive: true, strict: true });
-  router.use(traceRequests(ports.tracing));
-  const servePorts = { ...ports, pages: new UnchangedPages(ports.changes) };
   for (const [path, declared] of Map.groupBy(endpoints, ({ path }) => path)) {
-    const handlers = declared.map((endpoint) => [endpoint.method, serveEndpoint(endpoint, servePorts)] as const);
+    const handlers = declared.map((endpoint) => [endpoint.method, serveEndpoint(endpoint, ports)] as const);
     addResource(router, path.replaceAll(/\{(\w+)\}/g, ':$1'), new Map(handlers));
   }
   // The documentation needs no authentication, because it contains no stored data.

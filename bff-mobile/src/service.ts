@@ -19,7 +19,14 @@ export async function startMobileService(config: Config, logger: Logger): Promis
   const bff = opened.use(await openBff(serviceName, 'bffMobile', config, logger));
   const changes = bff.cluster.followChanges();
   const closing = new AbortController();
-  const server = createMobileServer({ ...bff, changes, logger, maxRequestBytes, closing: closing.signal });
+  const server = createMobileServer({
+    ...bff,
+    changes,
+    logger,
+    maxRequestBytes,
+    graphqlLimits: config.bffWeb,
+    closing: closing.signal,
+  });
   const portFlag = 'bffMobile.port or GRAPEVINE_BFF_MOBILE__PORT';
   const http = await listen(server, { name: serviceName, host, port, portFlag, drainMs, idleGraceMs });
   opened.defer(() => http.stop());

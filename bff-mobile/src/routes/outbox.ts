@@ -17,7 +17,7 @@ import { idMayChange, size } from '../contract/responses.ts';
 import { endpoint, type Parameter } from '../endpoint.ts';
 
 /** Messages in one outbox: few enough for one commit, and for a phone to send all of them again. */
-const maxOutboxItems = 100;
+export const maxOutboxItems = 100;
 
 /** The body of an outbox. Each item is validated separately, so that an invalid one does not affect the others. */
 const outboxBodySchema = z.strictObject({

@@ -87,6 +87,9 @@ test('long polls have routes of their own, which charts and alerts leave out', (
     return 'route' in match ? match.route.name : undefined;
   };
   assert.equal(routeOf('GET', '/mobile/v1/sync?topics=a'), 'mobile-sync');
+  assert.equal(routeOf('GET', '/mobile/v1/topics/~/signals?topic=a/b'), 'mobile-signals');
+  assert.equal(routeOf('GET', '/mobile/v1/queues/~/jobs/1?group=a/b'), 'mobile-job');
+  assert.equal(routeOf('POST', '/mobile/graphql'), 'mobile-graphql');
   assert.equal(routeOf('POST', '/grapevine.v1.Queues/Lease'), 'service-lease');
   assert.equal(routeOf('POST', '/grapevine.v1.Queues/Settle'), 'service-queues');
 });

@@ -111,6 +111,14 @@ export const builtInRoutes: RouteInput[] = [
       scopes: 'public',
     }),
   ),
+  // Its field `sync` can wait for news. Each field requires its own scope.
+  {
+    name: 'mobile-graphql',
+    path: '/mobile/graphql',
+    upstream: 'mobile',
+    longPoll: true,
+    scopes: [operations.sync.scope, ...publishers],
+  },
   // With a cache, a request that joined another client's identical one could wait twice as long.
   { ...mobileApi, name: 'mobile-sync', path: '/mobile/v1/sync', engine: 'proxy', cache: false, longPoll: true },
   {

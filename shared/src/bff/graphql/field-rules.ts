@@ -11,6 +11,8 @@ export interface FieldRules {
    * instead.
    */
   readonly items?: number;
+  /** The argument with the page size. Default: `first` or `last`, if the field has `first`. */
+  readonly sizeArgument?: string;
   /** Additional costs of arguments, by their names. They count only if the document passes the argument. */
   readonly argumentCosts?: Readonly<Record<string, number>>;
   /**

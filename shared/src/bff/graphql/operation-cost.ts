@@ -150,7 +150,8 @@ function itemsOf(
   operation: OperationDefinitionNode,
   variable: (name: string) => unknown,
 ): number {
-  if (!field.args.some(({ name }) => name === 'first')) return rulesOf(field).items ?? 1;
+  const { items = 1, sizeArgument = 'first' } = rulesOf(field);
+  if (!field.args.some(({ name }) => name === sizeArgument)) return items;
   const sizeOf = (argument: string): number | undefined => {
     const value = node.arguments?.find(({ name }) => name.value === argument)?.value;
     if (value?.kind === Kind.INT) return Number(value.value);
@@ -159,7 +160,7 @@ function itemsOf(
     return typeof given === 'number' ? given : defaultOf(value.name.value, operation);
   };
   // The field itself rejects sizes out of range, with a better message.
-  return Math.min(Math.max(sizeOf('first') ?? sizeOf('last') ?? limits.defaultPageSize, 1), limits.pageSize);
+  return Math.min(Math.max(sizeOf(sizeArgument) ?? sizeOf('last') ?? limits.defaultPageSize, 1), limits.pageSize);
 }
 
 function defaultOf(variable: string, { variableDefinitions = [] }: OperationDefinitionNode): number | undefined {

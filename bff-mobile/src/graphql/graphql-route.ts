@@ -1,0 +1,63 @@
+import type { DocumentLimits } from '@grapevine/shared/bff/graphql/document-limits.ts';
+import { useDocuments } from '@grapevine/shared/bff/graphql/documents.ts';
+import { serveGraphQL } from '@grapevine/shared/bff/graphql/graphql-endpoint.ts';
+import { presentResult } from '@grapevine/shared/bff/graphql/graphql-errors.ts';
+import { useHttpParams } from '@grapevine/shared/bff/graphql/http-params.ts';
+import { useOperationChecks } from '@grapevine/shared/bff/graphql/operation-checks.ts';
+import { useResponseSize } from '@grapevine/shared/bff/graphql/response-size.ts';
+import type { HttpContext, Transport } from '@grapevine/shared/bff/graphql/transport.ts';
+import { yogaOptions } from '@grapevine/shared/bff/graphql/yoga-options.ts';
+import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
+import type { BffWebConfig } from '@grapevine/shared/config/schema.ts';
+import type { Router } from 'express';
+import { createYoga, isAsyncIterable, type Plugin } from 'graphql-yoga';
+import type { Logger } from 'pino';
+import { compress } from '../reply.ts';
+import type { ServePorts } from '../serve-endpoint.ts';
+import type { MobileContext } from './endpoint-field.ts';
+import { schema } from './schema.ts';
+
+const graphqlPath = '/mobile/graphql';
+
+export interface GraphQLPorts {
+  /** Both GraphQL APIs have the same limits. */
+  readonly graphqlLimits: DocumentLimits & Pick<BffWebConfig, 'maxTokens' | 'maxCost' | 'maxResponseBytes'>;
+  readonly shares: Shares;
+  readonly logger: Logger;
+}
+
+/** Serves the schema for phones. Yoga's plugins are listed in the order in which they see a request. */
+export function routeGraphQL(router: Router, ports: ServePorts & GraphQLPorts): void {
+  const { graphqlLimits: limits } = ports;
+  const yoga = createYoga<{ readonly transport: Transport }, Transport & Pick<MobileContext, 'ports'>>({
+    ...yogaOptions,
+    schema,
+    graphqlEndpoint: graphqlPath,
+    context: ({ transport }) => ({ ...transport, ports }),
+    plugins: [
+      useHttpParams(ports.maxRequestBytes),
+      useDocuments(limits),
+      useOperationChecks(limits.maxCost),
+      useResponseSize(limits.maxResponseBytes, ports.shares),
+      useErrorCodes(ports.logger),
+    ],
+  });
+  router
+    .route(graphqlPath)
+    .options((_request, response) => void response.writeHead(204, { allow: 'GET, HEAD, POST, OPTIONS' }).end())
+    .all(compress, serveGraphQL(yoga, ports.verifier, ports.clock));
+}
+
+/** Gives errors their codes and status, and logs unexpected ones. */
+function useErrorCodes(logger: Logger): Plugin<Transport, HttpContext> {
+  return {
+    onResultProcess({ result, setResult, serverContext: { transport } }) {
+      if (Array.isArray(result) || isAsyncIterable(result)) return;
+      const { requestId } = transport.caller;
+      const report = (_code: string, cause?: unknown): void => {
+        if (cause !== undefined) logger.error({ err: cause, requestId }, 'a GraphQL request failed');
+      };
+      setResult(presentResult(result, transport.resultType, report));
+    },
+  };
+}
