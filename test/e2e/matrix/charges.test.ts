@@ -54,7 +54,7 @@ async function usesSubscriptions(row, column, kind, isExpected) {
   const scene = await matrix.scene(row);
   // A long poll is open only while there is nothing new for it.
   const poll = { topics: [scene.name], since: (await matrix.node.root()).token, wait: isExpected ? 20 : 1 };
-  const waiting = column.way.api === 'REST' ? { ...scene, values: { ...scene.values, ...poll } } : scene;
+  const waiting = /REST|mobile/.test(column.way.api) ? { ...scene, values: { ...scene.values, ...poll } } : scene;
   const both = [1, 2].map(() => matrix.call(calls, column, kind, waiting));
   return await isHeldBack(both, scene.subject, /maxSubscriptions/);
 }

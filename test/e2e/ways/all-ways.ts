@@ -8,7 +8,7 @@ import { decodeJwt } from 'jose';
 import { readIdentityKey } from '../../fixtures/key-files.ts';
 import type { Cluster } from '../cluster.ts';
 import { commandLineWay } from './command-line.ts';
-import { graphqlWay } from './graphql.ts';
+import { graphqlWay, mobileGraphqlWay } from './graphql.ts';
 import { libraryWay } from './library.ts';
 import { throughOwnBff } from './own-bff.ts';
 import { restWay } from './rest.ts';
@@ -17,7 +17,7 @@ import { type Door, gatewayDoor, type Way } from './way.ts';
 
 /**
  * Returns every way to reach a local cluster that has the settings of `startOwnBff`.
- * Three lead directly to a BFF, as an operator's own route does that
+ * Four lead directly to a BFF, as an operator's own route does that
  * requires no scope: there, no check of the gateway can hide one that the BFF lacks.
  */
 export async function allWays(resources: AsyncDisposableStack, cluster: Cluster): Promise<Way[]> {
@@ -34,6 +34,8 @@ export async function allWays(resources: AsyncDisposableStack, cluster: Cluster)
     graphqlWay(gateway, 'SSE'),
     graphqlWay(gateway, 'WebSocket'),
     restWay(gateway),
+    restWay(gateway, 'REST with names in the query', 'query'),
+    mobileGraphqlWay(gateway),
     await rpcWay(gateway, createGrpcTransport(overHttp2(gateway)), 'gRPC'),
     await rpcWay(gateway, createConnectTransport({ ...overHttp2(gateway), useBinaryFormat: false }), 'Connect'),
     libraryWay(cluster.gateway),
@@ -41,6 +43,7 @@ export async function allWays(resources: AsyncDisposableStack, cluster: Cluster)
     commandLineWay(cluster.gateway, cluster.dataDir),
     graphqlWay(await bffDoor(cluster, 'bff-web'), 'SSE', 'bff-web'),
     restWay(await bffDoor(cluster, 'bff-mobile'), 'bff-mobile'),
+    mobileGraphqlWay(await bffDoor(cluster, 'bff-mobile'), 'GraphQL of bff-mobile'),
     await rpcWay(service, createGrpcTransport(overHttp2(service)), 'bff-service'),
   ];
 }

@@ -1,4 +1,4 @@
-/** The root fields of the published GraphQL schema, over each transport. */
+/** The root fields of the published GraphQL schemas, over each transport. */
 import { on, once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
@@ -21,6 +21,7 @@ import {
 import { WebSocket } from 'ws';
 import { root } from '../../runner/test-files.ts';
 import { errorOf } from '../clients.ts';
+import { itemErrorSchema } from './rest.ts';
 import { type Call, type Door, type Entry, type Reply, replyOfStream, type Values, type Way } from './way.ts';
 
 interface RootField {
@@ -36,12 +37,20 @@ interface Transport {
   send(door: Door, params: Params, call: Call): Promise<Reply>;
 }
 
-const schema = buildSchema(readFileSync(join(root, 'bff-web/schema.graphql'), 'utf8'));
-const rootFields = [schema.getQueryType(), schema.getMutationType(), schema.getSubscriptionType()].flatMap((type) =>
-  Object.values(type?.getFields() ?? {}).map((field): RootField => ({ kind: String(type).toLowerCase(), field })),
-);
+const rootFields = rootFieldsIn('bff-web/schema.graphql');
 /** The fields with objects that a selection includes: those that lead to the items of a list or an event. */
-const followed: ReadonlySet<string> = new Set(['edges', 'node', 'nodes', 'items', 'message', 'messages', 'refused']);
+const followed: ReadonlySet<string> = new Set([
+  'edges',
+  'node',
+  'nodes',
+  'items',
+  'message',
+  'messages',
+  'refused',
+  'last',
+  'results',
+  'error',
+]);
 
 const transports = {
   POST: { carries: ({ kind }) => kind !== 'subscription', send: byPost },
@@ -56,6 +65,29 @@ export function graphqlWay(door: Door, over: keyof typeof transports, name = `Gr
     .filter(carries)
     .map((one): [string, Entry] => [one.field.name, (call) => send(door, paramsOf(one, call.values), call)]);
   return { name, api: 'GraphQL', entries: new Map(entries) };
+}
+
+export function mobileGraphqlWay(door: Door, name = 'mobile GraphQL'): Way {
+  const entries = rootFieldsIn('bff-mobile/schema.graphql').map((one): [string, Entry] => [
+    one.field.name,
+    async (call) => {
+      const response = await post(door, paramsOf(one, call.values), call, 'application/json', '/mobile/graphql');
+      const result = (await response.json()) as { readonly data?: Values | null };
+      const { code, text } = replyOf(result);
+      return {
+        code: itemErrorSchema.safeParse(result.data?.['sendOutbox']).data?.results[0]?.error.code ?? code,
+        text,
+      };
+    },
+  ]);
+  return { name, api: 'mobile GraphQL', entries: new Map(entries) };
+}
+
+function rootFieldsIn(file: string): RootField[] {
+  const schema = buildSchema(readFileSync(join(root, file), 'utf8'));
+  return [schema.getQueryType(), schema.getMutationType(), schema.getSubscriptionType()].flatMap((type) =>
+    Object.values(type?.getFields() ?? {}).map((field) => ({ kind: String(type).toLowerCase(), field })),
+  );
 }
 
 function paramsOf({ kind, field: { name, args, type } }: RootField, values: Values): Params {
@@ -92,9 +124,15 @@ function replyOf(result: unknown): Reply {
   return { code: errorOf({ body: result })?.code ?? 'ok', text: JSON.stringify(result) };
 }
 
-function post(door: Door, params: Params, { token, signal }: Call, accept: string): Promise<Response> {
+function post(
+  door: Door,
+  params: Params,
+  { token, signal }: Call,
+  accept: string,
+  path = '/web/graphql',
+): Promise<Response> {
   const headers = { ...door.headersFor(token), accept, 'content-type': 'application/json' };
-  return fetch(`${door.url}/web/graphql`, { method: 'POST', headers, body: JSON.stringify(params), signal });
+  return fetch(door.url + path, { method: 'POST', headers, body: JSON.stringify(params), signal });
 }
 
 async function byPost(door: Door, params: Params, call: Call): Promise<Reply> {

@@ -22,14 +22,20 @@ interface OpenApi {
 }
 
 const { paths, components }: OpenApi = JSON.parse(readFileSync(join(root, 'bff-mobile/openapi.json'), 'utf8'));
-const itemErrorSchema = z.object({ results: z.array(z.object({ error: z.object({ code: z.string() }) })) });
+export const itemErrorSchema = z.object({ results: z.array(z.object({ error: z.object({ code: z.string() }) })) });
 
-export function restWay(door: Door, name = 'REST'): Way {
+/** The ending of endpoints that take their topic, group or pattern in the query. */
+const byQuery = /ByQuery$/;
+
+/** With names in the query, it has only the endpoints with such a form, under the ids of their other form. */
+export function restWay(door: Door, name = 'REST', namesIn: 'path' | 'query' = 'path'): Way {
   const entries = Object.entries(paths).flatMap(([pattern, methods]) =>
-    Object.entries(methods).map(([method, endpoint]): [string, Entry] => [
-      endpoint.operationId,
-      (call) => send(door, method.toUpperCase(), pattern, endpoint, call),
-    ]),
+    Object.entries(methods)
+      .filter(([, { operationId }]) => byQuery.test(operationId) === (namesIn === 'query'))
+      .map(([method, endpoint]): [string, Entry] => [
+        endpoint.operationId.replace(byQuery, ''),
+        (call) => send(door, method.toUpperCase(), pattern, endpoint, call),
+      ]),
   );
   return { name, api: 'REST', entries: new Map(entries) };
 }

@@ -1,6 +1,6 @@
 /** A way to reach Grapevine, such as GraphQL over a WebSocket, with one interface for all of them. */
 
-export type Api = 'GraphQL' | 'REST' | 'RPC' | 'library' | 'command';
+export type Api = 'GraphQL' | 'mobile GraphQL' | 'REST' | 'RPC' | 'library' | 'command';
 
 /** The values for all parameters and fields of these names, wherever an entry has them. */
 export type Values = Readonly<Record<string, unknown>>;

@@ -14,10 +14,22 @@ export const readingRows: readonly Row[] = [
     prepare: async (stage) => ({ ...(await oneMessage(stage)), shows: `"${stage.name}"` }),
   },
   {
+    name: 'read the first screen',
+    operations: ['readOverview'],
+    entries: { 'mobile GraphQL': 'overview', REST: 'readOverview' },
+    expected,
+    charges: ['read'],
+    async prepare(stage) {
+      const scene = await oneMessage(stage);
+      return { ...scene, values: { ...scene.values, topics: [`${stage.name}*`] } };
+    },
+  },
+  {
     name: 'read a page',
     operations: ['readPage', 'readTopic'],
     entries: {
       GraphQL: 'messages, topic',
+      'mobile GraphQL': 'messages',
       REST: 'listMessages',
       RPC: 'Messages/List',
       library: 'messages',
@@ -30,7 +42,13 @@ export const readingRows: readonly Row[] = [
   {
     name: 'read the state',
     operations: ['readState'],
-    entries: { GraphQL: 'messages', REST: 'readState', RPC: 'Messages/List', library: 'state' },
+    entries: {
+      GraphQL: 'messages',
+      'mobile GraphQL': 'state',
+      REST: 'readState',
+      RPC: 'Messages/List',
+      library: 'state',
+    },
     expected,
     charges: ['read'],
     async prepare(stage) {
@@ -69,6 +87,7 @@ export const readingRows: readonly Row[] = [
     operations: ['sync', 'stream'],
     entries: {
       GraphQL: 'messageAdded',
+      'mobile GraphQL': 'sync',
       REST: 'sync',
       RPC: 'Messages/Subscribe',
       library: 'subscribe',
@@ -86,7 +105,7 @@ export const readingRows: readonly Row[] = [
   {
     name: 'follow erasures',
     operations: ['sync', 'stream'],
-    entries: { GraphQL: 'messageErased', REST: 'sync', library: 'erasures' },
+    entries: { GraphQL: 'messageErased', 'mobile GraphQL': 'sync', REST: 'sync', library: 'erasures' },
     expected,
     charges: ['subscription'],
     async prepare({ operator, name }) {

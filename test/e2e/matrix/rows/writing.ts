@@ -8,6 +8,7 @@ const publishing = {
   operations: ['publish', 'publishBatch'],
   entries: {
     GraphQL: 'publish, publishBatch',
+    'mobile GraphQL': 'sendOutbox',
     REST: 'publish, sendOutbox',
     RPC: 'Messages/Publish, Messages/PublishStream',
     library: 'publish, publishAll, outbox, queue.add',
