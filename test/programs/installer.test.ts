@@ -56,6 +56,14 @@ test('installs packages, and takes only the program out of one that would start 
   assert.equal(await readFile(join(machine.checkout, 'node_modules/.bin/proxy'), 'utf8'), 'from proxy-server_1.deb\n');
 });
 
+test('installs a package of npm into a folder of its own, after what it needs', async (t) => {
+  const npm = 'mkdir -p $3/node_modules/.bin; echo "from $5" > $3/node_modules/.bin/maker';
+  const machine = await machineWith(t, { 'apt-get': '', npm });
+  await machine.install(program('maker', { kind: 'npm', package: 'maker@5', libraries: browser.source }));
+  assert.deepEqual((await machine.calls()).slice(0, -1), ['apt-get update', 'apt-get install -y browser fonts']);
+  assert.equal(await readFile(join(machine.checkout, 'node_modules/.bin/maker'), 'utf8'), 'from maker@5\n');
+});
+
 test('unpacks the companions of a package into its folder', async (t) => {
   const machine = await machineWith(t, {
     'apt-get': '[ "$1" != download ] || { : > $2.deb; : > $3.deb; }',

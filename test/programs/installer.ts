@@ -5,7 +5,7 @@ import { dirname, join, relative } from 'node:path';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isOnPath, listOf, missingAmong, programFolder, type Workplace } from './missing-programs.ts';
-import type { CondaPackage, DebianFile, DebianPackages, SystemProgram } from './system-programs.ts';
+import type { CondaPackage, DebianFile, DebianPackages, NpmPackage, SystemProgram } from './system-programs.ts';
 
 /** How much output of a package manager is kept, and how many of its last lines are shown when it fails. */
 const maxOutputBytes = 16 * 1024 * 1024;
@@ -25,10 +25,10 @@ export class InstallFailure extends Error {}
 
 function packagesFor(source: SystemProgram['source']): DebianPackages | [] {
   if (source.kind === 'packages') return source;
-  return (source.kind === 'file' ? source.libraries : undefined) ?? [];
+  return (source.kind === 'conda' ? undefined : source.libraries) ?? [];
 }
 
-/** Installs system programs from Debian and conda-forge. Only Debian's packages go outside the checkout. */
+/** Installs system programs from Debian, conda-forge and npm. Only Debian's packages go outside the checkout. */
 export class Installer {
   readonly #options: InstallerOptions;
 
@@ -51,6 +51,7 @@ export class Installer {
     for (const { name, source } of missing) {
       if (source.kind === 'file') await this.#extract(name, source);
       if (source.kind === 'conda') await this.#installFromCondaForge(name, source);
+      if (source.kind === 'npm') await this.#installFromNpm(name, source);
     }
   }
 
@@ -88,6 +89,12 @@ export class Installer {
   #installFromCondaForge(name: string, source: CondaPackage): Promise<void> {
     return this.#unpack(name, join('bin', name), (target) =>
       this.#run('micromamba', ['create', '-y', '-p', target, '-c', 'conda-forge', source.package]),
+    );
+  }
+
+  #installFromNpm(name: string, source: NpmPackage): Promise<void> {
+    return this.#unpack(name, join('node_modules/.bin', name), (target) =>
+      this.#run('npm', ['install', '--prefix', target, '--ignore-scripts', source.package], dirname(target)),
     );
   }
 

@@ -7,7 +7,7 @@ export interface SystemProgram {
   /** What needs it, as a phrase that follows "for". */
   readonly use: string;
   readonly purposes: readonly Purpose[];
-  readonly source: DebianPackages | DebianFile | CondaPackage;
+  readonly source: DebianPackages | DebianFile | CondaPackage | NpmPackage;
   /** Where the system keeps the program if that is not on PATH, as a glob pattern. */
   readonly elsewhere?: string;
 }
@@ -36,6 +36,14 @@ export interface CondaPackage {
   readonly package: string;
 }
 
+/** A package of npm that only long tests need, and that is too large for every checkout. */
+export interface NpmPackage {
+  readonly kind: 'npm';
+  readonly package: string;
+  /** What the program needs to work. */
+  readonly libraries?: DebianPackages;
+}
+
 const debian = (...packages: readonly string[]): DebianPackages => ({ kind: 'packages', packages });
 const fileOf = (name: string, path: string): DebianFile => ({ kind: 'file', package: name, path });
 const tests: readonly Purpose[] = ['long tests'];
@@ -58,6 +66,23 @@ export const systemPrograms: readonly SystemProgram[] = [
     use: 'the guide for services',
     purposes: tests,
     source: debian('protobuf-compiler', 'protobuf-compiler-grpc', 'python3-grpcio'),
+  },
+  {
+    name: 'openapi-generator',
+    use: 'a generated client in Python',
+    purposes: tests,
+    source: {
+      kind: 'npm',
+      // The last version that contains the generator. Later ones download it from Maven Central.
+      package: '@openapitools/openapi-generator-cli@1.0.18-5.0.0-beta2',
+      libraries: debian(
+        'default-jre-headless',
+        'python3-certifi',
+        'python3-dateutil',
+        'python3-six',
+        'python3-urllib3',
+      ),
+    },
   },
   {
     name: 'nats-server',

@@ -167,8 +167,8 @@ function jsonSchema(schema: z.ZodType, io: 'input' | 'output'): Json {
     io,
     unrepresentable: 'any',
     override: ({ jsonSchema: made, path }) => {
-      // Patterns of dates and the limits of safe integers do not help readers.
-      if (made.format === 'date-time' || made.type === 'integer') delete made.pattern;
+      // Patterns that repeat a format, and the limits of safe integers, do not help readers.
+      if (made.format !== undefined || made.type === 'integer') delete made.pattern;
       if (made.maximum === Number.MAX_SAFE_INTEGER) delete made.maximum;
       if (made.minimum === Number.MIN_SAFE_INTEGER) delete made.minimum;
       // Without a format, generators choose 32 bits for integers, and a decimal type or 32 bits for other numbers.
