@@ -114,7 +114,7 @@ export const bffWeb = z
 export const bffMobile = z
   .strictObject({ ...bff(8_082) })
   .prefault({})
-  .describe('The BFF with the REST API: `grapevine bff-mobile`.');
+  .describe('The BFF for phones: `grapevine bff-mobile`. Its GraphQL API has the mode and the limits of `bffWeb`.');
 
 export const bffService = z
   .strictObject({ ...bff(8_083), slowReaderMs })
