@@ -42,7 +42,10 @@ export function endpoint<Query extends z.ZodObject, Body, Result>(declared: Endp
 }
 
 /** What handlers read of a request. */
-export type EndpointRequest = Pick<BffRequest, 'headers' | 'params' | 'originalUrl' | 'baseUrl' | 'socket'>;
+export interface EndpointRequest extends Pick<BffRequest, 'headers' | 'originalUrl' | 'baseUrl' | 'socket'> {
+  /** The decoded segments of the path, by the names of its parameters. */
+  readonly params: Readonly<Record<string, unknown>>;
+}
 
 export interface Call<Query, Body> {
   readonly request: EndpointRequest;

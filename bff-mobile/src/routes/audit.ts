@@ -21,7 +21,7 @@ import { wholeNumber } from '@grapevine/shared/contracts/input/whole-number.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { z } from 'zod';
 import { ifNoneMatch } from '../contract/requests.ts';
-import { content, endpoint, type Parameter, type EndpointRequest } from '../endpoint.ts';
+import { content, type EndpointRequest, endpoint, type Parameter } from '../endpoint.ts';
 
 const nodeParameter: Parameter = {
   name: 'node',

@@ -15,7 +15,7 @@ import {
 import { z } from 'zod';
 import { ifNoneMatch } from '../contract/requests.ts';
 import { size } from '../contract/responses.ts';
-import { content, endpoint, type Parameter, type EndpointRequest } from '../endpoint.ts';
+import { content, type EndpointRequest, endpoint, type Parameter } from '../endpoint.ts';
 import { groupOf, groupParameter, queueErrors } from './queues.ts';
 
 /**

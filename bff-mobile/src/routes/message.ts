@@ -5,13 +5,12 @@ import { allVersionsText } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { z } from 'zod';
 import { sharedMessage } from '../cache-headers.ts';
 import { earlierToken, lookupToken, requiredConsistency, tokenJoiner } from '../contract/consistency-header.ts';
 import { readErrors } from '../contract/errors.ts';
 import { messageETag, messageSchema, messageView } from '../contract/message.ts';
 import { flagSchema, ifNoneMatch, writeQuerySchema } from '../contract/requests.ts';
-import { content, endpoint, type Parameter, type EndpointRequest } from '../endpoint.ts';
+import { content, type EndpointRequest, endpoint, type Parameter } from '../endpoint.ts';
 
 const idParameter: Parameter = {
   name: 'id',

@@ -45,15 +45,16 @@ test('20 rooms take one call to a node and at most 6 kB, and a sync from the tok
   );
 });
 
-test('a count and a sync from its token add up, while others write', async () => {
-  const topics = Array.from({ length: 10 }, (_, i) => `busy/${i}`);
-  for (const topic of topics) await mobile.publish(topic, 'first');
-  const written = 12;
-  const writing = Array.from({ length: written }, () => mobile.publish('busy/9', 'more'));
-  const screen = await overview({ topics });
-  await Promise.all(writing);
-  const { items } = await json(`/sync?topics=busy/9&limit=100&since=${screen.token}`);
-  assert.equal(screen.items.at(-1).unread + items.length, 1 + written);
+test('a message that arrives during the request is left to the sync', async (t) => {
+  await mobile.publish('busy', 'first');
+  const publishMeanwhile = async (entries) => {
+    await mobile.publish('busy', 'meanwhile');
+    return entries;
+  };
+  t.mock.method(mobile.cluster.nodes[0].bodies, 'complete', publishMeanwhile, { times: 1 });
+  const screen = await overview({ topics: ['busy'] });
+  const { items } = await json(`/sync?topics=busy&since=${screen.token}`);
+  assert.deepEqual([brief(screen), items.map(({ body }) => body)], [['busy first 1'], ['meanwhile']]);
 });
 
 test('it lists names and patterns in pages, without topics that are empty or not readable', async () => {

@@ -4,7 +4,7 @@ import { listedMembers } from '@grapevine/shared/contracts/cluster/relay.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { z } from 'zod';
 import { bodyErrors } from '../contract/errors.ts';
-import { content, endpoint, type Parameter, type EndpointRequest } from '../endpoint.ts';
+import { content, type EndpointRequest, endpoint, type Parameter } from '../endpoint.ts';
 import { topicOf, topicParameter } from './topic-messages.ts';
 
 const memberSchema = z.object({

@@ -12,7 +12,7 @@ import { publishErrors } from '../contract/errors.ts';
 import { messageETag } from '../contract/message.ts';
 import { publishQuerySchema } from '../contract/requests.ts';
 import { idMayChange, size } from '../contract/responses.ts';
-import { endpoint, type EndpointRequest } from '../endpoint.ts';
+import { type EndpointRequest, endpoint } from '../endpoint.ts';
 import { topicOf, topicParameter } from './topic-messages.ts';
 
 /** The body of a publish. The topic is in the path, and the idempotency key in a header. */

@@ -16,7 +16,7 @@ import { z } from 'zod';
 import { bodyErrors } from '../contract/errors.ts';
 import { cursorSchema, ifNoneMatch, limitSchema, namesQuerySchema } from '../contract/requests.ts';
 import { next, size } from '../contract/responses.ts';
-import { content, endpoint, type Parameter, type EndpointRequest } from '../endpoint.ts';
+import { content, type EndpointRequest, endpoint, type Parameter } from '../endpoint.ts';
 import { nextLink, type Reply } from '../reply.ts';
 
 export const queueErrors: readonly ErrorCode[] = ['NO_QUORUM'];

@@ -12,7 +12,7 @@ import { z } from 'zod';
 import { earlierToken, requiredConsistency, tokenJoiner, tokenParameter } from '../contract/consistency-header.ts';
 import { bodyErrors, publishErrors } from '../contract/errors.ts';
 import { flagSchema, ifNoneMatch, writeQuerySchema } from '../contract/requests.ts';
-import { content, endpoint, type Parameter, type EndpointRequest } from '../endpoint.ts';
+import { content, type EndpointRequest, endpoint, type Parameter } from '../endpoint.ts';
 
 const patternParameter: Parameter = {
   name: 'pattern',

@@ -1,4 +1,3 @@
-import { requireToken } from '@grapevine/shared/contracts/positions/client-positions.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { jsonParameter } from '@grapevine/shared/contracts/input/query-parameters.ts';
@@ -7,6 +6,7 @@ import { messageFilterSchema } from '@grapevine/shared/contracts/messages/messag
 import { parseSelection, selectionLimits, syncQueryOf } from '@grapevine/shared/contracts/messages/selection.ts';
 import { topicPatternSchema } from '@grapevine/shared/contracts/messages/topic-pattern.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
+import { requireToken } from '@grapevine/shared/contracts/positions/client-positions.ts';
 import { failIfExpiredText, historyExpired } from '@grapevine/shared/contracts/positions/expired-history.ts';
 import { z } from 'zod';
 import { withoutNullFields } from '../contract/absent-fields.ts';

@@ -12,7 +12,7 @@ import { readErrors } from '../contract/errors.ts';
 import { messageSchema, messageView } from '../contract/message.ts';
 import { cursorSchema, ifNoneMatch, limitSchema } from '../contract/requests.ts';
 import { next } from '../contract/responses.ts';
-import { type Call, content, type EndpointPorts, endpoint, type Parameter, type EndpointRequest } from '../endpoint.ts';
+import { type Call, content, type EndpointPorts, type EndpointRequest, endpoint, type Parameter } from '../endpoint.ts';
 import { nextLink, type Reply } from '../reply.ts';
 
 /**

@@ -1,9 +1,9 @@
-import { requireToken } from '@grapevine/shared/contracts/positions/client-positions.ts';
 import { boundedList } from '@grapevine/shared/contracts/input/bounded-list.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { messageCountSchema } from '@grapevine/shared/contracts/messages/message-count.ts';
 import { topicNameSchema } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
+import { requireToken } from '@grapevine/shared/contracts/positions/client-positions.ts';
 import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
 import { z } from 'zod';
 import { clientTokenSchema, requiredConsistency, tokenParameter } from '../contract/consistency-header.ts';

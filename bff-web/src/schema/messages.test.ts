@@ -273,9 +273,19 @@ test('errors for invalid input say what was found and what is allowed', async ()
     ['{ messages(topic: "t", first: 0) { totalCount } }', 'INVALID_ARGUMENT', /first: expected 1 to 100, found 0/],
     ['{ messages(topic: "t", first: -1) { totalCount } }', 'INVALID_ARGUMENT', /found -1/],
     ['{ messages(topic: "t", first: 1, last: 1) { totalCount } }', 'INVALID_ARGUMENT', /either first or last/],
-    ['{ messages(topic: "t", after: "x") { totalCount } }', 'INVALID_CURSOR', /cursor/],
-    ['{ messages(topic: "t", consistencyToken: "x") { totalCount } }', 'INVALID_CURSOR', /token/],
-    ['subscription { messageAdded(topic: "t", since: "x") { consistencyToken } }', 'INVALID_CURSOR', /token/],
+    ['{ messages(topic: "t", after: "x") { totalCount } }', 'INVALID_CURSOR', /^after: expected a cursor/],
+    [
+      '{ messages(topic: "t", before: "AQAA") { totalCount } }',
+      'INVALID_CURSOR',
+      /^before: .* found a consistency token/,
+    ],
+    [
+      `{ messageCount(topic: "t", since: "${'A'.repeat(40)}") { count } }`,
+      'INVALID_CURSOR',
+      /^since: .* found a cursor/,
+    ],
+    ['{ messages(topic: "t", consistencyToken: "x") { totalCount } }', 'INVALID_CURSOR', /^consistencyToken: /],
+    ['subscription { messageAdded(topic: "t", since: "x") { consistencyToken } }', 'INVALID_CURSOR', /^since: /],
     ['{ topics(after: "%%%") { edges { cursor } } }', 'INVALID_CURSOR', /cursor/],
     ['mutation { publish(input: { topic: "t", body: "", acks: 0 }) { heldBy } }', 'INVALID_ARGUMENT', /acks/],
     [

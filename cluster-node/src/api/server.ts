@@ -1,4 +1,3 @@
-import { overviewHandler } from './messages/overview-handler.ts';
 import type { RequestListener } from 'node:http';
 import { type OperationName, operations, type queueOperations } from '@grapevine/shared/contracts/operations.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -25,6 +24,7 @@ import { routeHealth } from './health-routes.ts';
 import { createRequestSeconds, observeStreams, timeRequests } from './http-metrics.ts';
 import { eraseHandler } from './messages/erase-handler.ts';
 import { messageHandlers } from './messages/message-handlers.ts';
+import { overviewHandler } from './messages/overview-handler.ts';
 import { publishHandlers } from './messages/publish-handlers.ts';
 import { schemaHandlers } from './messages/schema-handlers.ts';
 import { topicHandlers } from './messages/topic-handlers.ts';
