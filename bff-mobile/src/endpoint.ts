@@ -41,8 +41,14 @@ export function endpoint<Query extends z.ZodObject, Body, Result>(declared: Endp
   return declared;
 }
 
+/** What handlers read of a request. */
+export interface EndpointRequest extends Pick<BffRequest, 'headers' | 'originalUrl' | 'baseUrl' | 'socket'> {
+  /** The decoded segments of the path, by the names of its parameters. */
+  readonly params: Readonly<Record<string, unknown>>;
+}
+
 export interface Call<Query, Body> {
-  readonly request: BffRequest;
+  readonly request: EndpointRequest;
   readonly caller: Caller;
   readonly query: Query;
   readonly body: Body;

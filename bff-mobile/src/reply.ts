@@ -23,7 +23,10 @@ const minCompressedBytes = 1_024;
 const brotliQuality = 5;
 
 /** Compresses with Brotli, gzip or deflate, as the client prefers. */
-const compress = compression({ threshold: 0, brotli: { params: { [constants.BROTLI_PARAM_QUALITY]: brotliQuality } } });
+export const compress = compression({
+  threshold: minCompressedBytes,
+  brotli: { params: { [constants.BROTLI_PARAM_QUALITY]: brotliQuality } },
+});
 
 /** Sends a reply with its body as JSON. */
 export function sendReply(request: BffRequest, response: ServerResponse, reply: Reply<unknown>): void {
@@ -65,7 +68,11 @@ export function sendText(
  * Returns a `Link` to the next page (RFC 8288): the URL of this request with `parameter` set to `cursor`. The last page
  * has none.
  */
-export function nextLink({ originalUrl }: BffRequest, parameter: string, cursor: string | null): Headers {
+export function nextLink(
+  { originalUrl }: Pick<BffRequest, 'originalUrl'>,
+  parameter: string,
+  cursor: string | null,
+): Headers {
   if (cursor === null) return {};
   const [path = '', search] = originalUrl.split('?', 2);
   const query = new URLSearchParams(search);

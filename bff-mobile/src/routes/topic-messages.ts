@@ -1,4 +1,3 @@
-import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { messageFilterSchema } from '@grapevine/shared/contracts/messages/message-filter.ts';
@@ -13,7 +12,7 @@ import { readErrors } from '../contract/errors.ts';
 import { messageSchema, messageView } from '../contract/message.ts';
 import { cursorSchema, ifNoneMatch, limitSchema } from '../contract/requests.ts';
 import { next } from '../contract/responses.ts';
-import { type Call, content, type EndpointPorts, endpoint, type Parameter } from '../endpoint.ts';
+import { type Call, content, type EndpointPorts, type EndpointRequest, endpoint, type Parameter } from '../endpoint.ts';
 import { nextLink, type Reply } from '../reply.ts';
 
 /**
@@ -55,6 +54,9 @@ export const messagePageSchema = z.object({
     .describe(
       'Only on a page that ends with the newest message. Pass it as `after` at any later time to get the messages that have arrived since.',
     ),
+  token: tokenSchema.describe(
+    'Covers everything that the node had. After a page that ends with the newest message, pass it as `since` to `/sync`.',
+  ),
 });
 
 /** The newest message of each key, in topic order like other pages. */
@@ -83,7 +85,7 @@ export const pageEndpoints = [
       'Grapevine-Consistency',
     ),
     errors: [...readErrors, 'INVALID_TOPIC', 'INVALID_CURSOR', 'NOT_YET'],
-    handle: (call, ports) => readPage(call, ports, false, ({ items, next, resume }) => ({ items, next, resume })),
+    handle: (call, ports) => readPage(call, ports, false, (page) => page),
   }),
   endpoint({
     method: 'get',
@@ -107,7 +109,7 @@ export const pageEndpoints = [
   }),
 ];
 
-type Page = z.output<typeof messagePageSchema> & z.output<typeof statePageSchema>;
+type Page = z.output<typeof messagePageSchema>;
 
 async function readPage<Body>(
   { request, caller, query }: Call<z.output<typeof messagesQuerySchema>, unknown>,
@@ -151,6 +153,6 @@ async function readPage<Body>(
   return { headers: { ...headers, ...sharedPage(request) }, body };
 }
 
-export function topicOf({ params }: BffRequest): string {
+export function topicOf({ params }: EndpointRequest): string {
   return topicOfSegment(String(params['topic']));
 }

@@ -24,6 +24,7 @@ import { routeHealth } from './health-routes.ts';
 import { createRequestSeconds, observeStreams, timeRequests } from './http-metrics.ts';
 import { eraseHandler } from './messages/erase-handler.ts';
 import { messageHandlers } from './messages/message-handlers.ts';
+import { overviewHandler } from './messages/overview-handler.ts';
 import { publishHandlers } from './messages/publish-handlers.ts';
 import { schemaHandlers } from './messages/schema-handlers.ts';
 import { topicHandlers } from './messages/topic-handlers.ts';
@@ -97,6 +98,7 @@ function nodeApi(options: NodeHttpOptions, streams: Streams): RequestListener {
   const handlers: Handlers<Exclude<OperationName, keyof typeof queueOperations>> = {
     ...publishHandlers(service, batches),
     ...topicHandlers(service),
+    readOverview: overviewHandler(service),
     ...messageHandlers(service, treeHash),
     ...eraseHandler(service),
     ...streamHandlers(service, streams),

@@ -111,6 +111,14 @@ export const builtInRoutes: RouteInput[] = [
       scopes: 'public',
     }),
   ),
+  // Its field `sync` can wait for news. Each field requires its own scope.
+  {
+    name: 'mobile-graphql',
+    path: '/mobile/graphql',
+    upstream: 'mobile',
+    longPoll: true,
+    scopes: [operations.sync.scope, ...publishers],
+  },
   // With a cache, a request that joined another client's identical one could wait twice as long.
   { ...mobileApi, name: 'mobile-sync', path: '/mobile/v1/sync', engine: 'proxy', cache: false, longPoll: true },
   {
@@ -130,7 +138,8 @@ export const builtInRoutes: RouteInput[] = [
     scopes: publishers,
   },
   { ...mobileApi, name: 'mobile-topic', path: '/mobile/v1/topics/{topic}/**' },
-  // A read, although its method is POST.
+  // Reads, although their method is POST.
+  { ...mobileCalls, name: 'mobile-overview', path: '/mobile/v1/overview', scopes: operations.readOverview.scope },
   { ...mobileCalls, name: 'mobile-unread', path: '/mobile/v1/unread', scopes: operations.countUnread.scope },
   schemasApi,
   { ...schemasApi, name: 'mobile-schema', path: '/mobile/v1/schemas/{pattern}/**' },
