@@ -1,10 +1,12 @@
 import type { TopicChanges, TopicState } from '@grapevine/shared/bff/cluster-client/streams/topic-changes.ts';
+import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
 import { clientHas } from '@grapevine/shared/bff/http/etag.ts';
 import { covers, decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { LRUCache } from 'lru-cache';
-import type { EndpointRequest } from './endpoint.ts';
+
+type PageRequest = Pick<BffRequest, 'headers' | 'originalUrl'>;
 
 /** Pages to remember, about 2 KB each. */
 const maxPages = 5_000;
@@ -27,7 +29,7 @@ export class UnchangedPages {
     this.#changes = changes;
   }
 
-  keep(identity: Identity, request: EndpointRequest, page: KnownPage): void {
+  keep(identity: Identity, request: PageRequest, page: KnownPage): void {
     this.#pages.set(keyOf(identity, request), page);
   }
 
@@ -35,11 +37,7 @@ export class UnchangedPages {
    * Returns the headers of the requested page if the client has it, it covers `consistency`, and its topic has not
    * changed since.
    */
-  find(
-    identity: Identity,
-    request: EndpointRequest,
-    consistency: string | undefined,
-  ): KnownPage['headers'] | undefined {
+  find(identity: Identity, request: PageRequest, consistency: string | undefined): KnownPage['headers'] | undefined {
     const page = this.#pages.get(keyOf(identity, request));
     if (page === undefined || !clientHas(request, page.headers.etag)) return undefined;
     const isCovered = consistency === undefined || covers(page.state.vector, decodeToken(consistency));
@@ -48,6 +46,6 @@ export class UnchangedPages {
 }
 
 /** Callers that may read the same topics get the same pages. */
-function keyOf(identity: Identity, { originalUrl }: EndpointRequest): string {
+function keyOf(identity: Identity, { originalUrl }: PageRequest): string {
   return `${topicAccess(identity, 'messages:read').key} ${originalUrl}`;
 }

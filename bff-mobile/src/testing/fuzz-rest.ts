@@ -12,7 +12,7 @@ export const patienceMs = 60_000;
 
 export interface FuzzOptions {
   readonly seed: number;
-  /** Number of requests for each operation. */
+  /** Number of requests for each operation. Its forms with the name in path and query share them. */
   readonly runs: number;
 }
 
@@ -47,6 +47,7 @@ export async function fuzzRest(mobile: MobileUnderTest, { seed, runs }: FuzzOpti
   const document: unknown = JSON.parse(JSON.stringify(openApiDocument()));
   for (const operation of endpoints) {
     const described = resolved(document, operation.method, operation.path);
+    const forms = /~|\{(topic|group|pattern)\}/.test(operation.path) ? 2 : 1;
     await fc.assert(
       fc.asyncProperty(arbitraryRequest(described, known), async ({ path, headers, body }) => {
         const method = operation.method.toUpperCase();
@@ -54,7 +55,7 @@ export async function fuzzRest(mobile: MobileUnderTest, { seed, runs }: FuzzOpti
         assert.ok(response.status < 500, `${operation.id}: ${response.status} ${await response.clone().text()}`);
         await checkResponse(operation, response);
       }),
-      { seed, numRuns: runs },
+      { seed, numRuns: Math.ceil(runs / forms) },
     );
   }
 }

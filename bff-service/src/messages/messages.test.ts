@@ -185,4 +185,8 @@ test('counts the messages after a cursor or a token', async () => {
     [1, true],
   ]);
   assert.equal((await failureOf(messages.count({ topic, since: 'x' }))).code, 'INVALID_CURSOR');
+  assert.match(
+    (await failureOf(messages.list({ topic, after: 'AQAA' }))).message,
+    /^after: .* found a consistency token/,
+  );
 });
