@@ -7,8 +7,8 @@ import { parseRevocations } from '@grapevine/gateway/identify/revocations/revoca
 import { ServiceIdentitySigner } from '@grapevine/gateway/identify/service-identity.ts';
 import { fixedTokenKeys } from '@grapevine/gateway/identify/tokens/fixed-token-keys.fixture.ts';
 import { parseKeySet } from '@grapevine/gateway/identify/tokens/key-set.ts';
-import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { edgeKeys, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { type RecordingUpstream, startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
+import { edgeKeys, type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { apiKeyHash } from '@grapevine/shared/identity/api-key.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
@@ -26,9 +26,9 @@ const keyEntry = {
 const revoking = (lists) => parseRevocations(JSON.stringify(lists), 'the test');
 const nothing = async () => {};
 const credentials = { name: 'test', reload: nothing, onChange: nothing, staleSources: () => ({}), stop: nothing };
-let revocations;
-let service;
-let gateway;
+let revocations = revoking({});
+let service: RecordingUpstream;
+let gateway: RunningGateway;
 
 before(async () => {
   const keys = [{ ...publicKey.export({ format: 'jwk' }), alg: 'EdDSA', kid: 'ed' }];

@@ -22,9 +22,9 @@ import { until } from '../../fixtures/until.ts';
 import { root } from '../../runner/test-files.ts';
 import { errorOf, request } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
-import { publishedOperations } from '../ways/published-operations.ts';
 import { type NodeApi, nodeApis, untilRootsEqual } from '../node-api.ts';
 import { tokenOf } from '../revocation/credentials.ts';
+import { publishedOperations } from '../ways/published-operations.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());

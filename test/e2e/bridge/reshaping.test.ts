@@ -4,11 +4,11 @@ import { writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
+import { connect, type Grapevine } from '@grapevine/client/connect.ts';
 import { Api } from '@grapevine/client/transport/api.ts';
+import { Webhook } from 'standardwebhooks';
 import { listGroups } from '../../../connectors/src/bridge/route-groups.ts';
 import { gatewayOptions } from '../../../connectors/src/worker-service/connect-to-gateway.ts';
-import { connect, type Grapevine } from '@grapevine/client/connect.ts';
-import { Webhook } from 'standardwebhooks';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
@@ -127,6 +127,10 @@ test('a webhook is filtered and reshaped, and its signature covers what is sent'
 
 test('the bridge can list its groups, by which a pattern finds its earlier topics', async () => {
   await settled('bridge/east', 'west');
-  const api = new Api(gatewayOptions({ gateway: cluster.gateway, tokenFile: `${cluster.dataDir}/secrets/bridge.token` }));
-  await until('the group is listed', async () => (await listGroups(api, new AbortController().signal)).includes('bridge/east'));
+  const api = new Api(
+    gatewayOptions({ gateway: cluster.gateway, tokenFile: `${cluster.dataDir}/secrets/bridge.token` }),
+  );
+  await until('the group is listed', async () =>
+    (await listGroups(api, new AbortController().signal)).includes('bridge/east'),
+  );
 });

@@ -29,7 +29,7 @@ export interface NamedScene extends Scene {
 /** The rates of the gateway and of signals have tests of their own. Here they would only refuse a quick run. */
 const highRate = { perSecond: 100_000, burst: 100_000 };
 /** Milliseconds after which a call counts as hanging, on a very busy machine. */
-const callMs = Number(process.env.CALL_MS ?? 120_000);
+const callMs = 120_000;
 
 export class Matrix {
   readonly ways: readonly Way[];

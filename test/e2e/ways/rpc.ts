@@ -1,4 +1,4 @@
-/** The methods of the published protos. The generated code has their descriptors; another test keeps it equal to them. */
+/** The methods of the published protos, by their generated descriptors. Another test keeps these up to date. */
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import {

@@ -202,7 +202,7 @@ export class Presence {
     });
   }
 
-  /** Keeps `watcher` among `watchers` until the reader ends. Throws `RATE_LIMITED` above an end user's subscriptions. */
+  /** Keeps `watcher` among `watchers` until the reader ends. Throws `RATE_LIMITED` above an end user's share. */
   #readerOf<Item>(caller: Caller, watchers: Watchers, watcher: Watcher, take: () => Item | undefined): Reader<Item> {
     const release = this.#shares?.subscribeAs(caller.identity);
     watchers.add(watcher);
