@@ -13,6 +13,7 @@ export interface TestFiles {
 
 /** The folders of test/ whose files take longest. Started last, they would leave a core idle. */
 const longest = [
+  'e2e/matrix',
   'e2e/queue-chaos',
   'e2e/subscriptions',
   'e2e/previous-release',
