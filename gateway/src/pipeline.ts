@@ -6,6 +6,7 @@ import type { GatewayDependencies } from './dependencies.ts';
 import type { EndpointParts } from './identify/sign-in/endpoints.ts';
 import { authenticate } from './identify/steps/authenticate.ts';
 import { authorize } from './identify/steps/authorize.ts';
+import { awaitConnectionParams, confineAccepted } from './identify/steps/connection-params.ts';
 import { identityKeys } from './identify/steps/identity-keys.ts';
 import { serveSignIn } from './identify/steps/sign-in.ts';
 import type { AddressRates } from './limit/address-rates.ts';
@@ -63,15 +64,16 @@ interface PipelineParts {
 export function pipeline(
   config: GatewayConfig,
   { clock, random, logger, tracing, edgeKeys }: GatewayDependencies,
-  { pipelining, drain, requestMetrics, limited }: SharedParts,
+  { pipelining, drain, requestMetrics, limited, waitingSockets, currentApp }: SharedParts,
   { routes, cells, identify, limit, cache, upstreams, forwarder, readiness }: PipelineParts,
 ): EdgeApp {
   const onError = problemSender(logger);
   const trace = traceRequest(tracing);
   const log = accessLog(logger, requestMetrics, clock);
   const match = matchRoute(routes);
+  const gate = identify.signIn?.gate;
   const identification = [
-    authenticate(identify, limit.byAddress, upstreams.actingServices, identify.signIn?.gate),
+    authenticate(identify, limit.byAddress, upstreams.actingServices, gate),
     chooseCell(cells, upstreams.upstreams),
   ].filter((step) => step !== undefined);
   const rates = [
@@ -90,6 +92,8 @@ export function pipeline(
   const forwarding = [cacheResponses(cache, forwarder, clock), forward(forwarder, clock)];
   // The parts of a composed route pass the same steps as a client's request, except those about its connection.
   const partApp = createEdgeApp([trace, log, match, confinePart(), ...admission, ...forwarding], onError);
+  // A WebSocket that has waited for its `connectionParams` continues here.
+  const acceptedApp = createEdgeApp([confineAccepted(routes), match, ...admission, ...forwarding], onError);
   const steps = [
     pipelining.step,
     drain.step,
@@ -105,9 +109,17 @@ export function pipeline(
     serveSignIn(identify.signIn, logger),
     listCells(cells, [...identification, ...rates], readiness, onError),
     match,
+    awaitConnectionParams({
+      waiting: waitingSockets,
+      currentApp,
+      gate,
+      corsOrigins: config.cors?.origins ?? [],
+      clock,
+    }),
     ...admission,
     compose(routes, config.deadlineMs, { app: partApp, failures: requestMetrics.failedParts }),
     ...forwarding,
   ].filter((step) => step !== undefined);
-  return createEdgeApp(steps, onError);
+  const app = createEdgeApp(steps, onError);
+  return (request, response) => (request.context.isAccepted ? acceptedApp : app)(request, response);
 }

@@ -51,7 +51,8 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   await using opened = new AsyncDisposableStack();
   const certificates = await openCertificates(config, logger, opened);
   watchCertificateExpiry(metrics, certificates.shown, { clock: dependencies.clock, logger });
-  const shared = createSharedParts(dependencies, certificates.upstreams);
+  const app: EdgeApp = (request, response) => current.handle(request, response);
+  const shared = createSharedParts(dependencies, certificates.upstreams, app);
   const { pipelining, drain, fleet, revocations } = shared;
   opened.defer(() => fleet.close());
   let current = await openGeneration(config, dependencies, shared);
@@ -62,7 +63,6 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   exposeCredentials(metrics, () => current.parts.credentials.staleSources(), revocations);
   exposeCache(metrics, () => current.parts.cache.status());
 
-  const app: EdgeApp = (request, response) => current.handle(request, response);
   const http2 = config.http2 ? new Http2Connections(app, problemSender(logger), config) : undefined;
   opened.defer(() => http2?.close());
   const server = createEdgeServer(app, config, certificates.edge, http2);

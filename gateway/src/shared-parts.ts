@@ -11,6 +11,8 @@ import type { StreamWatch, Verifiers } from './identify/stream-watch.ts';
 import type { ApiKeyRates } from './limit/api-key-rates.ts';
 import type { LoadLimits } from './limit/load-limits.ts';
 import type { KeyedRateLimiter } from './limit/rate-limiter.ts';
+import { WaitingSockets } from './limit/waiting-sockets.ts';
+import type { EdgeApp } from './listen/edge-app.ts';
 import { Drain } from './listen/steps/drain.ts';
 import { Pipelining } from './listen/steps/pipelining.ts';
 import { GatewayMetrics } from './observe/gateway-metrics.ts';
@@ -27,10 +29,11 @@ export interface Authentication extends Verifiers {
   readonly signIn: SignIn | undefined;
 }
 
-/** Creates the parts that all generations share. */
+/** Creates the parts that all generations share. `currentApp` passes a request to the newest one. */
 export function createSharedParts(
   { clock, random, logger, metrics, rotateAfterMs }: GatewayDependencies,
   tls: MutualTls | undefined,
+  currentApp: EdgeApp,
 ) {
   const closeAuthentication = async (authentication: Promise<Authentication>): Promise<void> => {
     const { credentials, signIn } = await authentication;
@@ -39,6 +42,8 @@ export function createSharedParts(
   return {
     pipelining: new Pipelining(),
     drain: new Drain(),
+    waitingSockets: new WaitingSockets(),
+    currentApp,
     requestMetrics: new GatewayMetrics(metrics),
     fleet: new UpstreamFleet({ clock, random, tls }),
     discovery: new Discovery(logger),

@@ -14,6 +14,7 @@ import { WebSocket, WebSocketServer } from 'ws';
 import { DirectSocket } from '../../bff-web/src/subscriptions/direct-socket.ts';
 import { GatewayLink } from '../../bff-web/src/subscriptions/gateway-link.ts';
 import { SocketWriter } from '../../bff-web/src/subscriptions/socket-writer.ts';
+import { initWith, openWaiting } from '../fixtures/graphql-socket.ts';
 import { until } from '../fixtures/until.ts';
 
 const maxMessageBytes = 1_000_000;
@@ -116,6 +117,42 @@ for (const [way, offersLinks] of [
   ['through a tunnel', false],
 ]) {
   describe(`a client's WebSocket ${way}`, () => {
+    test('with a token in connectionParams has that caller, and the BFF gets all messages but no token', async (t) => {
+      const { gateway, bff } = await start(t, { offersLinks });
+      const client = await openWaiting(t, gateway.url);
+      assert.equal(client.protocol, 'graphql-transport-ws');
+      client.ping('early');
+      assert.equal(String((await once(client, 'pong'))[0]), 'early');
+      assert.equal(bff.served.length, 0);
+      const text = initWith({ token: await gateway.token({ subject: 'ada', expiresIn: 60 }) });
+      const long = 'x'.repeat(100_000);
+      client.send(text.slice(0, 9), { fin: false });
+      client.send(text.slice(9));
+      client.send(long);
+      await until(() => bff.served[0]?.messages.length === 2);
+      const [{ subject, messages, socket }] = bff.served;
+      assert.deepEqual([subject, ...messages], ['ada', '{"type":"connection_init"}', long]);
+      assert.equal(bff.links.length, offersLinks ? 1 : 0);
+      socket.send('', 'welcome', '');
+      assert.equal(String((await once(client, 'message'))[0]), 'welcome');
+      gateway.clock.advance(3_600_000);
+      assert.equal((await client.closed)[0], 1001);
+      const lines = () => gateway.logs.filter(({ path }) => path === '/web/graphql');
+      await until(() => lines().length > 0);
+      assert.deepEqual(
+        lines().map(({ status, principal }) => [status, principal]),
+        [[101, 'ada']],
+      );
+    });
+
+    test('with a token in connectionParams may retry if the BFF refuses it', async (t) => {
+      const { gateway, bff } = await start(t, { offersLinks });
+      bff.refuses = true;
+      const client = await openWaiting(t, gateway.url);
+      client.send(initWith({ token: await gateway.token() }));
+      assert.match((await client.closed).join(' '), /^1013 UPSTREAM_FAILED: .* 403/);
+    });
+
     test("has its caller's identity and subprotocol, the gateway's headers, and a line in the log", async (t) => {
       const { gateway, bff, open } = await start(t, { offersLinks });
       const [ada, bob] = [await open({ subject: 'ada' }), await open({ subject: 'bob' })];

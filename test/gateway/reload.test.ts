@@ -16,6 +16,7 @@ import {
 import { type RecordingUpstream, startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
 import { signWithHmac } from '@grapevine/gateway/testing/running-gateway.ts';
 import { SignJWT } from 'jose';
+import { initWith, openWaiting } from '../fixtures/graphql-socket.ts';
 import { until } from '../fixtures/until.ts';
 
 /** Processes start and file changes are noticed in these tests, also on busy machines. */
@@ -112,6 +113,16 @@ function share(workers: number): void {
 
 /** Applies to a single process and to workers alike. */
 function testChanges(): void {
+  test('a WebSocket that waits for its connectionParams continues with the new configuration', async (t) => {
+    const socket = await openWaiting(t, `http://127.0.0.1:${ports.http}`);
+    replace(section(upstreams[0], '  auth: {audience: other}\n'));
+    assert.equal((await reload()).status, 200);
+    socket.send(initWith({ authorization }));
+    const outcome = await Promise.race([socket.closed, once(socket, 'message')]);
+    // The reload can take longer than a socket may wait.
+    assert.match(outcome.join(' '), /^(4403 UNAUTHENTICATED|4408)/);
+  });
+
   test('an issuer can be added and removed', async () => {
     const secret = Buffer.alloc(32, 1);
     const jwksFile = join(folder, 'partner.json');

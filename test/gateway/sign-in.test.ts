@@ -11,7 +11,9 @@ import { sendRaw } from '@grapevine/gateway/testing/raw-connection.ts';
 import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { slowPoints } from '@grapevine/gateway/testing/slow-points.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
+import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { CookieJar } from '../fixtures/cookie-jar.ts';
+import { initWith, openWaiting } from '../fixtures/graphql-socket.ts';
 import { lastingPort } from '../fixtures/lasting-port.ts';
 import { type OpenIdProvider, startOpenIdProvider } from '../fixtures/openid-provider.ts';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
@@ -440,6 +442,27 @@ describe('a session', () => {
     assert.equal((await jar.fetch('/auth/logout', { method: 'POST', headers: asUser })).status, 204);
     assert.ok(!jar.cookies.has(sessionCookie));
     await closed;
+  });
+
+  test('yields to a token in connectionParams, and counts without one', async (t) => {
+    const { header: cookie } = await signedIn('ada');
+    let identity = '';
+    gateway.web.upgradeWith((request, socket) => {
+      identity = request.headers[identityHeader];
+      echoWebSocket(request, socket);
+    });
+    const callerWith = async (params) => {
+      const socket = await openWaiting(t, gateway.url, { cookie, origin: publicUrl });
+      socket.send(initWith(params));
+      await once(socket, 'message');
+      return gateway.identities.verify(identity).subject;
+    };
+    assert.equal(await callerWith({ token: await gateway.token({ subject: 'bob' }) }), 'bob');
+    assert.match(await callerWith({ authorization: '' }), /ada$/);
+    const wrong = await openWaiting(t, gateway.url, { cookie, origin: publicUrl });
+    wrong.send(initWith({ token: 'wrong' }));
+    assert.equal((await wrong.closed)[0], 4403);
+    await assert.rejects(openWaiting(t, gateway.url, { cookie, origin: 'https://other.example.org' }), /403/);
   });
 
   test('expires, also on open WebSockets', async () => {

@@ -32,6 +32,7 @@ function offeredAfter(start: string, headers: IncomingHttpHeaders): string | und
     ?.slice(start.length);
 }
 
-function offered(headers: IncomingHttpHeaders): readonly string[] {
+/** Returns the subprotocols that a WebSocket client offers. */
+export function offered(headers: IncomingHttpHeaders): readonly string[] {
   return (headers['sec-websocket-protocol'] ?? '').split(',').map((protocol) => protocol.trim());
 }

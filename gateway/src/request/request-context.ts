@@ -57,6 +57,8 @@ export class RequestContext {
   responseStartedMs: number | undefined = undefined;
   /** The client's connection, if it asks for a WebSocket. */
   upgrade: Duplex | undefined = undefined;
+  /** Whether the gateway has completed that handshake to read `connectionParams`. No HTTP response can follow. */
+  isAccepted = false;
   /** Ends a stream that would not end by itself, as its protocol requires. */
   endStream: (() => void) | undefined = undefined;
   /** Whether the gateway stops, so that a stream ends as soon as it has begun. */

@@ -4,7 +4,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { apiKeyPrefix } from '@grapevine/shared/identity/api-key.ts';
 import type { AddressRates } from '../../limit/address-rates.ts';
 import { type Proof, proofOfApiKey, proofOfSession, type SentCredential } from '../../request/credential.ts';
-import type { RequestContext, Step } from '../../request/request-context.ts';
+import type { EdgeRequest, RequestContext, Step } from '../../request/request-context.ts';
 import { offeredBearer } from '../bearer-subprotocol.ts';
 import { challenge } from '../challenge.ts';
 import { notActing, rejectedIdentity } from '../returned-identity.ts';
@@ -59,17 +59,17 @@ export function authenticate(
       context.proof = proof;
       if (!context.finished) next();
     };
-    const subprotocol = context.upgrade === undefined ? undefined : offeredBearer(headers);
     context.streams = streams;
-    if (
-      gate?.isFor(request) === true &&
-      (subprotocol ?? authorizationIn(headers) ?? headers[apiKeyHeader]) === undefined
-    ) {
+    if (gate?.isFor(request) === true && !sendsCredential(request)) {
       return gate.admit(request).then((session) => {
         context.credential = { session };
         accept(proofOfSession(session));
       }, countAndReject);
     }
+    if (context.isAccepted && !sendsCredential(request)) {
+      return countAndReject(unauthenticated('Send a token in connectionParams: { authorization: "Bearer <token>" }.'));
+    }
+    const subprotocol = context.upgrade === undefined ? undefined : offeredBearer(headers);
     const credential = subprotocol === undefined ? credentialIn(headers) : bearer(subprotocol);
     if (credential instanceof GrapevineError) return countAndReject(credential);
     context.credential = credential;
@@ -87,6 +87,12 @@ export function authenticate(
     if (known !== undefined) return accept(known);
     return rates.check(context, token, () => tokens.verify(token).catch(reject)).then(accept);
   };
+}
+
+/** Whether a request has a token or an API key, valid or not. */
+export function sendsCredential({ context, headers }: EdgeRequest): boolean {
+  const subprotocol = context.upgrade === undefined ? undefined : offeredBearer(headers);
+  return (subprotocol ?? authorizationIn(headers) ?? headers[apiKeyHeader]) !== undefined;
 }
 
 /**

@@ -1,6 +1,7 @@
 import { type GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import type { Logger } from 'pino';
+import { closeWithError } from '../../http/close-with-error.ts';
 import type { EdgeRequest, EdgeResponse, RequestContext } from '../../request/request-context.ts';
 import { connectError } from '../../rpc/connect-error.ts';
 import { grpcTrailers } from '../../rpc/grpc-error.ts';
@@ -8,8 +9,9 @@ import { lastMessage } from '../../rpc/last-message.ts';
 import { rpcProtocolOf } from '../../rpc/rpc-protocol.ts';
 
 /**
- * Returns an error handler that sends a problem document, or the same as an error of the client's RPC protocol. Errors
- * of status 500 and above are also logged, with their cause, except those that a stop of the gateway causes.
+ * Returns an error handler that sends a problem document, or the same as an error of the client's RPC protocol, or as
+ * the close frame of an accepted WebSocket. Errors of status 500 and above are also logged, with their cause, except
+ * those that a stop of the gateway causes.
  */
 export function problemSender(logger: Logger): (thrown: unknown, request: EdgeRequest, response: EdgeResponse) => void {
   return (thrown, request, response) => {
@@ -26,7 +28,11 @@ export function problemSender(logger: Logger): (thrown: unknown, request: EdgeRe
     }
     const { 'content-type': type = '', 'connect-protocol-version': connectVersion } = request.headers;
     const protocol = rpcProtocolOf(request.headers);
-    if (protocol === 'grpc') sendGrpcError(error, context, response);
+    if (context.isAccepted) {
+      // For the access log and the metrics. This head is never sent.
+      if (!response.headersSent) response.writeHead(error.status, []);
+      closeWithError(request.socket, error);
+    } else if (protocol === 'grpc') sendGrpcError(error, context, response);
     else if (response.headersSent || (protocol ?? connectVersion) === undefined) {
       sendProblem(request, response, error, context.responseHeaders);
     } else if (protocol === undefined) {

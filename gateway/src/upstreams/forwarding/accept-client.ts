@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { WebSocketServer } from 'ws';
 import { withoutBearer } from '../../identify/bearer-subprotocol.ts';
@@ -43,13 +44,25 @@ export function acceptClient(
   });
   // `ws` would reject a token with characters that the name of a subprotocol may not have, such as `=`.
   request.headers['sec-websocket-protocol'] = withoutBearer(request.headers['sec-websocket-protocol']);
+  if (request.context.isAccepted) server.on('headers', () => skipNextWrite(request.socket));
   // The function is not called if the client has disconnected.
   server.handleUpgrade(request, request.socket, noBytes, (webSocket) => {
+    // It was paused after `connection_init`.
+    if (request.context.isAccepted) request.socket.resume();
     socket.attach(webSocket, request.socket);
     // For the access log and the metrics. `ws` has written the response, and this one is never sent.
     response.writeHead(101, []);
     request.context.beginStream(endOf(socket));
   });
+}
+
+/** `ws` takes a connection only with a handshake, whose response an accepted client already has. */
+function skipNextWrite(connection: Socket): void {
+  const { write } = connection;
+  connection.write = () => {
+    connection.write = write;
+    return true;
+  };
 }
 
 /** Apart from `acceptClient`, so that the function does not keep the server and the headers in memory. */

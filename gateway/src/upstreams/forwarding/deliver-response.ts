@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { Duplex } from 'node:stream';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { asPrivate } from '../../identify/sign-in/private-response.ts';
 import type { EdgeRequest, EdgeResponse } from '../../request/request-context.ts';
 import { isGrpcWebText, rpcProtocolOf } from '../../rpc/rpc-protocol.ts';
@@ -7,7 +8,7 @@ import { isEventStream } from '../engines/attempt.ts';
 import { explainFailure } from '../engines/failures.ts';
 import { grpcStatusOf } from '../engines/grpc-status.ts';
 import { LinkedSocket } from '../engines/links/linked-socket.ts';
-import type { ResponseStream, UpstreamResponse } from '../engines/upstream-response.ts';
+import { isWebSocket, type ResponseStream, type UpstreamResponse } from '../engines/upstream-response.ts';
 import { acceptClient } from './accept-client.ts';
 import { CallStream } from './call-stream.ts';
 import { ClientStream } from './client-stream.ts';
@@ -19,6 +20,7 @@ import { Tunnel } from './tunnel.ts';
 export function deliverResponse(received: UpstreamResponse, request: EdgeRequest, response: EdgeResponse): void {
   const { context } = request;
   const { status, body } = received;
+  if (context.isAccepted && !isWebSocket(body)) throw refusedSocket(status);
   const own = context.hasSession ? asPrivate(received.headers) : received.headers;
   // A response without a body must not have a length (RFC 9110 section 8.6).
   const allowed = status === 204 ? { ...own, 'content-length': undefined } : own;
@@ -27,7 +29,7 @@ export function deliverResponse(received: UpstreamResponse, request: EdgeRequest
   else if (body instanceof LinkedSocket) acceptClient(body, headers, request, response);
   else if (body instanceof Duplex) {
     writeHead(response, status, [...headers, 'connection', 'upgrade', 'upgrade', 'websocket']);
-    response.flushHeaders();
+    if (!context.isAccepted) response.flushHeaders();
     const tunnel = new Tunnel(request.socket, body);
     context.beginStream(() => tunnel.close());
   } else {
@@ -43,9 +45,14 @@ export function deliverInterim(
   request: EdgeRequest,
   response: EdgeResponse,
 ): void {
-  if (request.httpVersion !== '1.0' && !response.headersSent) {
+  if (request.httpVersion !== '1.0' && !response.headersSent && !request.context.isAccepted) {
     response.writeInformation(status, returnedHeaders(headers, []));
   }
+}
+
+function refusedSocket(status: number): GrapevineError {
+  const code = status === 503 ? 'UNAVAILABLE' : 'UPSTREAM_FAILED';
+  return new GrapevineError(code, `The upstream refused the WebSocket with the status ${status}.`);
 }
 
 function deliverWhole(

@@ -1,0 +1,42 @@
+import { hash } from 'node:crypto';
+import type { IncomingHttpHeaders } from 'node:http';
+import { announcedBytes } from '../../limit/body-size.ts';
+import type { EdgeRequest } from '../../request/request-context.ts';
+import { offered } from '../bearer-subprotocol.ts';
+
+const protocol = 'graphql-transport-ws';
+/** RFC 6455 sections 4.1 and 4.2.2. */
+const keyPattern = /^[+/0-9A-Za-z]{22}==$/;
+const keySuffix = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
+
+/** Whether this is a valid handshake for `graphql-transport-ws`. The bytes of a body would be read as frames. */
+export function isGraphqlHandshake(request: EdgeRequest): boolean {
+  const { headers } = request;
+  return (
+    offered(headers).includes(protocol) &&
+    headers['sec-websocket-version'] === '13' &&
+    keyPattern.test(headers['sec-websocket-key'] ?? '') &&
+    announcedBytes(request) === 0 &&
+    !request.hasOpenBody
+  );
+}
+
+/** Completes such a handshake before an upstream is asked. The request then offers only what was agreed on. */
+export function acceptEarly({ context, headers, socket }: EdgeRequest): void {
+  socket.write(responseHead(headers, context.responseHeaders), 'latin1');
+  context.isAccepted = true;
+  headers['sec-websocket-protocol'] = protocol;
+  delete headers['sec-websocket-extensions'];
+}
+
+function responseHead(headers: IncomingHttpHeaders, own: readonly string[]): string {
+  const lines = [
+    'HTTP/1.1 101 Switching Protocols',
+    'upgrade: websocket',
+    'connection: upgrade',
+    `sec-websocket-accept: ${hash('sha1', `${headers['sec-websocket-key']}${keySuffix}`, 'base64')}`,
+    `sec-websocket-protocol: ${protocol}`,
+  ];
+  for (let at = 0; at < own.length; at += 2) lines.push(`${own[at]}: ${own[at + 1]}`);
+  return `${lines.join('\r\n')}\r\n\r\n`;
+}
