@@ -1,4 +1,5 @@
 import type { Endpoint } from './endpoint.ts';
+import { withQueryForm } from './query-form.ts';
 import { auditEndpoints } from './routes/audit.ts';
 import { consistencyEndpoints } from './routes/consistency.ts';
 import { deadLetterEndpoints } from './routes/dead-letters.ts';
@@ -6,6 +7,7 @@ import { jobEndpoints } from './routes/jobs.ts';
 import { messageEndpoints } from './routes/message.ts';
 import { countEndpoints } from './routes/message-count.ts';
 import { outboxEndpoints } from './routes/outbox.ts';
+import { overviewEndpoints } from './routes/overview.ts';
 import { presenceEndpoints } from './routes/presence.ts';
 import { publishEndpoints } from './routes/publish.ts';
 import { queueEndpoints } from './routes/queues.ts';
@@ -19,6 +21,7 @@ import { unreadEndpoints } from './routes/unread.ts';
 
 /** The whole API, in the order of its reference. */
 export const endpoints: readonly Endpoint[] = [
+  ...overviewEndpoints,
   ...topicEndpoints,
   ...pageEndpoints,
   ...countEndpoints,
@@ -36,4 +39,4 @@ export const endpoints: readonly Endpoint[] = [
   ...revocationEndpoints,
   ...auditEndpoints,
   ...consistencyEndpoints,
-];
+].flatMap(withQueryForm);

@@ -1,7 +1,5 @@
-import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
 import { messageProofSchema } from '@grapevine/shared/contracts/cluster/proof.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
-import { expected } from '@grapevine/shared/contracts/input/expected.ts';
 import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { allVersionsText } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
@@ -12,8 +10,8 @@ import { sharedMessage } from '../cache-headers.ts';
 import { earlierToken, lookupToken, requiredConsistency, tokenJoiner } from '../contract/consistency-header.ts';
 import { readErrors } from '../contract/errors.ts';
 import { messageETag, messageSchema, messageView } from '../contract/message.ts';
-import { ifNoneMatch, writeQuerySchema } from '../contract/requests.ts';
-import { content, endpoint, type Parameter } from '../endpoint.ts';
+import { flagSchema, ifNoneMatch, writeQuerySchema } from '../contract/requests.ts';
+import { content, endpoint, type Parameter, type EndpointRequest } from '../endpoint.ts';
 
 const idParameter: Parameter = {
   name: 'id',
@@ -23,7 +21,7 @@ const idParameter: Parameter = {
 };
 
 const eraseQuerySchema = writeQuerySchema.extend({
-  allVersions: z.enum(['true', 'false'], expected('true or false')).optional().describe(allVersionsText),
+  allVersions: flagSchema.optional().describe(allVersionsText),
 });
 
 export const messageEndpoints = [
@@ -68,7 +66,7 @@ export const messageEndpoints = [
     async handle({ request, caller, query }, { cluster }) {
       const joined = tokenJoiner(request);
       const consistency = requiredConsistency(request);
-      const allVersions = query.allVersions === 'true' || undefined;
+      const allVersions = query.allVersions || undefined;
       const { token } = await cluster.erase(caller, { ids: [idOf(request)], ...query, allVersions, consistency });
       return { status: 204, headers: { [consistencyHeader]: joined(token) } };
     },
@@ -100,7 +98,7 @@ function tokenOf({ origin, seq }: { readonly origin: string; readonly seq: numbe
 }
 
 /** Returns the id in the path. Throws `NOT_FOUND` for a malformed one, because no message can have it. */
-function idOf({ params }: BffRequest): string {
+function idOf({ params }: EndpointRequest): string {
   const id = hashSchema.safeParse(params['id']);
   if (id.success) return id.data;
   throw new GrapevineError('NOT_FOUND', 'There is no such message; expected an id with 64 hexadecimal digits.');
