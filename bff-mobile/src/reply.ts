@@ -1,9 +1,7 @@
 import type { ServerResponse } from 'node:http';
-import { constants } from 'node:zlib';
 import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
+import { compress, minCompressedBytes } from '@grapevine/shared/bff/http/compress.ts';
 import { clientHas, etagOf } from '@grapevine/shared/bff/http/etag.ts';
-import compression from 'compression';
-import type { Request, Response } from 'express';
 import { clientCacheHeaders } from './cache-headers.ts';
 
 /** Names are in lower case. */
@@ -13,17 +11,6 @@ type Headers = Readonly<Record<string, string>>;
 export type Reply<Body> =
   | { readonly status?: 200 | 201 | 202; readonly headers?: Headers; readonly body: Body }
   | { readonly status: 204 | 304; readonly headers?: Headers; readonly body?: never };
-
-/** Smallest response to compress, in bytes; shorter ones fit into one packet anyway. */
-const minCompressedBytes = 1_024;
-/**
- * Brotli quality: compressing a page takes less time than sending it over a mobile network. The highest quality takes a
- * hundred times as long.
- */
-const brotliQuality = 5;
-
-/** Compresses with Brotli, gzip or deflate, as the client prefers. */
-const compress = compression({ threshold: 0, brotli: { params: { [constants.BROTLI_PARAM_QUALITY]: brotliQuality } } });
 
 /** Sends a reply with its body as JSON. */
 export function sendReply(request: BffRequest, response: ServerResponse, reply: Reply<unknown>): void {
@@ -58,7 +45,7 @@ export function sendText(
   const all = { ...headers, etag, 'content-type': `${type}; charset=utf-8`, 'content-length': bytes };
   const send = (): void => void response.writeHead(status, all).end(text);
   if (bytes < minCompressedBytes) send();
-  else compress(request as Request, response as Response, send);
+  else compress(request, response, send);
 }
 
 /**

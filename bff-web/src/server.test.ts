@@ -6,6 +6,7 @@ import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
 import { startWeb, type WebUnderTest } from './web.fixture.ts';
 
 /** Limit for all files of the console, compressed: it must open quickly over a slow connection. */
@@ -200,6 +201,53 @@ test('rejects forms and other content types that pages of other origins can post
   ]) {
     assert.equal((await post(`query=${topics}`, { 'content-type': type })).status, 415, type);
   }
+});
+
+test('compresses long results, a cached one only once, and neither short ones nor event streams', async () => {
+  const text = 'lunch '.repeat(1_000);
+  await web.graph('mutation ($text: String!) { publish(input: { topic: "long", body: $text }) { heldBy } }', { text });
+  const page = '{ messages(topic: "long") { edges { node { body } } } }';
+  const ask = async (params: object, headers: Record<string, string>) => {
+    const response = await post(JSON.stringify(params), headers);
+    const header = (name: string) => response.headers.get(name);
+    return { encoding: header('content-encoding'), length: header('content-length'), text: await response.text() };
+  };
+  for (const encoding of ['br', 'gzip']) {
+    const headers = { 'accept-encoding': encoding };
+    // Only a stored copy has a known length.
+    await until(async () => {
+      const response = await ask({ query: page }, headers);
+      assert.equal(response.encoding, encoding);
+      assert.equal(JSON.parse(response.text).data.messages.edges[0].node.body, text);
+      return response.length !== null;
+    });
+    const withCost = await ask({ query: page, extensions: { cost: true } }, headers);
+    assert.equal(withCost.encoding, encoding);
+    assert.ok('extensions' in JSON.parse(withCost.text));
+    assert.equal((await ask({ query: '{ __typename }' }, headers)).encoding, null);
+    assert.equal((await ask({ query: page }, { ...headers, accept: 'text/event-stream' })).encoding, null);
+  }
+  const plain = await ask({ query: page }, { 'accept-encoding': 'identity' });
+  assert.deepEqual([plain.encoding, plain.text.includes(text)], [null, true]);
+});
+
+test('unread has a cost for each position, however they are passed, and names an invalid one', async () => {
+  const outcome = async (query: string, variables = {}) => {
+    const { headers, errors } = await web.graph(query, variables);
+    return [Number(headers.get('grapevine-cost')), errors[0]?.message];
+  };
+  const byVariable =
+    'query ($p: [ReadPositionInput!]! = [{topic: "a"}, {topic: "b"}]) { unread(positions: $p) { count } }';
+  const many = (length: number) => ({ p: Array.from({ length }, () => ({ topic: 'a' })) });
+  assert.deepEqual(await outcome(byVariable), [23, undefined]);
+  assert.deepEqual(await outcome(byVariable, many(3)), [34, undefined]);
+  assert.deepEqual(await outcome(byVariable, { p: { topic: 'a' } }), [12, undefined]);
+  assert.deepEqual(await outcome(byVariable, many(101)), [1_101, 'positions: expected at most 100, found 101.']);
+  const [cost, message] = await outcome(
+    '{ unread(positions: [{topic: "a"}, {topic: "a", since: "?"}]) { __typename } }',
+  );
+  assert.equal(cost, 21);
+  assert.match(String(message), /^positions\.1\.since: expected a consistency token/);
 });
 
 test('rejects a compressed body without decompressing it', async () => {

@@ -1,3 +1,4 @@
+import { requireTokens } from '@grapevine/shared/bff/cluster-client/unread-counts.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { boundedList } from '@grapevine/shared/contracts/input/bounded-list.ts';
 import { tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
@@ -13,7 +14,7 @@ import { messageSchema, messageView } from '../contract/message.ts';
 import { namesQuerySchema } from '../contract/requests.ts';
 import { next } from '../contract/responses.ts';
 import { endpoint } from '../endpoint.ts';
-import { positionSchema, requireTokens, unreadCountSchema } from './unread.ts';
+import { positionSchema, unreadCountSchema } from './unread.ts';
 
 export const overviewSchema = z.object({
   items: z.array(

@@ -1,4 +1,4 @@
-import { requireToken } from '@grapevine/shared/contracts/positions/client-positions.ts';
+import { countUnread, requireTokens } from '@grapevine/shared/bff/cluster-client/unread-counts.ts';
 import { boundedList } from '@grapevine/shared/contracts/input/bounded-list.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { messageCountSchema } from '@grapevine/shared/contracts/messages/message-count.ts';
@@ -10,9 +10,6 @@ import { clientTokenSchema, requiredConsistency, tokenParameter } from '../contr
 import { bodyErrors, readErrors } from '../contract/errors.ts';
 import { size } from '../contract/responses.ts';
 import { endpoint } from '../endpoint.ts';
-
-/** Counts that one request has under way: as many reads as an end user may run at a time. */
-const concurrentCounts = 2;
 
 export const positionSchema = z.strictObject({
   topic: topicNameSchema,
@@ -56,21 +53,7 @@ export const unreadEndpoints = [
       const reader = { ...caller, signal: closeSignal(request.socket) };
       const consistency = requiredConsistency(request);
       requireTokens('items', body.items);
-      const items: z.output<typeof unreadCountSchema>[] = [];
-      for (let at = 0; at < body.items.length; at += concurrentCounts) {
-        const counts = body.items.slice(at, at + concurrentCounts).map(async ({ topic, since }) => {
-          return { topic, ...(await cluster.call(reader, 'countUnread', { topic, since, consistency })) };
-        });
-        items.push(...(await Promise.all(counts)));
-      }
-      return { body: { items } };
+      return { body: { items: await countUnread(cluster, reader, body.items, consistency) } };
     },
   }),
 ];
-
-/** Throws `INVALID_CURSOR` for the first invalid token in the list `name`. */
-export function requireTokens(name: string, positions: readonly z.output<typeof positionSchema>[]): void {
-  for (const [index, { since }] of positions.entries()) {
-    if (since !== undefined) requireToken(`${name}.${index}.since`, since);
-  }
-}

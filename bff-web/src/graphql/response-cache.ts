@@ -2,6 +2,7 @@ import type { TopicState } from '@grapevine/shared/bff/cluster-client/streams/to
 import { type CheckedContext, type Cost, withCost } from '@grapevine/shared/bff/graphql/operation-checks.ts';
 import { standsWithTopics } from '@grapevine/shared/bff/graphql/operation-cost.ts';
 import type { HttpContext, Transport } from '@grapevine/shared/bff/graphql/transport.ts';
+import { minCompressedBytes } from '@grapevine/shared/bff/http/compress.ts';
 import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import {
@@ -13,12 +14,16 @@ import {
 } from 'graphql';
 import { type GraphQLParams, isAsyncIterable, type Plugin } from 'graphql-yoga';
 import { LRUCache } from 'lru-cache';
+import { CompressedCopies } from '../http/compressed-copies.ts';
+import type { CachedResult } from '../http/compressed-results.ts';
 import type { WebMetrics } from '../metrics.ts';
 import type { GraphContext, PageSource } from './graph-context.ts';
 
 export interface CachedResponse {
   /** The result without `extensions`, which differ between requests. */
   readonly json: string;
+  /** Undefined for a short response. They take at most one byte for each character of `json`. */
+  readonly copies?: CompressedCopies | undefined;
   readonly cost: Cost;
   /** The topics from which it was built, each with a token that covers it. */
   readonly states: readonly (TopicState & PageSource)[];
@@ -71,10 +76,12 @@ export class ResponseCache {
   }
 }
 
-function bytesOf({ json, states }: CachedResponse, key: string): number {
+function bytesOf({ json, copies, states }: CachedResponse, key: string): number {
   const origins = states.reduce((sum, { vector }) => sum + vector.size, 0);
   // Text takes up to two bytes per character.
-  return 2 * (key.length + json.length) + origins * originBytes + overheadBytes;
+  return (
+    2 * (key.length + json.length) + (copies === undefined ? 0 : json.length) + origins * originBytes + overheadBytes
+  );
 }
 
 /**
@@ -96,7 +103,7 @@ export function useResponseCache(
       metrics.countLookUp('hit');
       transport.reportCost(cached.cost.total);
       for (const { token } of cached.states) transport.reportToken(token);
-      setResult(withCost(serializedAs(cached.json, {}), params, cached.cost));
+      setResult(withCost(serializedAs(cached.json, { copies: cached.copies }), params, cached.cost));
     },
     onExecute({ args, context, extendContext }) {
       if (!isCacheable(args)) return undefined;
@@ -114,7 +121,8 @@ export function useResponseCache(
         onExecuteDone({ result, setResult }) {
           if (isAsyncIterable(result) || result.errors !== undefined) return;
           const json = JSON.stringify({ data: result.data });
-          cache.keep(keyOf(context, params), { json, cost, states });
+          const copies = json.length < minCompressedBytes ? undefined : new CompressedCopies(json.length);
+          cache.keep(keyOf(context, params), { json, copies, cost, states });
           setResult(serializedAs(json, result));
         },
       };
@@ -140,8 +148,8 @@ function isCacheable({ schema, document, operationName }: ExecutionArgs): boolea
  */
 function serializedAs(
   json: string,
-  result: ExecutionResult,
-): ExecutionResult & { stringify(result: ExecutionResult): string } {
+  result: CachedResult,
+): CachedResult & { stringify(result: ExecutionResult): string } {
   return {
     ...result,
     stringify: ({ extensions }) =>

@@ -9,6 +9,7 @@ import { yogaOptions } from '@grapevine/shared/bff/graphql/yoga-options.ts';
 import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
 import type { BffWebConfig } from '@grapevine/shared/config/schema.ts';
 import { createYoga, type YogaServerInstance } from 'graphql-yoga';
+import { useCompressedResults } from '../http/compressed-results.ts';
 import { type OpenStreams, useHttpResults } from '../http/http-results.ts';
 import { type PersistedOperations, usePersistedOperations } from '../limits/persisted-operations.ts';
 import type { WebMetrics } from '../metrics.ts';
@@ -51,6 +52,7 @@ export function createGraphQLServer(parts: YogaParts): Yoga {
       useCompiledQueries(),
       useSharedResults(parts, config.maxResponseBytes, parts.shares),
       useHttpResults(parts.reportFor, parts.streams, config.slowReaderMs),
+      useCompressedResults(),
     ],
   });
 }

@@ -3,6 +3,7 @@ import './scalars.ts';
 import './node.ts';
 import './topic.ts';
 import './message-count.ts';
+import './unread-count.ts';
 import './publish.ts';
 import './erase-message.ts';
 import './message-schema.ts';

@@ -33,6 +33,7 @@ export async function allWays(resources: AsyncDisposableStack, cluster: Cluster)
     graphqlWay(gateway, 'GET'),
     graphqlWay(gateway, 'SSE'),
     graphqlWay(gateway, 'WebSocket'),
+    graphqlWay(gateway, 'WebSocket with connectionParams'),
     restWay(gateway),
     await rpcWay(gateway, createGrpcTransport(overHttp2(gateway)), 'gRPC'),
     await rpcWay(gateway, createConnectTransport({ ...overHttp2(gateway), useBinaryFormat: false }), 'Connect'),

@@ -43,11 +43,16 @@ const rootFields = [schema.getQueryType(), schema.getMutationType(), schema.getS
 /** The fields with objects that a selection includes: those that lead to the items of a list or an event. */
 const followed: ReadonlySet<string> = new Set(['edges', 'node', 'nodes', 'items', 'message', 'messages', 'refused']);
 
+const fitsSocket = ({ kind, field }: RootField): boolean => kind === 'subscription' || field.name === 'signal';
 const transports = {
   POST: { carries: ({ kind }) => kind !== 'subscription', send: byPost },
   GET: { carries: ({ kind }) => kind === 'query', send: byGet },
   SSE: { carries: () => true, send: byEvents },
-  WebSocket: { carries: ({ kind, field }) => kind === 'subscription' || field.name === 'signal', send: bySocket },
+  WebSocket: { carries: fitsSocket, send: (door, params, call) => bySocket(door, params, call, 'headers') },
+  'WebSocket with connectionParams': {
+    carries: fitsSocket,
+    send: (door, params, call) => bySocket(door, params, call, 'payload'),
+  },
 } satisfies Record<string, Transport>;
 
 export function graphqlWay(door: Door, over: keyof typeof transports, name = `GraphQL by ${over}`): Way {
@@ -118,18 +123,24 @@ async function* resultsInEvents(body: ReadableStream<Uint8Array>): AsyncGenerato
   for await (const { event, data } of parseEventStream(body)) if (event === 'next') yield replyOf(JSON.parse(data));
 }
 
-async function bySocket(door: Door, params: Params, { token, until, signal }: Call): Promise<Reply> {
-  const socket = new WebSocket(`${door.url}/web/graphql`, 'graphql-transport-ws', { headers: door.headersFor(token) });
+async function bySocket(door: Door, params: Params, call: Call, place: 'headers' | 'payload'): Promise<Reply> {
+  const { token, until, signal } = call;
+  const { headers, payload } = { [place]: door.headersFor(token) };
+  const socket = new WebSocket(`${door.url}/web/graphql`, 'graphql-transport-ws', { headers });
   // Ending a socket whose handshake was refused reports an error.
   socket.on('error', () => {});
   signal.addEventListener('abort', () => socket.terminate());
   const [, refusal] = await Promise.race([once(socket, 'open'), once(socket, 'unexpected-response')]);
   if (refusal !== undefined) return replyOf(await json(refusal as IncomingMessage));
-  socket.send(JSON.stringify({ type: 'connection_init' }));
+  socket.send(JSON.stringify({ type: 'connection_init', payload }));
   return replyOfStream(resultsOfSocket(socket, params), until);
 }
 
 async function* resultsOfSocket(socket: WebSocket, params: Params): AsyncGenerator<Reply> {
+  let reason = '';
+  socket.on('close', (_code, text) => {
+    reason = String(text);
+  });
   for await (const [data] of on(socket, 'message', { close: ['close'] })) {
     const { type, payload } = JSON.parse(String(data));
     if (type === 'connection_ack') socket.send(JSON.stringify({ type: 'subscribe', id: '1', payload: params }));
@@ -137,5 +148,5 @@ async function* resultsOfSocket(socket: WebSocket, params: Params): AsyncGenerat
     if (type === 'error') yield replyOf({ errors: payload });
     if (type === 'complete') return;
   }
-  yield { code: 'socket closed', text: '' };
+  yield { code: /^[A-Z_]+(?=:)/.exec(reason)?.[0] ?? 'socket closed', text: reason };
 }

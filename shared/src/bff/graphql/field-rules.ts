@@ -11,6 +11,10 @@ export interface FieldRules {
    * instead.
    */
   readonly items?: number;
+  /** An argument with a list whose length is the number of items. */
+  readonly listArgument?: string;
+  /** Cost of each item without its children. Default: 0. */
+  readonly itemCost?: number;
   /** Additional costs of arguments, by their names. They count only if the document passes the argument. */
   readonly argumentCosts?: Readonly<Record<string, number>>;
   /**

@@ -11,6 +11,7 @@ import {
   type OperationDefinitionNode,
   type SelectionSetNode,
   TypeInfo,
+  type ValueNode,
   visit,
   visitWithTypeInfo,
 } from 'graphql';
@@ -43,17 +44,28 @@ const knownRootFields = new WeakMap<OperationDefinitionNode, readonly GraphQLFie
 export function costOf(planned: PlannedOperation): number {
   const { operation, variables } = planned;
   const before = knownCosts.get(operation);
-  if (before?.sizes.entries().every(([name, value]) => variables[name] === value)) return before.cost;
+  if (before?.sizes.entries().every(([name, value]) => sizeIn(variables[name]) === value)) return before.cost;
   const sizes = new Map<string, unknown>();
   const cost = countCost(planned, (name) => {
-    sizes.set(name, variables[name]);
-    return variables[name];
+    sizes.set(name, sizeIn(variables[name]));
+    return sizes.get(name);
   });
   knownCosts.set(operation, { cost, sizes });
   return cost;
 }
 
-/** `variable` returns the value of a variable, and records that the cost depends on it. */
+/** A list stands for its length. GraphQL takes a single object for a list of one. */
+function sizeIn(value: unknown): unknown {
+  return typeof value === 'object' && value !== null ? [value].flat().length : value;
+}
+
+function sizeOfLiteral(value: ValueNode | undefined): number | undefined {
+  if (value?.kind === Kind.LIST) return value.values.length;
+  if (value?.kind === Kind.OBJECT) return 1;
+  return value?.kind === Kind.INT ? Number(value.value) : undefined;
+}
+
+/** `variable` returns the size in a variable, and records that the cost depends on it. */
 function countCost(planned: PlannedOperation, variable: (name: string) => unknown): number {
   const fragments = fragmentsOf(planned.document);
   const known = new Map<string, number>();
@@ -76,12 +88,12 @@ function countCost(planned: PlannedOperation, variable: (name: string) => unknow
     const field = planned.schema.getField(type, node.name.value);
     // Introspection fields; the schema limits their number.
     if (field === undefined || node.name.value.startsWith('__')) return 0;
-    const { cost = 1, argumentCosts = {} } = rulesOf(field);
+    const { cost = 1, itemCost = 0, argumentCosts = {} } = rulesOf(field);
     const given = node.arguments?.map(({ name }) => argumentCosts[name.value] ?? 0) ?? [];
     const own = given.reduce((sum, more) => sum + more, cost);
     const below = getNamedType(field.type);
     if (node.selectionSet === undefined || !isCompositeType(below)) return own;
-    return own + itemsOf(node, field, planned.operation, variable) * costOfSet(node.selectionSet, below);
+    return own + itemsOf(node, field, planned.operation, variable) * (itemCost + costOfSet(node.selectionSet, below));
   };
   const root = rootTypeOf(planned);
   return root === undefined ? 0 : costOfSet(planned.operation.selectionSet, root);
@@ -150,19 +162,22 @@ function itemsOf(
   operation: OperationDefinitionNode,
   variable: (name: string) => unknown,
 ): number {
-  if (!field.args.some(({ name }) => name === 'first')) return rulesOf(field).items ?? 1;
+  const { items = 1, listArgument } = rulesOf(field);
+  if (listArgument === undefined && !field.args.some(({ name }) => name === 'first')) return items;
   const sizeOf = (argument: string): number | undefined => {
     const value = node.arguments?.find(({ name }) => name.value === argument)?.value;
-    if (value?.kind === Kind.INT) return Number(value.value);
-    if (value?.kind !== Kind.VARIABLE) return undefined;
+    if (value?.kind !== Kind.VARIABLE) return sizeOfLiteral(value);
     const given = variable(value.name.value);
     return typeof given === 'number' ? given : defaultOf(value.name.value, operation);
   };
   // The field itself rejects sizes out of range, with a better message.
-  return Math.min(Math.max(sizeOf('first') ?? sizeOf('last') ?? limits.defaultPageSize, 1), limits.pageSize);
+  return Math.min(
+    Math.max(sizeOf(listArgument ?? 'first') ?? sizeOf('last') ?? limits.defaultPageSize, 1),
+    limits.pageSize,
+  );
 }
 
 function defaultOf(variable: string, { variableDefinitions = [] }: OperationDefinitionNode): number | undefined {
   const declared = variableDefinitions.find((definition) => definition.variable.name.value === variable);
-  return declared?.defaultValue?.kind === Kind.INT ? Number(declared.defaultValue.value) : undefined;
+  return sizeOfLiteral(declared?.defaultValue);
 }

@@ -41,7 +41,12 @@ export const readingRows: readonly Row[] = [
   {
     name: 'count messages',
     operations: ['countMessages', 'countUnread'],
-    entries: { GraphQL: 'messageCount', REST: 'countMessages, countUnread', RPC: 'Messages/Count', library: 'count' },
+    entries: {
+      GraphQL: 'messageCount, unread',
+      REST: 'countMessages, countUnread',
+      RPC: 'Messages/Count',
+      library: 'count',
+    },
     expected,
     prepare: async (stage) => ({ ...(await oneMessage(stage)), shows: '"count":1' }),
   },
