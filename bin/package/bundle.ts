@@ -6,6 +6,8 @@ const root = join(import.meta.dirname, '../..');
 export interface BundleOptions {
   /** Source files by the names of their output files, without extensions. */
   readonly entries: Readonly<Record<string, string>>;
+  /** Packages that stay imports. */
+  readonly peers?: readonly string[];
   readonly dir: string;
   readonly platform: 'node' | 'neutral';
   /** Default: `esm`. Files in CommonJS end in `.cjs`. */
@@ -36,13 +38,14 @@ export async function bundle({
   maps,
   define = {},
   relocate,
+  peers = [],
 }: BundleOptions): Promise<string[]> {
   await using build = await rolldown({
     input: { ...entries },
     transform: { define: { ...define } },
     platform,
     // Hooks work only with the application's own copy.
-    external: ['react'],
+    external: ['react', ...peers],
     resolve: { alias: { 'node-gyp-build-optional-packages': join(import.meta.dirname, './lmdb-addon.ts') } },
     plugins: [
       {

@@ -10,12 +10,16 @@ const libraries = [
   { name: 'client', entry: 'client/src/connect.ts', platform: 'neutral' },
   { name: 'client-for-node', entry: 'bin/package/client-for-node.ts', platform: 'node' },
   { name: 'react', entry: 'client/src/react/hooks.ts', platform: 'neutral' },
+  { name: 'apollo', entry: 'client/src/apollo/link.ts', platform: 'neutral' },
   { name: 'encryption', entry: 'client/src/encryption/encryption.ts', platform: 'neutral' },
   // As deep as its source, so that `../..` is the package in both.
   { name: 'testing/testing', entry: 'bin/package/testing.ts', platform: 'node' },
   { name: 'server', entry: 'bin/package/server.ts', platform: 'neutral' },
   { name: 'verifier', entry: 'bin/package/verifier.ts', platform: 'neutral' },
 ] as const;
+
+/** Applications with a GraphQL client have it already. */
+const peers = ['graphql'];
 
 /**
  * Writes the libraries and their type declarations to `dist`, where `exports` of package.json expects them. Returns the
@@ -25,9 +29,11 @@ export async function buildLibraries(dist: string): Promise<string[]> {
   const bundled: string[] = [];
   for (const { name, entry, platform } of libraries) {
     const entries = { [name]: join(root, entry) };
-    bundled.push(...(await bundle({ entries, dir: dist, platform, shared: '[name]-[hash].js', maps: 'sources' })));
+    bundled.push(
+      ...(await bundle({ entries, dir: dist, platform, peers, shared: '[name]-[hash].js', maps: 'sources' })),
+    );
     // For loaders that cannot `require` a module, such as that of Jest.
-    await bundle({ entries, dir: dist, platform, format: 'cjs', shared: '[name]-[hash].cjs' });
+    await bundle({ entries, dir: dist, platform, peers, format: 'cjs', shared: '[name]-[hash].cjs' });
   }
   writeDeclarations(dist);
   return bundled;

@@ -14,6 +14,11 @@ const modules = [
   },
   { name: 'grapevine/react', source: 'client/src/react/hooks.ts', purpose: 'Hooks for the client.' },
   {
+    name: 'grapevine/apollo',
+    source: 'client/src/apollo/link.ts',
+    purpose: 'Resumes the subscriptions of Apollo Client.',
+  },
+  {
     name: 'grapevine/encryption',
     source: 'client/src/encryption/encryption.ts',
     purpose: 'Encrypts bodies and results with keys that the cluster never sees.',

@@ -3,7 +3,10 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import process from 'node:process';
 import { after, before, describe, test } from 'node:test';
+import * as apollo4 from '@apollo/client';
+import * as apollo3 from 'apollo-client-3/core/index.js';
 import { z } from 'zod';
+import { Relay } from '../../fixtures/relay.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { MobileClient } from '../clients.ts';
@@ -11,6 +14,7 @@ import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { scrape } from '../metrics.ts';
 import { apolloClient } from './apollo-client.ts';
 import { apolloClient3 } from './apollo-client-3.ts';
+import { apolloRooms } from './apollo-room.ts';
 import { graphqlSse } from './graphql-sse.ts';
 import { graphqlWs } from './graphql-ws.ts';
 import type { Library } from './library.ts';
@@ -44,7 +48,7 @@ before(async () => {
   mobile = new MobileClient(cluster.gateway, cluster.tokens.mobile);
 });
 
-/** Follows a topic as docs/clients.md says: after a lost connection, from the last token on. */
+/** Follows a topic as docs/graphql.md says: after a lost connection, from the last token on. */
 class Follower {
   readonly bodies: string[] = [];
   connections = 0;
@@ -166,6 +170,102 @@ for (const [name, setup] of Object.entries(setups)) {
       follower.stop();
       assert.deepEqual(follower.bodies, ['before', 'meanwhile', 'after']);
       assert.ok(follower.connections > 1);
+    });
+  });
+}
+
+for (const [version, apollo, retryAttempts] of [
+  ['3', apollo3, 0],
+  ['4', apollo4, 0],
+  ['4, when graphql-ws reconnects', apollo4, 5],
+]) {
+  describe(`grapevine/apollo with Apollo Client ${version}`, () => {
+    async function start(t, token = cluster.tokens.web) {
+      const relay = await Relay.start(cluster.gateway);
+      const rooms = apolloRooms(apollo, `http://${relay.address}`, token, retryAttempts);
+      t.after(async () => {
+        rooms.client.stop();
+        await rooms.socket.dispose().catch(() => {});
+        await relay[Symbol.asyncDispose]();
+      });
+      const topic = `resume/${crypto.randomUUID()}`;
+      const published = [];
+      const list = { bodies: [], show: (bodies) => (list.bodies = bodies) };
+      const send = async (body) => {
+        published.push(body);
+        await mobile.publish({ topic, body });
+      };
+      const showsAll = async () => {
+        await until('the last message', () => list.bodies.includes(published.at(-1)));
+        assert.deepEqual(list.bodies, published);
+      };
+      return { ...rooms, relay, topic, list, send, showsAll };
+    }
+
+    test('continues a page, across cuts, a pause and a refetch', async (t) => {
+      const { open, client, relay, topic, list, send, showsAll } = await start(t);
+      await send('history');
+      const room = open(topic, list.show);
+      t.after(room.close);
+      await showsAll();
+      await send('between query and subscription');
+      const preview = apollo.gql`query ($topic: String!) { messages(topic: $topic, last: 1) { totalCount } }`;
+      await client.query({ query: preview, variables: { topic } });
+      relay.inject({ kind: 'cut', to: 'client', match: /messageAdded/ });
+      const stop = room.follow();
+      await showsAll();
+      relay.inject({ kind: 'cut', to: 'client', match: /messageAdded/ });
+      await send('lost on its way');
+      await showsAll();
+      assert.ok(!relay.isPending);
+      stop();
+      await send('while not shown');
+      t.after(room.follow());
+      await showsAll();
+      relay.inject({ kind: 'silence', to: 'client', match: /messageAdded/ });
+      await send('only in the new page');
+      await until('the event is lost', () => !relay.isPending);
+      await room.refetch();
+      relay.cut();
+      await send('last');
+      await showsAll();
+    });
+
+    test('waits for a query that is under way', async (t) => {
+      const { open, relay, topic, list, send, showsAll } = await start(t);
+      await send('history');
+      relay.inject({ kind: 'delay', to: 'client', match: /edges/, delayMs: 500 });
+      const room = open(topic, list.show);
+      t.after(room.close);
+      t.after(room.follow());
+      await until('the page is on its way', () => !relay.isPending);
+      await send('after the page');
+      await showsAll();
+    });
+
+    test('without a page, loses nothing by a cut before the first event', async (t) => {
+      const { client, added, relay, topic, list, send, showsAll } = await start(t);
+      const { promise: subscribing, resolve: onReached } = Promise.withResolvers();
+      relay.inject({ kind: 'silence', to: 'client', match: /connection_ack/, onReached });
+      const events = client.subscribe({ query: added, variables: { topic } });
+      const subscription = events.subscribe(({ data }) => list.bodies.push(data.messageAdded.message.body));
+      t.after(() => subscription.unsubscribe());
+      await subscribing;
+      await send('first');
+      relay.cut();
+      await showsAll();
+    });
+
+    test('reports what a retry cannot solve', async (t) => {
+      const errorOf = ({ client, added }, query, topic) =>
+        new Promise((resolve) => {
+          const events = client.subscribe({ query: query ?? added, variables: { topic } });
+          events.subscribe({ next: ({ error }) => resolve(error), error: resolve });
+        });
+      assert.match((await errorOf(await start(t), undefined, 'a b')).message, /Expected 1 to 200 characters/);
+      const signals = apollo.gql`subscription ($topic: String!) { signals(topic: $topic) { __typename } }`;
+      assert.match((await errorOf(await start(t, 'wrong'), signals, 'a')).message, /4403 UNAUTHENTICATED/);
+      assert.match((await errorOf(await start(t, 'wrong'), undefined, 'a')).message, /401/);
     });
   });
 }

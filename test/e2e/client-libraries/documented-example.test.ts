@@ -1,4 +1,4 @@
-/** The JavaScript examples of docs/clients.md, run as they are printed. */
+/** The JavaScript examples of docs/clients.md and docs/graphql.md, run as they are printed. */
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -6,6 +6,7 @@ import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
 import { after, before, test } from 'node:test';
+import { Relay } from '../../fixtures/relay.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { root } from '../../runner/test-files.ts';
@@ -20,7 +21,8 @@ let examples: readonly string[];
 before(async () => {
   const { path: dataDir } = resources.use(await temporaryFolder());
   cluster = resources.adopt(await startCluster({ dataDir, nodes: 1 }), stopCluster);
-  const page = await readFile(join(root, 'docs/clients.md'), 'utf8');
+  const pages = ['clients', 'graphql'].map((name) => readFile(join(root, `docs/${name}.md`), 'utf8'));
+  const page = (await Promise.all(pages)).join('');
   examples = [...page.matchAll(/```js\n(.*?)```/gs)].map(([, code = '']) => code);
 });
 
@@ -29,19 +31,21 @@ interface Run {
   printed: string;
 }
 
-/** The example that imports `library`. */
+/** The example whose first import is `library`. */
 function exampleOf(library: string): string {
-  return examples.find((code) => code.includes(`from '${library}'`)) ?? assert.fail(`no example imports ${library}`);
+  return (
+    examples.find((code) => /from '(.*)'/.exec(code)?.[1] === library) ?? assert.fail(`no example imports ${library}`)
+  );
 }
 
 /** Runs `code` in a process of its own, which prints the messages. */
-async function start(code: string, token = cluster.tokens.web): Promise<Run> {
+async function start(code: string, token = cluster.tokens.web, gateway = cluster.gateway): Promise<Run> {
   // Below the project, where the example finds its library.
   const folder = join(root, 'test/output');
   await mkdir(folder, { recursive: true });
   const file = join(folder, `example-${process.pid}-${Math.random()}.mjs`);
   resources.defer(() => rm(file, { force: true }));
-  const settings = { GATEWAY: cluster.gateway, TOKEN: token };
+  const settings = { GATEWAY: gateway, TOKEN: token };
   const constants = Object.entries(settings).map(([name, value]) => `const ${name} = ${JSON.stringify(value)};`);
   const show = 'const show = (message) => console.log(message.body ?? message);';
   await writeFile(file, [...constants, show, code].join('\n'));
@@ -78,6 +82,28 @@ test('the examples of pages, binary bodies and counts show what their comments s
   assert.deepEqual(run.printed.trimEnd().split('\n'), expected);
 });
 
+for (const [library, printed] of [
+  ['@apollo/client', ['one', 'one,two', 'one,two,three', 'one,two,three,four']],
+  ['@urql/core', ['one', 'two', 'three', 'four']],
+]) {
+  test(`the example for ${library} shows each message once across a cut`, async () => {
+    await using relay = await Relay.start(cluster.gateway);
+    const client = new MobileClient(cluster.gateway, cluster.tokens.mobile);
+    const topic = library.slice(1);
+    await client.publish({ topic, body: 'one' });
+    const code = exampleOf(library).replace('grapevine/apollo', '@grapevine/client/apollo/link.ts');
+    const run = await start(`${code}\nfollow('${topic}');`, undefined, `http://${relay.address}`);
+    await until('the page shows', () => run.printed.includes('one'), 60_000);
+    for (const body of ['two', 'three', 'four']) {
+      if (body === 'three') relay.inject({ kind: 'cut', to: 'client', match: /three/ });
+      await client.publish({ topic, body });
+      await until(`${body} shows`, () => run.printed.includes(body), 60_000);
+    }
+    run.child.kill();
+    assert.deepEqual([relay.isPending, run.printed.trimEnd().split('\n')], [false, printed]);
+  });
+}
+
 test('the subscription example shows messages, also after the connection was lost', async () => {
   const run = await follow('news');
   const client = new MobileClient(cluster.gateway, cluster.tokens.mobile);
@@ -95,7 +121,7 @@ test('the subscription example shows messages, also after the connection was los
 test('the subscription example ends with the reason when a retry cannot help', async () => {
   const refused = [
     [await follow('a b'), 'Expected 1 to 200 characters'],
-    [await follow('news', 'nonsense'), 'The token is not valid'],
+    [await follow('news', 'nonsense'), 'UNAUTHENTICATED: The token'],
   ] as const;
   for (const [run, reason] of refused) {
     await until('the example ends', () => run.child.exitCode !== null, 60_000);

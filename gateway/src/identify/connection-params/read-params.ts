@@ -47,14 +47,18 @@ export function readParams({ context, socket }: EdgeRequest, clock: Clock): Prom
     room -= chunk.length;
     for (let message = frames.next(); message !== undefined; message = frames.next()) {
       const { opcode, payload } = message;
-      if (opcode === opcodes.close) return leave(serverFrame(opcode, payload));
+      if (opcode === opcodes.close) {
+        leave(serverFrame(opcode, payload));
+        return;
+      }
       if (opcode === opcodes.ping) socket.write(serverFrame(opcodes.pong, payload));
       if (opcode !== opcodes.text) continue;
       const { type, payload: params } = parse(payload);
       if (type === 'connection_init') {
         stopReading();
         socket.unshift(Buffer.concat([initWithoutParams, frames.rest, beyond]));
-        return resolve({ params });
+        resolve({ params });
+        return;
       }
       if (type === 'ping') socket.write(pong);
       else if (type !== 'pong') throw new GrapevineError('BAD_REQUEST', 'Expected the message connection_init.');

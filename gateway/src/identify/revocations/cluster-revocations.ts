@@ -1,6 +1,6 @@
 import type { ClusterName } from '../../request/cell.ts';
-import { FollowedRevocations, type FollowPorts } from './followed-revocations.ts';
 import type { Revocable } from '../../request/credential.ts';
+import { FollowedRevocations, type FollowPorts } from './followed-revocations.ts';
 import type { Revocations } from './revocations.ts';
 
 /** How to reach a cluster under the current configuration. */

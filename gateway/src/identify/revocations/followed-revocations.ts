@@ -10,9 +10,9 @@ import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { Logger } from 'pino';
+import type { Revocable } from '../../request/credential.ts';
 import { type Bff, callSomeBff } from './bff-calls.ts';
 import { RevocationIndex } from './revocation-index.ts';
-import type { Revocable } from '../../request/credential.ts';
 import type { Revocations } from './revocations.ts';
 
 /**

@@ -1,0 +1,31 @@
+/** `grapevine/apollo`: subscriptions without gaps or repeats for Apollo Client 3 and 4. */
+import { getOperationAST } from 'graphql';
+import type { Forward, Observer, Operation, SocketClient } from './link-types.ts';
+import { ReadPages } from './read-pages.ts';
+import { ResumedSubscription } from './resumed-subscription.ts';
+
+/**
+ * Returns the request handler for an `ApolloLink` that goes before the HTTP link. It sends subscriptions by `socket`, a
+ * client of graphql-ws, and forwards other operations. `Observable` is the class that Apollo Client exports.
+ *
+ * `messageAdded` and `messageErased` start at their `since`, or else after the page that a query has read of the same
+ * topic, or else at the present. They continue after their last event whenever the connection was lost. Only errors
+ * that a retry cannot solve reach the application.
+ */
+export function resumeSubscriptions(
+  socket: SocketClient,
+  Observable: new (subscribe: (observer: Observer) => () => void) => unknown,
+): <Request extends Operation, Results>(operation: Request, forward: (operation: Request) => Results) => Results {
+  const pages = new ReadPages();
+  return <Request extends Operation, Results>(operation: Request, next: (operation: Request) => Results) => {
+    const kind = getOperationAST(operation.query)?.operation;
+    if (kind !== 'query' && kind !== 'subscription') return next(operation);
+    const forward = next as Forward;
+    return new Observable((observer) => {
+      if (kind === 'query') return pages.read(operation, forward, observer);
+      const subscription = new ResumedSubscription(operation, forward, observer, socket, pages);
+      subscription.start();
+      return () => subscription.stop();
+    }) as Results;
+  };
+}
