@@ -25,7 +25,7 @@ const UnreadCountType = builder.objectRef<UnreadCount>('UnreadCount').implement(
 });
 
 /** Each count is a separate request to a node. */
-const rules: FieldRules = { scope: operations.countUnread.scope, listArgument: 'positions', itemCost: 10 };
+const rules: FieldRules = { scope: operations.countUnread.scope, sizeArgument: 'positions', itemCost: 10 };
 
 builder.queryField('unread', (t) =>
   t.field({

@@ -11,8 +11,8 @@ export interface FieldRules {
    * instead.
    */
   readonly items?: number;
-  /** An argument with a list whose length is the number of items. */
-  readonly listArgument?: string;
+  /** The argument with the page size, or with a list of the items. Default: `first` or `last`, if there is `first`. */
+  readonly sizeArgument?: string;
   /** Cost of each item without its children. Default: 0. */
   readonly itemCost?: number;
   /** Additional costs of arguments, by their names. They count only if the document passes the argument. */

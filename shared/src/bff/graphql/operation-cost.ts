@@ -162,8 +162,8 @@ function itemsOf(
   operation: OperationDefinitionNode,
   variable: (name: string) => unknown,
 ): number {
-  const { items = 1, listArgument } = rulesOf(field);
-  if (listArgument === undefined && !field.args.some(({ name }) => name === 'first')) return items;
+  const { items = 1, sizeArgument = 'first' } = rulesOf(field);
+  if (!field.args.some(({ name }) => name === sizeArgument)) return items;
   const sizeOf = (argument: string): number | undefined => {
     const value = node.arguments?.find(({ name }) => name.value === argument)?.value;
     if (value?.kind !== Kind.VARIABLE) return sizeOfLiteral(value);
@@ -171,10 +171,7 @@ function itemsOf(
     return typeof given === 'number' ? given : defaultOf(value.name.value, operation);
   };
   // The field itself rejects sizes out of range, with a better message.
-  return Math.min(
-    Math.max(sizeOf(listArgument ?? 'first') ?? sizeOf('last') ?? limits.defaultPageSize, 1),
-    limits.pageSize,
-  );
+  return Math.min(Math.max(sizeOf(sizeArgument) ?? sizeOf('last') ?? limits.defaultPageSize, 1), limits.pageSize);
 }
 
 function defaultOf(variable: string, { variableDefinitions = [] }: OperationDefinitionNode): number | undefined {
