@@ -1,4 +1,3 @@
-import { compress } from '@grapevine/shared/bff/http/compress.ts';
 import type { DocumentLimits } from '@grapevine/shared/bff/graphql/document-limits.ts';
 import { useDocuments } from '@grapevine/shared/bff/graphql/documents.ts';
 import { serveGraphQL } from '@grapevine/shared/bff/graphql/graphql-endpoint.ts';
@@ -8,6 +7,7 @@ import { useOperationChecks } from '@grapevine/shared/bff/graphql/operation-chec
 import { useResponseSize } from '@grapevine/shared/bff/graphql/response-size.ts';
 import type { HttpContext, Transport } from '@grapevine/shared/bff/graphql/transport.ts';
 import { yogaOptions } from '@grapevine/shared/bff/graphql/yoga-options.ts';
+import { compress } from '@grapevine/shared/bff/http/compress.ts';
 import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
 import type { BffWebConfig } from '@grapevine/shared/config/schema.ts';
 import type { Router } from 'express';

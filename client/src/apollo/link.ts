@@ -20,7 +20,8 @@ export function resumeSubscriptions(
   return <Request extends Operation, Results>(operation: Request, next: (operation: Request) => Results) => {
     const kind = getOperationAST(operation.query)?.operation;
     if (kind !== 'query' && kind !== 'subscription') return next(operation);
-    const forward = next as Forward;
+    // The link forwards only copies of `operation`, and Apollo's results are observables.
+    const forward = next as unknown as Forward;
     return new Observable((observer) => {
       if (kind === 'query') return pages.read(operation, forward, observer);
       const subscription = new ResumedSubscription(operation, forward, observer, socket, pages);

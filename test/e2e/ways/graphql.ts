@@ -163,7 +163,7 @@ async function* resultsInEvents(body: ReadableStream<Uint8Array>): AsyncGenerato
 
 async function bySocket(door: Door, params: Params, call: Call, place: 'headers' | 'payload'): Promise<Reply> {
   const { token, until, signal } = call;
-  const { headers, payload } = { [place]: door.headersFor(token) };
+  const [headers, payload] = place === 'headers' ? [door.headersFor(token)] : [undefined, door.headersFor(token)];
   const socket = new WebSocket(`${door.url}/web/graphql`, 'graphql-transport-ws', { headers });
   // Ending a socket whose handshake was refused reports an error.
   socket.on('error', () => {});
