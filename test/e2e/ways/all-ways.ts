@@ -33,6 +33,7 @@ export async function allWays(resources: AsyncDisposableStack, cluster: Cluster)
     graphqlWay(gateway, 'GET'),
     graphqlWay(gateway, 'SSE'),
     graphqlWay(gateway, 'WebSocket'),
+    graphqlWay(gateway, 'WebSocket with connectionParams'),
     restWay(gateway),
     restWay(gateway, 'REST with names in the query', 'query'),
     mobileGraphqlWay(gateway),
