@@ -1,4 +1,4 @@
-/** What the link uses of Apollo Client 3 and 4 and of graphql-ws. It imports none of them, so any version's types fit. */
+/** What the link uses of Apollo Client 3 and 4 and of graphql-ws. It imports none of them, so any version fits. */
 import type { DocumentNode } from 'graphql';
 
 export type Variables = Record<string, unknown>;

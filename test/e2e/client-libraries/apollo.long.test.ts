@@ -16,7 +16,7 @@ test('subscribeToMore shows each message once across ten cut connections', async
   const cluster = resources.adopt(await startCluster({ dataDir, nodes: 1, single: true }), stopCluster);
   const relay = resources.use(await Relay.start(cluster.gateway));
   const build = resources.use(
-    await rolldown({ input: join(import.meta.dirname, 'apollo-page.ts'), platform: 'browser' }),
+    await rolldown({ input: join(import.meta.dirname, './apollo-page.ts'), platform: 'browser' }),
   );
   const [{ code }] = (await build.generate({ format: 'iife' })).output;
   const browser = resources.adopt(await startBrowser(), (one) => one.close());
