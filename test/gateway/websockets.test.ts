@@ -210,7 +210,7 @@ describe('handshakes that are rejected before they reach an upstream', () => {
     [
       'a token without the scope',
       '/web/graphql',
-      async () => `Authorization: Bearer ${await gateway.token({ scope: 'cluster:read' })}\r\n`,
+      async () => `Authorization: Bearer ${await gateway.token({ scope: 'orders:read' })}\r\n`,
       403,
     ],
     [
