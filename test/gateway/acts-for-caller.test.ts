@@ -80,6 +80,14 @@ test('a BFF gets the principal and the scopes of the caller, and routes require 
   assert.ok(!JSON.stringify(decodeJwt(identity)).includes(token.split('.')[2]));
 });
 
+test('the identity of a caller with the longest scopes fits into a request', async () => {
+  const scopes = Array.from({ length: 100 }, (_, i) => `messages:read:${String(i).padStart(65, 'a')}`);
+  const token = await tokenWith({ subject: 'é'.repeat(256), scope: scopes.join(' ') });
+  assert.equal(await verdictOn(await identityFor(token)), 'accepted');
+  const { headers } = gateway.mobile.received.at(-1);
+  assert.deepEqual(gateway.identities.verify(headers['grapevine-identity']).scopes, scopes.toSorted());
+});
+
 test('it cannot be passed on, so it cannot be renewed', async () => {
   const identity = await identityFor(await tokenWith());
   for (const path of ['/shop', '/billing', '/blog', '/alias', '/screen']) {

@@ -570,9 +570,15 @@ test('a session stays in the cell that its claims named, and signing out ends it
     return { edgeKeyFile: `${folder.path}/${name}`, upstreams: { web: [url], mobile: [url] } };
   };
   const cells = { eu: await cellAt('eu', gateway.web), us: await cellAt('us', gateway.mobile) };
-  await using divided = await startGateway({}, { cells, cellClaim: 'name' });
+  const upstreams = { shop: { instances: [gateway.web.url], actsForCaller: true } };
+  const extraRoutes = [{ name: 'shop', path: '/shop', upstream: 'shop', scopes: 'authenticated' }];
+  await using divided = await startGateway({}, { cells, cellClaim: 'name', upstreams, extraRoutes });
   provider.claims.set('eve', { name: 'us' });
   const jar = await signedIn('eve', divided);
+  await jar.fetch('/shop', { headers: asUser });
+  const authorization = `Bearer ${gateway.web.received.at(-1).headers['grapevine-identity']}`;
+  const readByService = () => divided.fetch('/mobile/v1/of-eve', { headers: { authorization } });
+  assert.equal((await readByService()).headers.get('grapevine-cell'), 'us');
   const read = (headers) => jar.fetch('/mobile/v1/of-eve', { headers: { ...asUser, ...headers } });
   assert.equal((await read()).headers.get('grapevine-cell'), 'us');
   assert.equal(gateway.mobile.received.at(-1).url, '/mobile/v1/of-eve');
@@ -582,6 +588,7 @@ test('a session stays in the cell that its claims named, and signing out ends it
   const earlier = { header: jar.header };
   await jar.fetch('/auth/logout', { method: 'POST', headers: asUser });
   await assertProblem(userAt(divided, earlier), 'SIGNED_OUT', /signed out/);
+  await assertProblem(readByService(), 'REVOKED');
   provider.claims.set('eve', { name: 'asia' });
   assert.equal((await browser(divided).signIn('eve')).status, 403);
 });
