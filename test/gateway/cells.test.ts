@@ -9,7 +9,12 @@ import { noRevocations } from '@grapevine/gateway/identify/revocations/revocatio
 import { fixedTokenKeys } from '@grapevine/gateway/identify/tokens/fixed-token-keys.fixture.ts';
 import { parseKeySet } from '@grapevine/gateway/identify/tokens/key-set.ts';
 import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { hmacKey, type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import {
+  edgePassphrase,
+  hmacKey,
+  type RunningGateway,
+  startRunningGateway,
+} from '@grapevine/gateway/testing/running-gateway.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { gatewayPaths, latestMs } from '@grapevine/shared/contracts/edge/revocation.ts';
 import { makeApiKey } from '@grapevine/shared/identity/api-key.ts';
@@ -109,7 +114,7 @@ before(async () => {
       us: { ...us.config, hosts: ['us.example'], issuers: ['acme'] },
     },
     {
-      upstreams: { shop: [shop.url] },
+      upstreams: { shop: { instances: [shop.url], actsForCaller: true } },
       extraRoutes: [
         { name: 'shop', path: '/shop/**', upstream: 'shop', cache: true, scopes: 'authenticated' },
         { name: 'home', path: '/home', scopes: 'authenticated', compose: parts },
@@ -169,6 +174,20 @@ test('the parts of a composed route stay in the cell, and a shared service learn
     assert.deepEqual(data, { topics: { name: cell }, orders: { name: 'shop' } });
     assert.equal(decodeJwt(shop.received.at(-1).headers['grapevine-identity']).cell, cell);
   }
+});
+
+test("a service acts in its caller's cell, under the bans of that cell", async () => {
+  const identityOf = async (cell) => {
+    await json({ cell, sub: 'eve' }, { path: `/shop/of-eve-in-${cell}` });
+    return shop.received.at(-1).headers['grapevine-identity'];
+  };
+  const [inEu, inUs] = [await identityOf('eu'), await identityOf('us')];
+  assert.deepEqual([await outcome(inEu), await outcome(inUs)], ['eu', 'us']);
+  assert.equal(await outcome(inEu, { 'grapevine-cell': 'us' }), 'WRONG_CELL');
+  assert.equal(await outcome(inEu, { host: 'us.example' }), 'WRONG_CELL');
+  eu.revocations.push({ kind: 'principal', id: 'eve', expiresMs: latestMs });
+  await until('the ban holds', async () => (await outcome(inEu)) === 'REVOKED');
+  assert.equal(await outcome(inUs), 'us');
 });
 
 test('a ban holds in the cell where it was made, and ends the streams there', async () => {
@@ -236,6 +255,21 @@ test('a cell that hangs leaves room for the other', async () => {
   assert.equal(await outcome({ cell: 'us' }, { to }), 'us');
   enough.abort();
   await hanging;
+});
+
+test('no service may act for its callers while one of several cells could sign their identities', async () => {
+  const edgeKeyFile = `${folder.path}/adopted.key`;
+  await writeFile(edgeKeyFile, edgePassphrase);
+  const adopted = { ...eu.config, edgeKeyFile };
+  const start = (cells, actsForCaller) =>
+    startGateway(cells, {
+      upstreams: { shop: { instances: [shop.url], actsForCaller } },
+      revocations: { upstreams: [] },
+    });
+  const refusal = { code: 'CONFIG_INVALID', message: /the cell eu has the same passphrase.* shop has actsForCaller/ };
+  await assert.rejects(start({ eu: adopted, us: us.config }, true), refusal);
+  await start({ eu: adopted, us: us.config }, false);
+  await start({ eu: adopted }, true);
 });
 
 test('cells that could be mixed up are rejected', async () => {

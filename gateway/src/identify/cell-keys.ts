@@ -46,3 +46,20 @@ export class CellKeys {
     await Promise.allSettled([...this.#files.values()].map(async (opening) => (await opening).reload()));
   }
 }
+
+/**
+ * Throws `CONFIG_INVALID` if one of several cells has the gateway's own key, as a cluster does that has become the
+ * first cell. Its hosts could sign an identity for the service `acting`, and so act as any caller of another cell.
+ */
+export function requireOwnEdgeKey(
+  own: IdentityKeys,
+  byCell: ReadonlyMap<string | undefined, IdentityKeys>,
+  acting: string,
+): void {
+  if (byCell.size < 2) return;
+  const isOwn = (key: Uint8Array): boolean => own.verifying.some((one) => Buffer.compare(one, key) === 0);
+  const [cell] = byCell.entries().find(([, { verifying }]) => verifying.some(isOwn)) ?? [];
+  if (cell === undefined) return;
+  const message = `secrets.edgeKeyFile: the cell ${cell} has the same passphrase; the gateway needs its own, because ${acting} has actsForCaller.`;
+  throw new GrapevineError('CONFIG_INVALID', message);
+}

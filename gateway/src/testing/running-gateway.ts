@@ -2,6 +2,7 @@ import { createHash, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
+import { identityKeyOf } from '@grapevine/shared/identity/identity-keys.ts';
 import { type Clock, ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
@@ -55,8 +56,9 @@ export interface RunningGateway {
   stop(): Promise<void>;
 }
 
+export const edgePassphrase = 'the edge key of the gateway in these tests';
 /** The key with which the gateway signs callers' identities in tests. */
-export const edgeKeys = fixedKey(createHash('sha256').update('edge key of the tests').digest());
+export const edgeKeys = fixedKey(identityKeyOf(edgePassphrase, 'edge-identity'));
 /** The secret of the HS256 key with the id `hs`. */
 export const hmacKey = createHash('sha256').update('token key of the tests').digest();
 
@@ -115,7 +117,11 @@ export async function startRunningGateway(
     logger,
     metrics: new Registry(),
   };
-  const gateway = await startSingleProcess(dependencies, points, { ...whole, gateway: config }, { environment: {} });
+  const starting = startSingleProcess(dependencies, points, { ...whole, gateway: config }, { environment: {} });
+  const gateway = await starting.catch(async (error: unknown) => {
+    await Promise.all([web.stop(), mobile.stop()]);
+    throw error;
+  });
   const url = `http://127.0.0.1:${gateway.port}`;
   const token = (options: TokenOptions = {}): Promise<string> => signToken(options, clock, privateKey);
   return {

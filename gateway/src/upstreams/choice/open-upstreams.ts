@@ -6,7 +6,7 @@ import { type Identity, IdentitySigner } from '@grapevine/shared/identity/identi
 import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
-import type { CellKeys } from '../../identify/cell-keys.ts';
+import { type CellKeys, requireOwnEdgeKey } from '../../identify/cell-keys.ts';
 import type { FollowedCluster, FollowedClusters } from '../../identify/revocations/cluster-revocations.ts';
 import { type EdgeKeysOf, identitySigning, type SignIdentity } from '../../identify/upstream-identities.ts';
 import type { Discovery } from './discovery.ts';
@@ -46,6 +46,8 @@ export async function openUpstreams(
 ): Promise<OpenUpstreams> {
   const named = allUpstreams(config);
   const keysByCell = await cellKeys.acquireAll(config.cells, resources);
+  const acting = named.filter(actsForCaller).map(({ name }) => name);
+  if (acting[0] !== undefined) requireOwnEdgeKey(edgeKeys, keysByCell, acting[0]);
   const keysOf: EdgeKeysOf = (cell) => keysByCell.get(cell) ?? edgeKeys;
   const signerFor = (cell: string | undefined): IdentitySigner => new IdentitySigner(keysOf(cell), 'bff', clock);
   const identityFor = (cell: string | undefined): GatewayIdentity => {
@@ -72,7 +74,7 @@ export async function openUpstreams(
     upstreamsId: JSON.stringify([named, options]),
     signIdentity: identitySigning(named, keysOf, clock),
     ownServices: named.flatMap(({ name, isBff }) => (isBff ? [] : [name])),
-    actingServices: new Set(named.filter(actsForCaller).map(({ name }) => name)),
+    actingServices: new Set(acting),
     clusters: new Map(cells.map((cell) => [cell, clusterOf(cell)])),
   };
 }
