@@ -26,13 +26,18 @@ export function mayPost(identity: Identity, topic: string): boolean {
   return topicAccess(identity, 'messages:post').allows(topic) && !isSystemTopic(topic);
 }
 
+/** A node asks for each message with an idempotency key, and sorting 200 patterns takes a quarter of a millisecond. */
+const knownUsable = new WeakMap<Identity, TopicAccess>();
+
 /**
  * Returns the topics that the caller may read or publish to. If it reuses an idempotency key, it gets its first message
  * only from one of these.
  */
 export function usableTopics(identity: Identity): TopicAccess {
-  const scopes = ['messages:read', 'messages:write', 'messages:post'] as const;
-  return new TopicAccess(scopes.flatMap((scope) => topicAccess(identity, scope).patterns));
+  return knownUsable.getOrInsertComputed(identity, () => {
+    const scopes = ['messages:read', 'messages:write', 'messages:post'] as const;
+    return new TopicAccess(scopes.flatMap((scope) => topicAccess(identity, scope).patterns));
+  });
 }
 
 /**
