@@ -78,6 +78,8 @@ export class Outbox {
   /** Resolves when all calls of `publish` so far have ended. */
   #storing: Promise<void> | undefined;
   #sending: Promise<void> | undefined;
+  /** The latest wait for the first token. */
+  #learning: Promise<unknown> | undefined;
   /** Whether something may have been stored since `#sending` looked for messages. */
   #isStale = false;
 
@@ -290,10 +292,12 @@ export class Outbox {
     return markOf(subject) && markOf(subject) + markOf(issuer);
   }
 
-  /** Waits briefly for the first token, which says who the user is. Never fails. */
+  /** Waits briefly for the first token, which says who the user is; only once if the subject is known. Never fails. */
   async #learnUser(): Promise<void> {
     const { credentials, session } = this.#api;
-    if (!(credentials.issuer || session)) await endsWithin(firstTokenMs, credentials.token());
+    if (credentials.issuer || session) return;
+    if (!(this.#author && this.#learning)) this.#learning = endsWithin(firstTokenMs, credentials.token());
+    await this.#learning;
   }
 
   /** The beginning of the keys of this outbox; undefined until a user has signed in. */

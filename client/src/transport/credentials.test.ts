@@ -114,6 +114,17 @@ test('an outbox stores a message although the function for tokens does not retur
   assert.deepEqual(gateway.stored, ['ada: early']);
 });
 
+test('with the option subject, an outbox waits for such a function once, not for each message', async (t) => {
+  const { clientWith, pass } = startGateway(t);
+  const outbox = clientWith({ token: () => new Promise(() => {}), subject: 'ada' }).outbox({
+    storage: memoryStorage(),
+  });
+  const stored = [];
+  for (const body of 'abcde') void outbox.publish('room', body).then(() => stored.push(body));
+  await pass(2);
+  assert.equal(stored.join(''), 'abcde');
+});
+
 test('watchToken reports other permissions, a sign-in and another user, but no plain renewal', async (t) => {
   const { gateway, clientWith } = startGateway(t);
   let token = null;
