@@ -109,7 +109,7 @@ export function partsInHeaders(copied: Headers): CopiedParts {
   };
 }
 
-/** Returns the headers by which a producer cannot control jobs. */
+/** Removes the headers by which a producer could control jobs. */
 export function withoutJobHeaders(headers: Headers): Headers {
   return Object.fromEntries(Object.entries(headers).filter(([name]) => !jobHeaders.has(name)));
 }

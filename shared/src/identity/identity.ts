@@ -16,7 +16,7 @@ export interface Identity {
   /** The principal, which becomes the author of messages that it publishes. */
   readonly subject: string;
   readonly scopes: readonly GrantedScope[];
-  /** Set if this process has changed the scopes, so that they do not tell it any more. It is not sent to others. */
+  /** Set by `readerOf`, whose scopes do not show whether the principal is an end user. It stays in this process. */
   readonly isEndUser?: boolean;
 }
 
