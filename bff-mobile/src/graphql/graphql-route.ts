@@ -7,12 +7,12 @@ import { useOperationChecks } from '@grapevine/shared/bff/graphql/operation-chec
 import { useResponseSize } from '@grapevine/shared/bff/graphql/response-size.ts';
 import type { HttpContext, Transport } from '@grapevine/shared/bff/graphql/transport.ts';
 import { yogaOptions } from '@grapevine/shared/bff/graphql/yoga-options.ts';
+import { compress } from '@grapevine/shared/bff/http/compress.ts';
 import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
 import type { BffWebConfig } from '@grapevine/shared/config/schema.ts';
 import type { Router } from 'express';
 import { createYoga, isAsyncIterable, type Plugin } from 'graphql-yoga';
 import type { Logger } from 'pino';
-import { compress } from '../reply.ts';
 import type { ServePorts } from '../serve-endpoint.ts';
 import type { MobileContext } from './endpoint-field.ts';
 import { schema } from './schema.ts';

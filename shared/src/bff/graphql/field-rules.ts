@@ -11,8 +11,10 @@ export interface FieldRules {
    * instead.
    */
   readonly items?: number;
-  /** The argument with the page size. Default: `first` or `last`, if the field has `first`. */
+  /** The argument with the page size, or with a list of the items. Default: `first` or `last`, if there is `first`. */
   readonly sizeArgument?: string;
+  /** Cost of each item without its children. Default: 0. */
+  readonly itemCost?: number;
   /** Additional costs of arguments, by their names. They count only if the document passes the argument. */
   readonly argumentCosts?: Readonly<Record<string, number>>;
   /**
