@@ -58,8 +58,8 @@ export function nextLink(
   cursor: string | null,
 ): Headers {
   if (cursor === null) return {};
-  const [path = '', search] = originalUrl.split('?', 2);
-  const query = new URLSearchParams(search);
+  const [path = ''] = originalUrl.split('?', 1);
+  const query = new URLSearchParams(originalUrl.slice(path.length));
   query.set(parameter, cursor);
   return { link: `<${path}?${query.toString()}>; rel="next"` };
 }

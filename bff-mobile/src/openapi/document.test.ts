@@ -166,6 +166,13 @@ test('pages with the topic in the query link to the next one, and are validated 
   assert.equal((await mobile.call('/topics/~/messages?topic=other&before=end&after=x')).status, 400);
 });
 
+test('a link to the next page keeps the parameters after a question mark in a value', async () => {
+  for (const body of ['1', '2']) await mobile.publish('asking', body, { key: 'why?' });
+  const first = await mobile.call('/topics/~/messages?key=why?&limit=1&topic=asking');
+  const second = await mobile.call(/<\/mobile\/v1(.*)>/.exec(first.headers.get('link'))[1]);
+  assert.equal((await second.json()).items?.[0].body, '2');
+});
+
 test('the document describes a publish that too few nodes have in time', async () => {
   const publish = endpoints.find((operation) => operation.id === 'publish');
   assert.ok(publish !== undefined);
