@@ -67,6 +67,16 @@ test('it lists names and patterns in pages, without topics that are empty or not
   assert.deepEqual(brief(await overview({ topics: ['list/a'] }, '', as('ada'))), ['list/a x 0']);
 });
 
+test('it shows a message that was just sent, before other nodes have it', async (t) => {
+  const three = await startMobile(3);
+  t.after(() => three.stop());
+  for (const node of three.cluster.nodes) node.connected = false;
+  for (let i = 0; i < 12; i++) {
+    await three.publish('sent', `${i}`);
+    assert.deepEqual(brief(await (await three.call('/overview', post({}))).json()), [`sent ${i} 0`]);
+  }
+});
+
 test('an erased message is not the last one', async () => {
   await mobile.publish('erasing', 'kept');
   const { id } = await mobile.publish('erasing', 'erased');

@@ -10,10 +10,11 @@ import type { Scope } from './scopes.ts';
  * - `lastWriter`: the one that has just accepted a write of this process to the topic, so that clients see what they
  *   wrote.
  * - `withData`: further nodes after `NOT_FOUND`, because the first one may not have received the data yet.
+ * - `lastWriterWithData`: first like `lastWriter`, and then like `withData`.
  * - `withQueues`: one that has work queues.
  * - `owner`: the owner of the group.
  */
-type NodeChoice = 'any' | 'named' | 'lastWriter' | 'withData' | 'withQueues' | 'owner';
+type NodeChoice = 'any' | 'named' | 'lastWriter' | 'withData' | 'lastWriterWithData' | 'withQueues' | 'owner';
 
 interface Resource {
   /** A pattern of Express. It is also the label `route` of metrics. */

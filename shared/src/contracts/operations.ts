@@ -148,7 +148,7 @@ const messageOperations = {
     response: overviewResponseSchema,
     repeatable: true,
     onlyReads: true,
-    node: 'withData',
+    node: 'lastWriterWithData',
   },
   readMessages: {
     method: 'GET',

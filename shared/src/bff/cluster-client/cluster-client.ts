@@ -388,9 +388,11 @@ export class ClusterClient implements Stoppable {
     request: RequestOf<Name>,
   ): Promise<ResponseOf<Name>> {
     const choice = operations[name].node;
-    const prefers = choice === 'lastWriter' ? this.#lastWriter((request as { topic?: string }).topic) : undefined;
+    const followsWrites = choice === 'lastWriter' || choice === 'lastWriterWithData';
+    const asksFurther = choice === 'withData' || choice === 'lastWriterWithData';
+    const prefers = followsWrites ? this.#lastWriter((request as { topic?: string }).topic) : undefined;
     const avoid = new Set<string>();
-    for (let further = choice === 'withData' ? furtherNodesForMissing : 0; ; further--) {
+    for (let further = asksFurther ? furtherNodesForMissing : 0; ; further--) {
       const { node, body } = await this.#calls.call(caller, name, request, { avoid, prefers });
       if (!(body instanceof GrapevineError)) return body;
       if (further === 0 || !this.#calls.hasOthers(avoid.add(node))) throw body;
