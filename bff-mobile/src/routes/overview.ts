@@ -3,7 +3,8 @@ import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { boundedList } from '@grapevine/shared/contracts/input/bounded-list.ts';
 import { tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { parseSelection, selectionLimits } from '@grapevine/shared/contracts/messages/selection.ts';
+import { selectionLimits } from '@grapevine/shared/contracts/messages/selection.ts';
+import { requireTopicPattern } from '@grapevine/shared/contracts/messages/topic-pattern.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
@@ -75,7 +76,7 @@ export const overviewEndpoints = [
       requireTokens('positions', positions);
       const overview = await cluster.find({ ...caller, signal: closeSignal(request.socket) }, 'readOverview', {
         ...query,
-        topics: [...parseSelection(topics).topics],
+        topics: topics.map(requireTopicPattern),
         positions,
         consistency: requiredConsistency(request),
       });

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { parseSelection } from '@grapevine/shared/contracts/messages/selection.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
+import { requireTopicPattern } from '@grapevine/shared/contracts/messages/topic-pattern.ts';
 import { encodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { NodeFacade } from '../../node/node-facade.ts';
@@ -13,7 +13,7 @@ import { countUnreadMessages } from './unread-messages.ts';
 
 export function overviewHandler(service: NodeFacade): Handler<'readOverview'> {
   return async ({ topics, positions, limit, after }, { identity }) => {
-    const access = topicAccess(identity, 'messages:read').within(parseSelection(topics).topics);
+    const access = topicAccess(identity, 'messages:read').within(topics.map(requireTopicPattern));
     const views = readableViews(service.views, access);
     const read = new Map<string, Vector | undefined>();
     for (const { topic, since } of positions) read.set(topic, await resumeVector(service, since));
