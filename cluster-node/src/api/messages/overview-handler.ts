@@ -7,12 +7,12 @@ import type { NodeFacade } from '../../node/node-facade.ts';
 import { messageJson } from '../../storage/views/message-json.ts';
 import { readableViews } from '../../storage/views/readable-views.ts';
 import { resumeVector } from '../consistency.ts';
-import type { Handler } from '../dispatcher.ts';
+import { type Handler, responded } from '../dispatcher.ts';
 import { countThatFits } from './response-size.ts';
 import { countUnreadMessages } from './unread-messages.ts';
 
 export function overviewHandler(service: NodeFacade): Handler<'readOverview'> {
-  return async ({ topics, positions, limit, after }, { identity }) => {
+  return async ({ topics, positions, limit, after }, { identity, request }) => {
     const access = topicAccess(identity, 'messages:read').within(topics.map(requireTopicPattern));
     const views = readableViews(service.views, access);
     const read = new Map<string, Vector | undefined>();
@@ -31,6 +31,7 @@ export function overviewHandler(service: NodeFacade): Handler<'readOverview'> {
     for (const [index, topic] of names.slice(0, countThatFits(identity, lasts)).entries()) {
       // One count can take as long as ten pages. Other requests get their turn in between.
       await nextTurn();
+      if (request.socket.destroyed) return responded;
       const unread = countUnreadMessages(views, topic, read.get(topic) ?? new Map(), identity.subject, until);
       items.push({ topic, last: lasts[index] ?? undefined, unread });
     }

@@ -12,6 +12,7 @@ import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-t
 import { encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { hlcFromHex, hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { codeOf, TestNode } from '@grapevine/test/fixtures/node-http.ts';
+import { overviewHandler } from './overview-handler.ts';
 
 const bodies = (count: number) => Array.from({ length: count }, (_, i) => ({ topic: 'a/b', body: `m${i}` }));
 
@@ -31,6 +32,19 @@ test('lists topics by name, page by page', async () => {
   assert.equal(first.token, encodeToken(node.service.views.vector()));
   const second = topicsResponseSchema.parse((await node.get(`/v1/topics?limit=2&after=${first.next}`)).body);
   assert.deepEqual([second.items.map(({ name }) => name), second.next], [['c'], null]);
+});
+
+test('an overview stops counting when its caller has left', async (t) => {
+  await using node = await TestNode.start();
+  await node.publish({ messages: ['a', 'b', 'c'].map((topic) => ({ topic, body: 'x' })) });
+  const socket = { destroyed: false };
+  const counts = t.mock.method(node.service.views, 'since', (vector) => {
+    socket.destroyed = true;
+    return { items: [], vector, more: false };
+  });
+  const exchange = { identity: { subject: 'bob', scopes: ['messages:read'] }, request: { socket } };
+  await overviewHandler(node.service)({ topics: ['*'], positions: [], limit: 3 }, exchange);
+  assert.equal(counts.mock.callCount(), 1);
 });
 
 test('the entity tag of the topic list changes only after a publish', async () => {
