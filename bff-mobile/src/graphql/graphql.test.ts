@@ -93,6 +93,7 @@ test('errors have the codes and limits of the web API', async () => {
     ['GRAPHQL_VALIDATION_FAILED', 'subscription { sync { more } }'],
     ['QUERY_TOO_COMPLEX', many(31, '__typename')],
     ['QUERY_TOO_COMPLEX', many(13, 'sync(limit: 100) { items { id body at } }')],
+    ['QUERY_TOO_COMPLEX', many(5, 'overview(limit: 100) { next }')],
     ['FORBIDDEN', '{ sync { more } }', writer],
     ['INVALID_ARGUMENT', '{ sync(limit: -1) { more } }'],
     ['INVALID_ARGUMENT', '{ overview(topics: []) { next } }'],

@@ -38,10 +38,14 @@ const pageArguments = builder.args((t) => ({
   before: t.string({ description: '`next` of a page that was read backward, or `end` for the newest messages.' }),
 }));
 
+const overviewField = endpointField<results.Overview>('readOverview');
+
 builder.queryType({
   fields: (t) => ({
     overview: t.field({
-      ...endpointField<results.Overview>('readOverview'),
+      ...overviewField,
+      // An unread count costs as much as in the web API.
+      extensions: { ...overviewField.extensions, itemCost: 10 },
       type: results.overview,
       description: 'The first screen: topics in byte order, each with its last message and its unread count.',
       args: {
