@@ -62,6 +62,17 @@ test('the first screen of 20 rooms has less than 6 kB, and a long poll from its 
   assert.deepEqual((await polled).sync, { items: [{ body: 'later' }], erased: [], more: false });
 });
 
+test('the requests for the first screen in docs/phones.md show the same room', async () => {
+  const page = readFileSync(new URL('../../../docs/phones.md', import.meta.url), 'utf8');
+  const [, path, body] = /v1(\/overview.*?)".*?-d '(.*?)'/s.exec(page);
+  await mobile.publish('rooms/lobby', 'See you at eight?');
+  const byRest = await (await mobile.call(path, post(body))).json();
+  const { overview } = await data(/```graphql\n(.*?)```/s.exec(page)[1], { positions: JSON.parse(body).positions });
+  for (const { items } of [byRest, overview]) {
+    assert.equal(items.find(({ topic }) => topic === 'rooms/lobby').last.body, 'See you at eight?');
+  }
+});
+
 test('pages and the state have the content of REST', async () => {
   for (const body of ['1', '2', '3']) await mobile.publish('a/b', body, { key: 'k', headers: { n: body } });
   const { messages, state } = await data(`{

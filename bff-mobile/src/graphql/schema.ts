@@ -52,7 +52,9 @@ builder.queryType({
         topics: t.arg.stringList({ description: 'Names, or prefixes followed by `*`. Default: all topics.' }),
         positions: t.arg({ type: [position], description: 'In other topics, all messages are unread.' }),
         limit: t.arg.int(limit),
-        after: t.arg.string({ description: '`next` of the previous page.' }),
+        after: t.arg.string({
+          description: '`next` of the previous page. Send its `token` as `Grapevine-Consistency`.',
+        }),
       },
     }),
     messages: t.field({
