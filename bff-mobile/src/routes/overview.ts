@@ -3,7 +3,8 @@ import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { boundedList } from '@grapevine/shared/contracts/input/bounded-list.ts';
 import { tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { parseSelection, selectionLimits } from '@grapevine/shared/contracts/messages/selection.ts';
+import { selectionLimits } from '@grapevine/shared/contracts/messages/selection.ts';
+import { requireTopicPattern } from '@grapevine/shared/contracts/messages/topic-pattern.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
@@ -37,7 +38,7 @@ export const overviewEndpoints = [
     tag: 'topics',
     summary: 'Read the first screen',
     description:
-      'The topics that have messages and that the caller may read, in byte order of their names, each with its last message and its unread count. Pass `next` as `after` to get the next page. It changes nothing: it is a POST because the tokens would not fit into a URL. `NOT_FOUND` means that the nodes do not have release 0.5.0 yet.',
+      'The topics that have messages and that the caller may read, in byte order of their names, each with its last message and its unread count. To get the next page, pass `next` as `after`, and the `token` of the first page as `Grapevine-Consistency`. It changes nothing: it is a POST because the tokens would not fit into a URL. `NOT_FOUND` means that the nodes do not have release 0.5.0 yet.',
     scope: operations.readOverview.scope,
     parameters: [tokenParameter],
     query: namesQuerySchema,
@@ -75,7 +76,7 @@ export const overviewEndpoints = [
       requireTokens('positions', positions);
       const overview = await cluster.find({ ...caller, signal: closeSignal(request.socket) }, 'readOverview', {
         ...query,
-        topics: [...parseSelection(topics).topics],
+        topics: topics.map(requireTopicPattern),
         positions,
         consistency: requiredConsistency(request),
       });
