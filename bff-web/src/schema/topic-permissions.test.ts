@@ -69,7 +69,7 @@ const live = {
 };
 
 /** Fields that do not lead to messages, or that have tests of their own below. */
-const others = ['Query.messageSchemas', 'Query.messageSchema', 'Query.checkMessage'];
+const others = ['Query.messageSchemas', 'Query.messageSchema', 'Query.checkMessage', 'Query.unread'];
 
 test('no query shows anything of a topic that the caller may not read', async () => {
   const found = [];
@@ -83,6 +83,13 @@ test('no query shows anything of a topic that the caller may not read', async ()
   const queues = ['queueGroups', 'queueGroup', 'unsettledMessages', 'job'];
   const expected = ['topic', 'topics', 'messages', 'message', 'inclusionProof', 'node', ...queues];
   assert.deepEqual(new Set(found), new Set(expected), 'the insider finds the message through these fields');
+});
+
+test('nothing is unread in a topic that the caller may not read', async () => {
+  const document = `{ unread(positions: [{ topic: "${secret.topic}" }]) { count } }`;
+  const colleague = { ...insider, subject: 'colleague' };
+  assert.deepEqual((await web.graph(document, {}, colleague)).data.unread, [{ count: 1 }]);
+  assert.deepEqual((await web.graph(document, {}, outsider)).data.unread, [{ count: 0 }]);
 });
 
 test('a topic that the caller may not read looks like one that does not exist', async () => {

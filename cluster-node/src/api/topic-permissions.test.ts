@@ -42,11 +42,11 @@ const reads = () => ({
 /** Routes for servers, which require access to all topics. */
 const forServers = { '/v1/changes': '', '/v1/segments': '', '/v1/relay': '?source=eve' };
 
-test('every read of messages is in one of these lists, or is the stream', () => {
+test('every read of messages is in one of these lists, or has a test of its own', () => {
   const paths = Object.values(operations).flatMap(({ scope, path }) => (scope === 'messages:read' ? [path] : []));
   assert.deepEqual(
     [...paths, '/v1/segments'].sort(),
-    [...Object.keys({ ...reads(), ...forServers }), '/v1/stream'].sort(),
+    [...Object.keys({ ...reads(), ...forServers }), '/v1/stream', '/v1/overview'].sort(),
   );
 });
 
@@ -62,6 +62,14 @@ test('no read returns a topic or message that the caller may not read', async ()
   }
   for (const [path, query] of Object.entries(forServers)) {
     assert.equal(codeOf(await node.get(path + query, outsider)), 'FORBIDDEN', path);
+  }
+});
+
+test('an overview has only the topics that the caller may read', async () => {
+  for (const topic of ['*', 'team-*', secret.topic]) {
+    const request = { topics: [topic], positions: [] };
+    assert.equal((await node.post('/v1/overview', request, colleague)).body.items.length, 1);
+    assert.deepEqual((await node.post('/v1/overview', request, outsider)).body.items, []);
   }
 });
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { after, before, test } from 'node:test';
-import { until } from '../../fixtures/until.ts';
+import { setTimeout as delay } from 'node:timers/promises';
 import { scopesOf } from './callers.ts';
 import { forEachOf, Matrix } from './matrix.ts';
 import { Rights } from './rights.ts';
@@ -10,6 +10,8 @@ import { rows } from './rows/all-rows.ts';
 
 const shareBytes = 10_000;
 const endUsers = { storedBytesPerHour: shareBytes, responseBytesPer10Seconds: shareBytes, maxSubscriptions: 1 };
+/** Reading the metrics of three BFFs costs more than ten calls. */
+const askEveryMs = 500;
 const kinds = ['end user', 'operator'];
 
 const resources = new AsyncDisposableStack();
@@ -21,16 +23,17 @@ before(async () => {
 
 /**
  * Whether one of these calls is held back by a limit whose name matches `limit`. Subscriptions and the library can wait
- * instead of failing, so this also asks the BFFs.
+ * instead of failing, so the BFFs are asked about calls that take long.
  */
 async function isHeldBack(calls, subject, limit) {
-  let isOver = false;
-  const replies = Promise.all(calls).finally(() => (isOver = true));
-  const hasReached = async () => (await matrix.limitsReachedBy(subject)).some((name) => limit.test(name));
-  await until('the calls end, or reach a limit', async () => isOver || (await hasReached()), 120_000);
-  if (await hasReached()) return true;
+  const ended = Promise.all(calls);
+  const refused = Promise.any(calls.map(async (call) => assert.match((await call).text, limit))).catch(() => ended);
+  while ((await Promise.race([refused, delay(askEveryMs, 'waiting')])) === 'waiting') {
+    if ((await matrix.limitsReachedBy(subject)).some((name) => limit.test(name))) return true;
+  }
+  if ((await refused) === undefined) return true;
   // A stream that has not been released yet can refuse the next, although this is about bytes.
-  for (const { code } of await replies) assert.match(code, /^(ok|RATE_LIMITED)$/);
+  for (const { code } of await ended) assert.match(code, /^(ok|RATE_LIMITED)$/);
   return false;
 }
 
@@ -43,7 +46,7 @@ async function usesBytes(row, column, kind, isExpected) {
   for (let left = isExpected ? 8 : 2; left > 0; left--) {
     using calls = new DisposableStack();
     const scene = await matrix.scene(row, subject, 2 * shareBytes);
-    if (await isHeldBack([matrix.call(calls, column, kind, scene)], subject, /Bytes/)) return true;
+    if (await isHeldBack([matrix.call(calls, column, kind, scene)], subject, /endUsers\.\w+Bytes/)) return true;
   }
   return false;
 }
@@ -56,7 +59,7 @@ async function usesSubscriptions(row, column, kind, isExpected) {
   const poll = { topics: [scene.name], since: (await matrix.node.root()).token, wait: isExpected ? 20 : 1 };
   const waiting = /REST|mobile/.test(column.way.api) ? { ...scene, values: { ...scene.values, ...poll } } : scene;
   const both = [1, 2].map(() => matrix.call(calls, column, kind, waiting));
-  return await isHeldBack(both, scene.subject, /maxSubscriptions/);
+  return await isHeldBack(both, scene.subject, /endUsers\.maxSubscriptions/);
 }
 
 const checks = { stored: usesBytes, read: usesBytes, subscription: usesSubscriptions };

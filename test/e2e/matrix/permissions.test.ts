@@ -1,4 +1,7 @@
-/** Every kind of caller asks for everything, in every way, and gets what the model says. */
+/**
+ * Every kind of caller asks for everything, in every way, and gets what the model says. The rows for work queues run in
+ * a file of their own, so that both files can run at the same time.
+ */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { Audit } from '@grapevine/client/audit.ts';
@@ -7,10 +10,9 @@ import { JobHandle } from '@grapevine/client/queues/job-handle.ts';
 import { Queue } from '@grapevine/client/queues/queue.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { buildProgram } from '../../../cli/src/program.ts';
-import { callerKinds, scopesOf } from './callers.ts';
-import { forEachOf, Matrix } from './matrix.ts';
-import { Rights } from './rights.ts';
-import { internalOperations, rows } from './rows/all-rows.ts';
+import { checkPermissions } from './check-permissions.ts';
+import { Matrix } from './matrix.ts';
+import { internalOperations, otherRows, rows } from './rows/all-rows.ts';
 
 /** Methods that call no server, or only through other methods. */
 const localMethods =
@@ -51,29 +53,4 @@ test('the ways have every method of the library, and every command that takes a 
   assert.deepEqual(distinct(namesIn(program)), distinct(entriesOf('command').map((name) => name.split(' --')[0])));
 });
 
-/** Returns the outcome of a call, in the model's words if it has some for it. */
-async function outcomeOf(column, kind, scene) {
-  using calls = new DisposableStack();
-  const { code, text } = await matrix.call(calls, column, kind, scene);
-  const isShown = scene.shows !== undefined && text.includes(scene.shows);
-  if (code !== 'ok') return isShown ? `${code}, but shown` : code.replace('NOT_FOUND', 'hidden');
-  if (scene.shows !== undefined && !isShown) return 'hidden';
-  return (await scene.isDone?.()) === false ? 'unchanged' : 'allowed';
-}
-
-for (const row of rows) {
-  test(row.name, async (context) => {
-    // All calls that must have no effect share one scene.
-    const shared = await matrix.scene(row);
-    const cells = matrix.columnsOf(row).flatMap((column) => callerKinds.map((kind) => ({ column, kind })));
-    const disagreements = await forEachOf(cells, row.width ?? 4, async ({ column, kind }) => {
-      const expected = row.expected(new Rights(scopesOf(kind, shared.name)), shared.name);
-      const scene = expected === 'allowed' && shared.isDone !== undefined ? await matrix.scene(row) : shared;
-      const found = await outcomeOf(column, kind, scene);
-      return found === expected ? [] : [`${column.name}, ${kind}: expected ${expected}, found ${found}`];
-    });
-    context.diagnostic(`${cells.length} cells`);
-    assert.deepEqual(disagreements, []);
-    assert.notEqual(await shared.isDone?.(), true, 'a call that was refused has had an effect');
-  });
-}
+for (const row of otherRows) test(row.name, async (context) => context.diagnostic(await checkPermissions(matrix, row)));

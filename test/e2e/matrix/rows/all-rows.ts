@@ -8,16 +8,16 @@ import { readingRows } from './reading.ts';
 import { schemaRows } from './schemas.ts';
 import { writingRows } from './writing.ts';
 
-/** Rows that list topics or groups come before those that make hundreds of them, so that one page is enough. */
-export const rows: readonly Row[] = [
+// Rows that list topics or groups come before those that make hundreds of them, so that one page is enough.
+export const queueRows: readonly Row[] = [...groupRows, ...jobRows];
+export const otherRows: readonly Row[] = [
   ...readingRows,
   ...presenceRows,
   ...schemaRows,
   ...clusterRows,
-  ...groupRows,
-  ...jobRows,
   ...writingRows,
 ];
+export const rows: readonly Row[] = [...otherRows, ...queueRows];
 
 /** The operations that no API offers to callers, each with the processes that call it in their own name. */
 export const internalOperations: Partial<Record<OperationName, string>> = {
