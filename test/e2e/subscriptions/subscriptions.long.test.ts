@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { WebSocket } from 'ws';
+import { initWith, openWaiting } from '../../fixtures/graphql-socket.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { WebClient } from '../clients.ts';
@@ -41,17 +41,10 @@ test("a returning client resumes from its last token, and a leaving client's str
   }
 });
 
-test('a WebSocket needs a token', async () => {
-  const socket = new WebSocket(`${cluster.gateway.replace('http', 'ws')}/web/graphql`, 'graphql-transport-ws');
-  const status = await new Promise((resolve, reject) => {
-    socket.once('unexpected-response', (request, response) => {
-      request.destroy();
-      resolve(response.statusCode);
-    });
-    socket.once('open', reject);
-    socket.on('error', () => undefined);
-  });
-  assert.equal(status, 401);
+test('a WebSocket needs a token', async (t) => {
+  const socket = await openWaiting(t, cluster.gateway);
+  socket.send(initWith(undefined));
+  assert.match((await socket.closed).join(' '), /^4403 UNAUTHENTICATED/);
 });
 
 test('clients miss nothing when the node that serves their subscription is killed', async () => {
