@@ -196,7 +196,7 @@ test('the library alone says that it cannot start a server', async () => {
 });
 
 test('every library can be required, and is then the imported one unless Node cannot require modules', async () => {
-  await project.link('react');
+  await project.link('react', 'graphql');
   const program = `
     const names = ${JSON.stringify(Object.keys(complete.exports).filter((name) => name !== './package.json'))};
     Promise.all(names.map((name) => name.replace('.', 'grapevine')).map(async (name) => {
