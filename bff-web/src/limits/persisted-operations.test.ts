@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { documents } from '@grapevine/client/documents.ts';
+import { parse, print } from 'graphql';
 import { startWeb, type WebUnderTest } from '../web.fixture.ts';
 import { PersistedOperations } from './persisted-operations.ts';
 
@@ -70,6 +71,8 @@ test('if only listed documents are allowed, all but the client library’s are r
     assert.equal((await post(naming(sha256(text)), own)).status, 200);
     assert.equal((await post({ query: text }, own)).status, 200);
     assert.equal((await post({ query: documents.topics }, own)).status, 200);
+    const ofApolloLink = { query: print(parse(documents.present)), variables: { topic: 'a' } };
+    assert.equal((await post(ofApolloLink, own)).status, 200);
     const other = '{ name: __typename }';
     for (const body of [{ query: other }, { query: other, ...naming(sha256(other)) }]) {
       const { status, body: answer } = await post(body, own);

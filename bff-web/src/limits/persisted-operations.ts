@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { failingDocuments, documents as libraryDocuments, placedDocuments } from '@grapevine/client/documents.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { decodeText } from '@grapevine/shared/files/decode-text.ts';
+import { parse, print } from 'graphql';
 import type { GraphQLParams, Plugin } from 'graphql-yoga';
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
@@ -43,6 +44,8 @@ export class PersistedOperations {
       ...Object.values(libraryDocuments),
       ...Object.values(placedDocuments()),
       ...failingDocuments(),
+      // `grapevine/apollo` sends this one through Apollo Client, which prints it in the standard form.
+      print(parse(libraryDocuments.present)),
     ]);
     this.#only = only;
   }
