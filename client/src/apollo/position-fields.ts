@@ -47,7 +47,7 @@ export function withPageTokens({ query, variables }: Operation): { query: Docume
       leave(field) {
         const path = parents.map(keyOf);
         parents.pop();
-        if (field.name.value !== 'messages') return undefined;
+        if (field.name.value !== 'messages' || !mayHaveEdges(field)) return undefined;
         const [parent] = parents;
         const ofParent = parent?.name.value === 'topic' ? argumentsOf(parent, variables)['name'] : undefined;
         const { topic = ofParent, first, last, after, before, ...others } = argumentsOf(field, variables);
@@ -91,6 +91,11 @@ export function withEventTokens({ query, variables }: Operation): ResumableSubsc
 /** Returns the token of the page or event at `path` in the data of a result. */
 export function tokenAt(data: unknown, path: readonly string[]): string | undefined {
   return path.reduce((parent, key) => Object(parent[key]), Object(data)).consistencyToken;
+}
+
+/** A field with only `totalCount` or `pageInfo` shows no messages. Fragments are not inspected. */
+function mayHaveEdges({ selectionSet }: FieldNode): boolean {
+  return selectionSet?.selections.some((one) => one.kind !== Kind.FIELD || one.name.value === 'edges') === true;
 }
 
 function selectionOf({ topic, topics, filter, newestPerKey }: Variables): string {

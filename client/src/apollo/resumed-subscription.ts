@@ -65,26 +65,29 @@ export class ResumedSubscription {
     const continueShown = (): void => {
       const page = this.#pages.shown(selection);
       this.#cancel();
-      if (page === undefined) this.#askForPresent();
+      if (page === undefined) this.#askForPresent(selection);
       else this.#continueAt(page.reached.get(this.#key) ?? page.token);
     };
+    this.#stopListening();
     // A page that replaces the list may lack events that were delivered, and contain others that were not.
     this.#stopListening = this.#pages.onReplaced((replaced) => replaced === selection && continueShown());
     continueShown();
   }
 
   /** Without a token, a connection that is lost before the first event would skip what is published meanwhile. */
-  #askForPresent(): void {
+  #askForPresent(selection: string): void {
     const query = { query: parse(present), variables: { topic: presentTopic }, extensions: {} };
     const asking = changed(this.#operation, { ...query, operationName: undefined, operationType: 'query' });
-    const retry = (): void => this.#askForPresent();
+    // A query that failed at first may have read its page meanwhile.
+    const retry = (): void => void this.#continuePage(selection);
     let isOpen = true;
     // The next step replaces `#cancel`, also if a link responds at once.
     const later = (step: () => void): void => queueMicrotask(() => isOpen && step());
     const subscription = this.#forward(asking).subscribe({
       next: (result) => {
         const token = tokenAt(result.data, ['messages']);
-        later(() => (token === undefined ? this.#onErrors(result, retry) : this.#continueAt(token)));
+        if (token === undefined) later(() => this.#onErrors(result, retry));
+        else later(() => this.#continueAt(this.#pages.shown(selection)?.token ?? token));
       },
       error: (error) => later(() => this.#onFailure(error, retry)),
       complete: () => {},

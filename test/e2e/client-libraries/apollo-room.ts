@@ -25,8 +25,8 @@ export function apolloRooms(apollo: typeof Apollo, gateway: string, token: strin
     messages(topic: $topic, last: $last) { edges { node { id body } } } }`;
   const added = gql`subscription ($topic: String!) { messageAdded(topic: $topic) { message { id body } } }`;
 
-  function open(topic: string, show: (bodies: string[]) => void) {
-    const query = client.watchQuery<Page>({ query: page, variables: { topic, last: 50 } });
+  function open(topic: string, show: (bodies: string[]) => void, last = 50) {
+    const query = client.watchQuery<Page>({ query: page, variables: { topic, last } });
     const watching = query.subscribe(({ data }) =>
       show(data?.messages?.edges?.map((edge) => `${edge?.node?.body}`) ?? []),
     );

@@ -209,7 +209,7 @@ for (const [version, apollo, retryAttempts] of [
       t.after(room.close);
       await showsAll();
       await send('between query and subscription');
-      const preview = apollo.gql`query ($topic: String!) { messages(topic: $topic, last: 1) { totalCount } }`;
+      const preview = apollo.gql`query ($topic: String!) { messages(topic: $topic, last: 1) { edges { cursor } } }`;
       await client.query({ query: preview, variables: { topic } });
       relay.inject({ kind: 'cut', to: 'client', match: /messageAdded/ });
       const stop = room.follow();
@@ -253,6 +253,35 @@ for (const [version, apollo, retryAttempts] of [
       await subscribing;
       await send('first');
       relay.cut();
+      await showsAll();
+    });
+
+    test('continues a page that was read while it waited for the present', async (t) => {
+      const { client, added, relay, topic, list, send, showsAll } = await start(t);
+      relay.inject({ kind: 'silence', to: 'server', match: /last: 1,/ });
+      const events = client.subscribe({ query: added, variables: { topic } });
+      const subscription = events.subscribe(({ data }) => list.bodies.push(data.messageAdded.message.body));
+      t.after(() => subscription.unsubscribe());
+      await until('the link asks for the present', () => !relay.isPending);
+      const page = apollo.gql`query ($topic: String!) { messages(topic: $topic) { edges { cursor } } }`;
+      await client.query({ query: page, variables: { topic } });
+      await send('after the page');
+      relay.cut();
+      await send('last');
+      await showsAll();
+    });
+
+    test('does not take a count for the page', async (t) => {
+      const { open, client, topic, list, send, showsAll } = await start(t);
+      await send('history');
+      const room = open(topic, list.show, 10);
+      t.after(room.close);
+      await showsAll();
+      await send('before the count');
+      const count = apollo.gql`query ($topic: String!) { messages(topic: $topic) { totalCount } }`;
+      await client.query({ query: count, variables: { topic } });
+      t.after(room.follow());
+      await send('last');
       await showsAll();
     });
 
