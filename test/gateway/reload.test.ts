@@ -115,12 +115,14 @@ function share(workers: number): void {
 function testChanges(): void {
   test('a WebSocket that waits for its connectionParams continues with the new configuration', async (t) => {
     const socket = await openWaiting(t, `http://127.0.0.1:${ports.http}`);
-    replace(section(upstreams[0], '  auth: {audience: other}\n'));
+    replace(section(upstreams[1]));
     assert.equal((await reload()).status, 200);
+    const socketsAt = () => upstreams.map(({ upgrades }) => upgrades.length);
+    const [atOld, atNew] = socketsAt();
     socket.send(initWith({ authorization }));
-    const outcome = await Promise.race([socket.closed, once(socket, 'message')]);
+    const [outcome] = await Promise.race([socket.closed, once(socket, 'message')]);
     // The reload can take longer than a socket may wait.
-    assert.match(outcome.join(' '), /^(4403 UNAUTHENTICATED|4408)/);
+    assert.deepEqual(socketsAt(), [atOld, outcome === 4408 ? atNew : atNew + 1]);
   });
 
   test('an issuer can be added and removed', async () => {
