@@ -67,6 +67,14 @@ test('a read at a node counts in full, but once for the subscriptions that share
   assert.deepEqual(outcomesOf(await subscribe(1, onlyIds, since)), ['0 RATE_LIMITED']);
 });
 
+test('a new subscription gets no old messages once the share is used up, however small they are', async (t) => {
+  const { shares, since, subscribe, publish } = start(t);
+  await publish(1, 100);
+  assert.deepEqual(outcomesOf(await subscribe(1, undefined, since)), ['1']);
+  await shares.responseBytes.add('bob', 250_000);
+  assert.deepEqual(outcomesOf(await subscribe(1, undefined, since)), ['0 RATE_LIMITED']);
+});
+
 test('of the events of a delivery, only those count that are sent', async (t) => {
   const { subscribe, publish } = start(t);
   const tabs = await subscribe(1, { maxEvents: 0 });

@@ -57,7 +57,8 @@ export function subscribeWithinShares<Event extends FeedEvent>(
     deliver(events, wereRead) {
       const bytes = deliveryBytes(events, sent, wereRead === true ? principal : undefined);
       uncounted += bytes;
-      if (bytes < largeBytes) {
+      // Old messages count first too. Otherwise each new subscription would get some, whatever is left of the share.
+      if (bytes < largeBytes && (wereRead !== true || bytes === 0)) {
         if (uncounted >= stepBytes) count();
         return pass(events);
       }
