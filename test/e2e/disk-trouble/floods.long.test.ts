@@ -174,12 +174,20 @@ describe('nodes with small disks refuse, take a revocation and recover after a f
     await requireRecovery();
   });
 
-  test('erasures that erase nothing, while a real one passes', async () => {
-    const erased = await store('t'.repeat(200), 'x', 100);
-    await erase(erased);
+  test('erasures: a repeated one writes nothing, one that frees nothing is refused, and a real one passes', async () => {
+    const [first] = apis();
+    const expired = await store('expiring/erased', 'x', 100);
+    const repeated = { ids: await store('t'.repeat(200), 'x', 100) };
+    const { token } = await call('erase', repeated);
     const [secret] = await store('secrets', 'password');
     const ballast = await leaveRoom(2);
-    await flood(() => erase(erased));
+    await until('they have expired', async () => (await first.topic('expiring/erased')).length === 0, deadlineMs);
+    // Freed pages can make room for a moment, in which an erasure passes.
+    await flood(async () => {
+      await flood(async () => ballast.push(...(await publish('ballast', large))), [first]);
+      await first.erase([expired.pop()]);
+    }, [first]);
+    for (let i = 0; i < 10; i++) assert.equal((await call('erase', repeated)).token, token);
     await requireRevocation('eraser');
     await erase([secret]);
     await erase(ballast);
