@@ -174,26 +174,6 @@ describe('nodes with small disks refuse, take a revocation and recover after a f
     await requireRecovery();
   });
 
-  test('erasures: a repeated one writes nothing, one that frees nothing is refused, and a real one passes', async () => {
-    const [first] = apis();
-    const expired = await store('expiring/erased', 'x', 100);
-    const repeated = { ids: await store('t'.repeat(200), 'x', 100) };
-    const { token } = await call('erase', repeated);
-    const [secret] = await store('secrets', 'password');
-    const ballast = await leaveRoom(2);
-    await until('they have expired', async () => (await first.topic('expiring/erased')).length === 0, deadlineMs);
-    // Freed pages can make room for a moment, in which an erasure passes.
-    await flood(async () => {
-      await flood(async () => ballast.push(...(await publish('ballast', large))), [first]);
-      await first.erase([expired.pop()]);
-    }, [first]);
-    for (let i = 0; i < 10; i++) assert.equal((await call('erase', repeated)).token, token);
-    await requireRevocation('eraser');
-    await erase([secret]);
-    await erase(ballast);
-    await requireRecovery();
-  });
-
   test('the messages that a returning node has missed, for which it has no room at first', async () => {
     // Retention waits until a node has caught up, so the returning one still has these when the others arrive.
     const [first, , third] = cluster.nodes;
@@ -212,5 +192,25 @@ describe('nodes with small disks refuse, take a revocation and recover after a f
     await erase(missed);
     await requireRecovery();
     for (const number of [1, 2, 3]) assert.deepEqual(await cluster.family.fatalLogLines(number), []);
+  });
+
+  test('erasures: a repeated one writes nothing, one that frees nothing is refused, and a real one passes', async () => {
+    const [first] = apis();
+    const expired = await store('expiring/erased', 'x', 100);
+    const repeated = { ids: await store('t'.repeat(200), 'x', 100) };
+    const { token } = await call('erase', repeated);
+    const [secret] = await store('secrets', 'password');
+    const ballast = await leaveRoom(2);
+    await until('they have expired', async () => (await first.topic('expiring/erased')).length === 0, deadlineMs);
+    // Freed pages can make room for a moment, in which an erasure passes.
+    await flood(async () => {
+      await flood(async () => ballast.push(...(await publish('ballast', large))), [first]);
+      await first.erase([expired.pop()]);
+    }, [first]);
+    for (let i = 0; i < 10; i++) assert.equal((await call('erase', repeated)).token, token);
+    await requireRevocation('eraser');
+    await erase([secret]);
+    await erase(ballast);
+    await requireRecovery();
   });
 });
