@@ -10,6 +10,7 @@ import { outboxEndpoints } from './routes/outbox.ts';
 import { overviewEndpoints } from './routes/overview.ts';
 import { presenceEndpoints } from './routes/presence.ts';
 import { publishEndpoints } from './routes/publish.ts';
+import { publishIfEndpoints } from './routes/publish-if.ts';
 import { queueEndpoints } from './routes/queues.ts';
 import { revocationEndpoints } from './routes/revocations.ts';
 import { schemaEndpoints } from './routes/schemas.ts';
@@ -27,6 +28,7 @@ export const endpoints: readonly Endpoint[] = [
   ...countEndpoints,
   ...unreadEndpoints,
   ...publishEndpoints,
+  ...publishIfEndpoints,
   ...messageEndpoints,
   ...syncEndpoints,
   ...outboxEndpoints,

@@ -46,6 +46,7 @@ export type ErrorCode =
   | 'ADDRESS_REFUSED'
   | 'OPERATION_NOT_ALLOWED'
   | 'NOT_FOUND'
+  | 'KEY_CHANGED'
   | 'ERASED'
   | 'HISTORY_EXPIRED'
   | 'PRUNED'
@@ -61,6 +62,9 @@ export class GrapevineError extends Error {
   readonly retryable: boolean;
   /** Seconds to wait before a retry, if the server named them. */
   readonly retryAfterSeconds: number | undefined;
+  /** Only for `KEY_CHANGED`: the key as it is stored, and a token with which a read returns its newest message. */
+  declare readonly key?: string;
+  declare readonly consistencyToken?: string;
 
   constructor(code: ErrorCode, message: string, retryAfterSeconds?: number) {
     super(message);
@@ -82,11 +86,13 @@ export function errorFrom(
   said: unknown,
   fallback: string,
   fallbackCode: ErrorCode = 'UPSTREAM_FAILED',
+  fallbackSeconds?: number,
 ): GrapevineError {
-  const { code, message, detail, retryAfter } = fieldsOf(said);
-  const seconds = typeof retryAfter === 'number' ? retryAfter : undefined;
+  const { code, message, detail, retryAfter, key, consistencyToken } = fieldsOf(said);
+  const seconds = typeof retryAfter === 'number' ? retryAfter : fallbackSeconds;
   const text = [message, detail].find((one) => typeof one === 'string');
-  return new GrapevineError(typeof code === 'string' ? code : fallbackCode, text ?? fallback, seconds);
+  const error = new GrapevineError(typeof code === 'string' ? code : fallbackCode, text ?? fallback, seconds);
+  return code === 'KEY_CHANGED' ? Object.assign(error, { key, consistencyToken }) : error;
 }
 
 /**

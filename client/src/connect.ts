@@ -13,7 +13,7 @@ import { requiring } from './reading/consistency.ts';
 import type { BodyFor, BodyOf, IfDeclared, JobPartOf } from './declared-types.ts';
 import type { JobStatus, NarrowedJobStatus } from './queues/job-status.ts';
 import { isBlob } from './json-text.ts';
-import { draftOf, type Message, type PublishOptions, readDraft, type UnsentMessage } from './message.ts';
+import { draftOf, type Message, type PublishOptions, randomKey, readDraft, type UnsentMessage } from './message.ts';
 import { type AddOptions, type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queues/queue.ts';
 import { Api, type ApiOptions, type CallOptions } from './transport/api.ts';
 import { OwnReads } from './reading/own-reads.ts';
@@ -33,6 +33,7 @@ import { Audit, type AuditNode, type LogHead } from './audit.ts';
 import { type FromOneEnd, type Page, type PageFilter, type PageOptions, readPage } from './reading/pages.ts';
 import type { Session, SignInOptions, SignOutOptions } from './transport/cookie-session.ts';
 import { type Copies, type PublishAllOptions, type Published, publishDrafts } from './publishing/publishing.ts';
+import { publishDraftIf, updateKey } from './publishing/conditional.ts';
 import type { Job } from './queues/job.ts';
 import { Publisher } from './publishing/publisher.ts';
 import type { Topics } from './reading/selection.ts';
@@ -45,7 +46,7 @@ import {
   type Subscription,
   Subscriptions,
 } from './reading/subscriptions.ts';
-import { retryForMs } from './transport/retry.ts';
+import { pause, retryForMs } from './transport/retry.ts';
 import { JobWatcher } from './queues/job-watcher.ts';
 import type { Transports } from './presence/resubscribe.ts';
 import type { Member } from './presence/member-list.ts';
@@ -137,6 +138,15 @@ export interface PublishCallOptions extends PublishOptions, Copies {
   /** Ends the call. The message may have been stored. */
   readonly signal?: AbortSignal;
 }
+
+export interface PublishIfOptions extends PublishOptions, Pick<PublishCallOptions, 'signal'> {
+  readonly key: string;
+  /** The id of the key's newest message, or null if the key has to be absent or ended. */
+  readonly newest: string | null;
+}
+
+/** Each attempt of `update` has its own idempotency key. */
+export type UpdateOptions = Omit<PublishIfOptions, 'key' | 'newest' | 'idempotencyKey'>;
 
 /** A message for `publishAll`. */
 export interface Publication<Name extends string = string> extends PublishOptions {
@@ -240,6 +250,50 @@ export class Grapevine {
     const { sealing } = this.#api;
     const draft = sealing || isBlob(body) ? await readDraft(topic, body, rest, sealing) : draftOf(topic, body, rest);
     return this.#publisher.publish(draft, { acks, requireAcks }, signal);
+  }
+
+  /**
+   * Like `publish`, but only if the newest message of the key is still `newest`. Throws `KEY_CHANGED` otherwise, and
+   * later reads of this client include the change. After an error that is `retryable`, the message may be stored.
+   *
+   * ```ts
+   * await grapevine.publishIf('names', user, { key: 'ada', newest: null });
+   * ```
+   */
+  async publishIf<Name extends string>(
+    topic: Name,
+    body: BodyFor<Name>,
+    { newest, signal, ...options }: PublishIfOptions,
+  ): Promise<Published> {
+    const draft = await readDraft(topic, body, options, this.#api.sealing);
+    return publishDraftIf(this.#api, draft, newest, this.#call(signal));
+  }
+
+  /**
+   * Replaces the newest message of a key by what `change` returns for it. If another client was faster, it reads the
+   * key and calls `change` again, for up to 30 s. So `change` should have no other effects. An empty text ends the key.
+   *
+   * ```ts
+   * await grapevine.update<number>('stock', 'lamp', (old) => (old?.body ?? 0) + 1);
+   * ```
+   */
+  update<Body = unknown, Name extends string = string>(
+    topic: Name,
+    key: string,
+    change: (
+      old: Message<BodyOf<Name, Body>> | undefined,
+    ) => BodyFor<Name, Body | ''> | Promise<BodyFor<Name, Body | ''>>,
+    options: UpdateOptions = {},
+  ): Promise<Published> {
+    const { signal } = options;
+    return updateKey(key, {
+      read: async (key) =>
+        (await this.messages<Body, Name>(topic, { last: 1, newestPerKey: true, filter: { key }, signal })).messages[0],
+      change,
+      write: (key, body, newest) =>
+        this.publishIf(topic, body as BodyFor<Name>, { ...options, key, newest, idempotencyKey: randomKey() }),
+      pause: (ms) => pause(ms, signal),
+    });
   }
 
   /**

@@ -7,6 +7,7 @@ import { thisMachine } from '../report/machine.ts';
 import { append } from './append.ts';
 import { badInstance } from './bad-instance.ts';
 import { cells } from './cells.ts';
+import { conditional } from './conditional.ts';
 import { gateway } from './gateway.ts';
 import { gossip } from './gossip.ts';
 import { type Benchmark, measure, meetsTargets, printed, type Report } from './harness.ts';
@@ -32,6 +33,7 @@ const benchmarks: readonly Benchmark[] = [
   append,
   badInstance,
   cells,
+  conditional,
   gateway,
   gossip,
   jobs,

@@ -4,6 +4,7 @@ import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { hashSchema, originSchema, tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { draftSchema } from '@grapevine/shared/contracts/messages/message.ts';
+import type { PublishResult } from '@grapevine/shared/contracts/messages/publish.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { z } from 'zod';
@@ -12,7 +13,7 @@ import { publishErrors } from '../contract/errors.ts';
 import { messageETag } from '../contract/message.ts';
 import { publishQuerySchema } from '../contract/requests.ts';
 import { idMayChange, size } from '../contract/responses.ts';
-import { type EndpointRequest, endpoint } from '../endpoint.ts';
+import { type EndpointRequest, endpoint, type Parameter } from '../endpoint.ts';
 import { topicOf, topicParameter } from './topic-messages.ts';
 
 /** The body of a publish. The topic is in the path, and the idempotency key in a header. */
@@ -30,6 +31,18 @@ export const publishedSchema = z.object({
   token: tokenSchema,
 });
 
+export const idempotencyKeyParameter: Parameter = {
+  name: 'Idempotency-Key',
+  in: 'header',
+  schema: idempotencyKeySchema,
+  description: 'A key that the client chooses for each message, and sends again with every retry of it.',
+};
+
+export const publishedResponse = {
+  schema: { name: 'Published', of: publishedSchema },
+  headers: ['Location', 'ETag', 'Grapevine-Consistency'],
+} as const;
+
 export const publishEndpoints = [
   endpoint({
     method: 'post',
@@ -40,31 +53,16 @@ export const publishEndpoints = [
     description:
       'With an idempotency key, retries are safe: they return the same message. A message that `acks` nodes have on disk is lost only if all these nodes are lost.',
     scope: operations.publish.scope,
-    parameters: [
-      topicParameter,
-      {
-        name: 'Idempotency-Key',
-        in: 'header',
-        schema: idempotencyKeySchema,
-        description: 'A key that the client chooses for each message, and sends again with every retry of it.',
-      },
-      earlierToken,
-    ],
+    parameters: [topicParameter, idempotencyKeyParameter, earlierToken],
     query: publishQuerySchema,
     body: { name: 'Draft', of: publishBodySchema, example: { body: '4 crates of grapes' } },
     responses: [
+      { ...publishedResponse, status: 201, description: 'At least `acks` nodes have the message on disk.' },
       {
-        status: 201,
-        description: 'At least `acks` nodes have the message on disk.',
-        schema: { name: 'Published', of: publishedSchema },
-        headers: ['Location', 'ETag', 'Grapevine-Consistency'],
-      },
-      {
+        ...publishedResponse,
         status: 202,
         description:
           'Accepted, but fewer than `acks` nodes had it on disk within `timeoutMs`; `heldBy` is their number.',
-        schema: { name: 'Published', of: publishedSchema },
-        headers: ['Location', 'ETag', 'Grapevine-Consistency'],
       },
     ],
     errors: [...publishErrors, 'INVALID_TOPIC', 'INVALID_CURSOR', 'SCHEMA_MISMATCH', 'TOO_FEW_COPIES'],
@@ -75,19 +73,22 @@ export const publishEndpoints = [
       const [result] = outcome.results;
       if (result === undefined)
         throw new GrapevineError('UPSTREAM_FAILED', 'Expected a result from the node, found none.');
-      const { id, origin, seq, heldBy, idMayChange } = result;
-      const token = joined(outcome.token);
-      return {
-        status: outcome.acknowledged ? 201 : 202,
-        // In a response to POST, the validator belongs to the resource at Location (RFC 9110 section 10.2.2).
-        headers: { location: `${request.baseUrl}/messages/${id}`, etag: messageETag(id), [consistencyHeader]: token },
-        body: { id, origin, seq, heldBy, idMayChange, token },
-      };
+      return { status: outcome.acknowledged ? 201 : 202, ...publishedReply(request, result, joined(outcome.token)) };
     },
   }),
 ];
 
-function idempotencyKeyOf({ headers }: EndpointRequest): string | undefined {
+/** Returns the headers and the body of `publishedResponse`. */
+export function publishedReply({ baseUrl }: EndpointRequest, result: PublishResult, token: string) {
+  const { id, origin, seq, heldBy, idMayChange } = result;
+  return {
+    // In a response to POST, the validator belongs to the resource at Location (RFC 9110 section 10.2.2).
+    headers: { location: `${baseUrl}/messages/${id}`, etag: messageETag(id), [consistencyHeader]: token },
+    body: { id, origin, seq, heldBy, idMayChange, token },
+  };
+}
+
+export function idempotencyKeyOf({ headers }: EndpointRequest): string | undefined {
   const key = headers[idempotencyKeyHeader];
   const text = typeof key === 'string' && key !== '' ? headerText(key) : key;
   return parseInput(idempotencyKeySchema, text, idempotencyKeyHeader);

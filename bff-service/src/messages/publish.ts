@@ -5,9 +5,12 @@ import { ofOne } from '@grapevine/shared/bff/cluster-client/of-one.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
 import { publishRequestSchema } from '@grapevine/shared/contracts/messages/publish.ts';
+import { conditionalDraftSchema, newestSchema } from '@grapevine/shared/contracts/messages/publish-if.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type {
   Published,
+  PublishIfRequest,
+  PublishIfResponseSchema,
   PublishRequest,
   PublishResponseSchema,
   PublishStreamRequest,
@@ -39,6 +42,18 @@ export async function publish(
   return { published: publishedView(result, token) };
 }
 
+export async function publishIf(
+  cluster: ClusterClient,
+  caller: Caller,
+  request: PublishIfRequest,
+): Promise<MessageInitShape<typeof PublishIfResponseSchema>> {
+  const { result, token } = await cluster.publishIf(caller, {
+    message: parseInput(conditionalDraftSchema, requiredDraft(request.message), 'message'),
+    newest: parseInput(newestSchema, given(request.newestId) ?? null, 'newestId'),
+  });
+  return { published: publishedView(result, token) };
+}
+
 /** Throws `INVALID_TOPIC` or `INVALID_ARGUMENT`. */
 export function readPublication({
   message,
@@ -46,15 +61,17 @@ export function readPublication({
   timeoutMs,
   requireAcks,
 }: PublishRequest | PublishStreamRequest): Publication {
-  if (message === undefined) {
-    throw new GrapevineError('INVALID_ARGUMENT', 'message: expected a message, found nothing.');
-  }
   return {
-    draft: readDraft(message),
+    draft: requiredDraft(message),
     acks: parseInput(acksSchema, given(acks), 'acks'),
     timeoutMs: parseInput(timeoutSchema, given(timeoutMs), 'timeoutMs'),
     requireAcks,
   };
+}
+
+function requiredDraft(message: PublishRequest['message']): Draft {
+  if (message !== undefined) return readDraft(message);
+  throw new GrapevineError('INVALID_ARGUMENT', 'message: expected a message, found nothing.');
 }
 
 /** Returns how a message was stored, as clients receive it. */

@@ -9,7 +9,7 @@ import { given } from '../given.ts';
 import { callerOf, cutterOf } from '../rpc/rpc-call.ts';
 import { listMessages, readToken } from './list.ts';
 import { messageView } from './message-fields.ts';
-import { publish } from './publish.ts';
+import { publish, publishIf } from './publish.ts';
 import { publishStream } from './publish-stream.ts';
 import type { StreamPorts } from './stream-ports.ts';
 import { subscribe } from './subscribe.ts';
@@ -19,6 +19,7 @@ export function messagesService(ports: StreamPorts): ServiceImpl<typeof Messages
   const { cluster } = ports;
   return {
     publish: (request, context) => publish(cluster, callerOf(context, 'publish'), request),
+    publishIf: (request, context) => publishIf(cluster, callerOf(context, 'publishIf'), request),
     publishStream: (requests, context) => publishStream(ports, callerOf(context, 'publish'), requests),
     async get({ id, consistencyToken }, context) {
       const caller = callerOf(context, 'readMessage');

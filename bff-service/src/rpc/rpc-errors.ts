@@ -9,6 +9,7 @@ import { type ErrorDetail, ErrorDetailSchema } from '../generated/grapevine/v1/e
 const codes: Partial<Record<ErrorCode, Code>> = {
   // The client has to continue with its last token; a plain retry would repeat messages.
   SLOW_READER: Code.Aborted,
+  KEY_CHANGED: Code.Aborted,
   DATA_DAMAGED: Code.DataLoss,
   GROUP_IN_USE: Code.FailedPrecondition,
   // Clients and proxies take `Unavailable` for a failure of the server, and retry at once.
@@ -52,7 +53,9 @@ const maxMessage = 1_200;
 /** Returns the message that describes `error` in the details of a response. */
 export function errorDetail(error: GrapevineError, requestId = ''): ErrorDetail {
   const { remedy, retryable } = catalogue[error.code];
+  const { key, consistencyToken } = error.extensions;
   return create(ErrorDetailSchema, {
+    ...(typeof key === 'string' && typeof consistencyToken === 'string' && { key, consistencyToken }),
     code: error.code,
     message: brief(error.message),
     hint: remedy,

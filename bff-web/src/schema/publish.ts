@@ -4,7 +4,17 @@ import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { type Draft, draftSchema, type Message } from '@grapevine/shared/contracts/messages/message.ts';
-import { fewDrafts, type PublishResult, publishRequestSchema } from '@grapevine/shared/contracts/messages/publish.ts';
+import {
+  fewDrafts,
+  type PublishResponse,
+  type PublishResult,
+  publishRequestSchema,
+} from '@grapevine/shared/contracts/messages/publish.ts';
+import {
+  conditionalDraftSchema,
+  newestSchema,
+  versionHeader,
+} from '@grapevine/shared/contracts/messages/publish-if.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { decodeToken, joinTokens } from '@grapevine/shared/contracts/positions/consistency-token.ts';
@@ -71,6 +81,17 @@ builder.mutationFields((t) => ({
       return payload;
     },
   }),
+  publishIf: t.field({
+    type: PublishPayloadType,
+    description:
+      'Stores the message only if `newest` is still the newest message of its key. Otherwise the error `KEY_CHANGED` has the extensions `key` and `consistencyToken`, with which to read the key again. It needs `key`, `idempotencyKey`, and also the scope `messages:read` for the topic. It takes no `acks`: a majority of the voters always has the message.',
+    args: {
+      input: t.arg({ type: PublishInputType, required: true }),
+      newest: t.arg.id({ description: 'The id of a message, or null if the key has to be absent or ended.' }),
+    },
+    extensions: { scope: operations.publishIf.scope } satisfies FieldRules,
+    resolve: (_root, { input, newest }, context) => publishIf(input, newest ?? null, context),
+  }),
   publishBatch: t.field({
     type: [PublishPayloadType],
     description: `One node accepts all messages, in order, or none; at most ${limits.publishBatch}. Other nodes may receive them in parts. The largest \`acks\` and \`timeoutMs\` among them apply to all, and so does \`requireAcks\`.`,
@@ -82,13 +103,33 @@ builder.mutationFields((t) => ({
 
 async function publish(inputs: readonly Input[], context: GraphContext): Promise<PublishPayload[]> {
   const messages = inputs.map(({ acks: _acks, timeoutMs: _timeoutMs, requireAcks: _requireAcks, ...draft }) => draft);
-  const { results, token: written } = await context.cluster.publish(context.caller, {
+  const outcome = await context.cluster.publish(context.caller, {
     messages,
     acks: largest(inputs.map(({ acks }) => acks)),
     timeoutMs: largest(inputs.map(({ timeoutMs }) => timeoutMs)),
     requireAcks: inputs.some(({ requireAcks }) => requireAcks),
   });
-  if (results.length !== inputs.length) throw new GrapevineError('INTERNAL', 'The response lacks messages.');
+  return payloadsOf(outcome, messages, context);
+}
+
+async function publishIf(input: PublishInput, newest: string | null, context: GraphContext): Promise<PublishPayload> {
+  requireTopicName(input.topic);
+  const message = parseInput(conditionalDraftSchema, withoutNulls(input), 'input');
+  const request = { message, newest: parseInput(newestSchema, newest, 'newest') };
+  const { result, version, token } = await context.cluster.publishIf(context.caller, request);
+  const [payload] = await payloadsOf({ results: [result], token }, [message], context);
+  if (payload === undefined) throw new GrapevineError('INTERNAL', 'The response lacks the message.');
+  if (result.duplicate) return payload;
+  const headers = { ...payload.message.headers, [versionHeader]: String(version) };
+  return { ...payload, message: { ...payload.message, headers } };
+}
+
+async function payloadsOf(
+  { results, token: written }: PublishResponse,
+  messages: readonly Draft[],
+  context: GraphContext,
+): Promise<PublishPayload[]> {
+  if (results.length !== messages.length) throw new GrapevineError('INTERNAL', 'The response lacks messages.');
   const { consistency } = context;
   const token = joinTokens(written, consistency === undefined ? undefined : decodeToken(consistency));
   context.reportToken(token);

@@ -1,6 +1,8 @@
+import { randomUUID } from 'node:crypto';
 import { resolve } from 'node:path';
-import { tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
+import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
+import { versionHeader } from '@grapevine/shared/contracts/messages/publish-if.ts';
 import { requireTopicName, topicPathSegment } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import type { ShownMessage } from '@grapevine/shared/verifier/shown-message.ts';
 import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
@@ -21,6 +23,7 @@ interface PublishOptions extends TargetOptions {
   readonly key?: string;
   readonly header: Readonly<Record<string, string>>;
   readonly idempotencyKey?: string;
+  readonly ifNewest?: string;
   readonly acks?: number;
   readonly timeout?: number;
   readonly receipt?: string;
@@ -33,6 +36,8 @@ const publishedSchema = z.object({
   seq: z.int(),
   heldBy: z.int(),
   token: tokenSchema,
+  /** Only for a conditional publish. */
+  version: z.int().optional(),
 });
 
 export function addPublish(program: Command, context: Context): void {
@@ -53,6 +58,11 @@ export function addPublish(program: Command, context: Context): void {
       'makes retries safe: with the same key, the message is stored once',
       parseIdempotencyKey,
     )
+    .addOption(
+      new Option('--if-newest <id>', 'only if this is the newest message of --key; none: only if the key is absent')
+        .argParser(parseNewest)
+        .conflicts(['acks', 'timeout']),
+    )
     .option('--acks <count>', 'wait until this many nodes have the message on disk', wholeNumber(1, limits.acks))
     .option('--timeout <ms>', 'longest wait for --acks, in milliseconds', wholeNumber(0, limits.waitMs))
     .option('--receipt <file>', 'save the proof of the message for verify --receipt; needs messages:read')
@@ -62,23 +72,28 @@ export function addPublish(program: Command, context: Context): void {
       `
 Examples:
   grapevine publish hello 'Hello, vine!'
-  grapevine publish sensors/roof --content-type application/json --acks 2 < reading.json`,
+  grapevine publish sensors/roof --content-type application/json --acks 2 < reading.json
+  grapevine publish names ada@example.org --key ada --if-newest none`,
     );
   addTargetOptions(command);
   command.action(async (topic: string, text: string, options: PublishOptions) => {
     requireTopicName(topic);
+    const { contentType, key, header, ifNewest } = options;
+    if (ifNewest !== undefined && key === undefined) throw new CommandError('--if-newest needs --key.', 2);
     const body = text === '-' ? await readBody('-', context) : text;
     const client = await gatewayFor(context, options);
-    const { contentType, key, header, idempotencyKey } = options;
+    const idempotencyKey = options.idempotencyKey ?? (ifNewest && randomUUID());
+    const condition = ifNewest === undefined ? undefined : { newest: ifNewest === 'none' ? null : ifNewest };
     const published = await client.call(publishedSchema, {
       method: 'POST',
-      path: `/mobile/v1/topics/${topicPathSegment(topic)}/messages${queryOf(options)}`,
+      path: `/mobile/v1/topics/${topicPathSegment(topic)}/${condition ? 'state' : `messages${queryOf(options)}`}`,
       headers: idempotencyKey === undefined ? {} : { 'idempotency-key': headerValueOf(idempotencyKey) },
-      body: { body, contentType, key, headers: header },
+      body: { body, contentType, key, headers: header, ...condition },
     });
     context.stdout.write(options.json === true ? `${printableJson(published)}\n` : `${published.id}\n`);
     if (options.receipt !== undefined) {
-      const message = { id: published.id, topic, body, key, headers: header, ...(contentType && { contentType }) };
+      const headers = published.version === undefined ? header : { ...header, [versionHeader]: `${published.version}` };
+      const message = { id: published.id, topic, body, key, headers, ...(contentType && { contentType }) };
       await saveReceipt(client, resolve(context.host.cwd(), options.receipt), message, published.token);
     }
     const { acks = 1 } = options;
@@ -115,6 +130,11 @@ function queryOf({ acks, timeout }: PublishOptions): string {
   if (acks !== undefined) query.set('acks', String(acks));
   if (timeout !== undefined) query.set('timeoutMs', String(timeout));
   return query.size === 0 ? '' : `?${query}`;
+}
+
+function parseNewest(text: string): string {
+  if (text === 'none' || hashSchema.safeParse(text).success) return text;
+  throw new InvalidArgumentError('Expected the id of a message, or none.');
 }
 
 /**

@@ -1,5 +1,5 @@
 import { useMemo } from 'react';
-import type { StateSnapshot } from '../connect.ts';
+import type { Message, StateSnapshot } from '../connect.ts';
 import type { BodyOf } from '../declared-types.ts';
 import type { WaitingMessage } from './message-list.ts';
 import { useStores } from './provider.ts';
@@ -23,7 +23,16 @@ export interface LiveState<Body = unknown> {
    * outbox, or without one, when it is stored. Rejects an empty text.
    */
   readonly set: (key: string, body: Body | Blob | Uint8Array, options?: WriteOptions) => Promise<void>;
-  /** Ends a key, in the same way. Its earlier messages stay in the topic. */
+  /**
+   * Replaces the message of a key by what `change` returns for it, without losing the change of another client; see
+   * `update` of the client. It needs a connection, and `state` shows the message once it is stored.
+   */
+  readonly update: (
+    key: string,
+    change: (old: Message<Body> | undefined) => Body | '' | Promise<Body | ''>,
+    options?: WriteOptions,
+  ) => Promise<void>;
+  /** Ends a key, like `set`. Its earlier messages stay in the topic. */
   readonly remove: (key: string) => Promise<void>;
   /** Writes that the outbox has found refused, with the reason. */
   readonly refused: readonly WaitingMessage<Body>[];
@@ -48,20 +57,25 @@ export function useTopicState<Body = unknown, Name extends string = string>(
     (host, data) => new StateView(stores, requireTopic(topic), host, data),
     topic === undefined || !initial ? undefined : { topic, data: initial, toValue: initialState },
   );
-  const writes = useMemo((): Pick<LiveState, 'set' | 'remove' | 'dismiss'> => {
-    const write = (key: string, body: unknown, options: WriteOptions): Promise<void> => {
-      if (typeof key !== 'string' || key === '')
-        throw new TypeError(`Expected a text as key, found ${JSON.stringify(key)}.`);
-      return stores.writes.publish(requireTopic(topic), key, body, options);
-    };
+  const writes = useMemo((): Pick<LiveState<Stored>, 'set' | 'update' | 'remove' | 'dismiss'> => {
+    const write = (key: string, body: unknown, options: WriteOptions): Promise<void> =>
+      stores.writes.publish(requireTopic(topic), requireKey(key), body, options);
     return {
       set: async (key, body, options = {}) => {
         if (body === '') throw new TypeError('An empty text would end the key. To do that, call remove.');
         await write(key, body, options);
+      },
+      update: async (key, change, options) => {
+        await stores.client.update<Stored>(requireTopic(topic), requireKey(key), change, options);
       },
       remove: async (key) => write(key, '', {}),
       dismiss: stores.writes.dismiss,
     };
   }, [stores, topic]);
   return { ...value, error, ...writes };
+}
+
+function requireKey(key: string): string {
+  if (typeof key === 'string' && key !== '') return key;
+  throw new TypeError(`Expected a text as key, found ${JSON.stringify(key)}.`);
 }

@@ -142,11 +142,14 @@ function resultOf(url: string, response: FetchResponse, text: string): unknown {
   if (ok) return result;
   const graphqlError = result?.errors?.[0];
   const description = `${url} responded with status ${status}.`;
-  const { code, message, retryAfterSeconds } = errorFrom(graphqlError ?? result, description, '');
-  if (code === '' && graphqlError === undefined)
-    throw new TransportError('no error code', message + hint, { url, response });
-  if (message === noRoute) throw new GrapevineError(code, `${description}${hint}`);
-  throw new GrapevineError(code || codeOf(status), message, retryAfterSeconds ?? retryAfterOf(response));
+  const error = errorFrom(
+    graphqlError ?? result,
+    description,
+    graphqlError ? codeOf(status) : '',
+    retryAfterOf(response),
+  );
+  if (error.code === '') throw new TransportError('no error code', error.message + hint, { url, response });
+  throw error.message === noRoute ? new GrapevineError(error.code, description + hint) : error;
 }
 
 /** Node has the reason in the cause. */

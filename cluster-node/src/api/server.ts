@@ -11,6 +11,7 @@ import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import { type Request, type Response, Router } from 'express';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
+import type { ConditionalPublisher } from '../queues/driver/conditional-publisher.ts';
 import type { QueueService } from '../queues/driver/queue-service.ts';
 import { Relay } from '../relay/relay.ts';
 import { clusterHandlers } from './cluster/cluster-handlers.ts';
@@ -25,7 +26,7 @@ import { createRequestSeconds, observeStreams, timeRequests } from './http-metri
 import { eraseHandler } from './messages/erase-handler.ts';
 import { messageHandlers } from './messages/message-handlers.ts';
 import { overviewHandler } from './messages/overview-handler.ts';
-import { publishHandlers } from './messages/publish-handlers.ts';
+import { publishHandlers, publishIfHandler } from './messages/publish-handlers.ts';
 import { schemaHandlers } from './messages/schema-handlers.ts';
 import { topicHandlers } from './messages/topic-handlers.ts';
 import { queueHandlers } from './queues/queue-handlers.ts';
@@ -36,8 +37,9 @@ import { type Streams, streamHandlers } from './streams/stream-handlers.ts';
 import { StreamHub } from './streams/stream-hub.ts';
 
 export interface NodeHttpOptions extends DispatcherOptions, CompareOptions {
-  /** Undefined if work queues are off. */
+  /** Both are undefined if work queues are off. */
   readonly queues?: QueueService | undefined;
+  readonly conditional?: ConditionalPublisher | undefined;
   readonly maxStreams?: number;
   readonly metrics: Registry;
   readonly logger: Logger;
@@ -91,11 +93,11 @@ export async function startNodeHttp(options: NodeHttpOptions, address: ListenOpt
  * own members.
  */
 function nodeApi(options: NodeHttpOptions, streams: Streams): RequestListener {
-  const { service, queues, treeHash, metrics } = options;
+  const { service, queues, conditional, treeHash, metrics } = options;
   const requestSeconds = createRequestSeconds(metrics);
   const failures = new Failures(service, options.logger);
   const batches = { ...options, failures, requestSeconds };
-  const handlers: Handlers<Exclude<OperationName, keyof typeof queueOperations>> = {
+  const handlers: Handlers<Exclude<OperationName, keyof typeof queueOperations | 'publishIf'>> = {
     ...publishHandlers(service, batches),
     ...topicHandlers(service),
     readOverview: overviewHandler(service),
@@ -114,7 +116,11 @@ function nodeApi(options: NodeHttpOptions, streams: Streams): RequestListener {
   routeHealth(router, service, metrics, queues);
   router.use(traceRequests(options.tracing));
   router.get(operations.pruningState.path, tellTime(options.clock));
-  routeOperations(router, { ...handlers, ...(queues && queueHandlers(queues, batches)) }, options);
+  const ofOwners = {
+    ...(queues && queueHandlers(queues, batches)),
+    ...(conditional && publishIfHandler(service, conditional)),
+  };
+  routeOperations(router, { ...handlers, ...ofOwners }, options);
   return (request, response) =>
     router(request as Request, response as Response, (thrown: unknown) => {
       const { method = '', url = '' } = request;

@@ -3,6 +3,7 @@ import type { MissingLog } from '@grapevine/shared/contracts/cluster/forget.ts';
 import type { DiskUsage } from '@grapevine/shared/contracts/cluster/node-space.ts';
 import type { RepairReport, RepairRequest } from '@grapevine/shared/contracts/cluster/repair.ts';
 import { signStatement } from '@grapevine/shared/contracts/cluster/statement.ts';
+import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
 import type {
   CatchUp,
   Fork,
@@ -24,10 +25,11 @@ import type { Scrubber } from '../integrity/damage/scrubber.ts';
 import type { ForkWatch } from '../integrity/forks/fork-watch.ts';
 import { headToJson } from '../integrity/forks/signed-head.ts';
 import { MessageSchemas } from '../message-schemas/message-schemas.ts';
-import type { Admission } from '../publishing/admission.ts';
+import type { Admission, AdmittedDraft } from '../publishing/admission.ts';
 import { ErasureWriter } from '../publishing/erasure-writer.ts';
 import { namesJobAuthor, withoutFalseAuthor } from '../publishing/job-author.ts';
 import type { Publication, Publisher, PublishOutcome, WriteConcern } from '../publishing/publisher.ts';
+import type { ClockWindow } from '../replication/core/clock-window.ts';
 import type { Replica } from '../replication/core/replica.ts';
 import { type OwnReport, reportMembers, reportMembership } from '../replication/membership-report.ts';
 import type { EntryDraft } from '../replication/wire/entry-draft.ts';
@@ -131,6 +133,13 @@ export class ClusterNode implements NodeFacade, Stoppable {
     return await this.#publisher.publish(author, { ...request, messages }, admission);
   }
 
+  /** Applies the rules of `publish` to a new message that is written later, with `append`. Throws like `publish`. */
+  async admit(author: string, message: Draft): Promise<AdmittedDraft> {
+    await this.schemas.loading;
+    await this.admission?.prepare([message]);
+    return this.#publisher.admit(author, await withoutFalseAuthor(this, message), this.admission);
+  }
+
   async erase(
     requester: string,
     ids: readonly string[],
@@ -145,8 +154,8 @@ export class ClusterNode implements NodeFacade, Stoppable {
    * Appends records of the nodes to this node's own log, all or none, in the order of the calls. Resolves with the size
    * of the log that includes them. Rejects with `DISK_FULL` if there is no room for their `kind`.
    */
-  append(records: readonly EntryDraft[], kind = kindByTopic(records)): Promise<number> {
-    return this.#publisher.append(records, kind);
+  append(records: readonly EntryDraft[], kind = kindByTopic(records), window?: ClockWindow): Promise<number> {
+    return this.#publisher.append(records, kind, window);
   }
 
   waitFor(required: Vector, timeoutMs: number): Promise<boolean> {

@@ -8,6 +8,12 @@ export type Admitted =
   /** Those with the indexes `refused` have none, so nothing may be written. */
   | { readonly refused: readonly number[]; readonly error: GrapevineError };
 
+/** A new message that has passed all rules. Call `end` once it is written, or is not going to be. */
+export interface AdmittedDraft {
+  readonly draft: EntryDraft;
+  readonly end: () => void;
+}
+
 /**
  * Decides whether there is room for the new messages of a publish. Both methods return undefined if they have nothing
  * to do.

@@ -4,12 +4,13 @@ import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-t
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { estimatedBytes, requirePublishable } from '@grapevine/shared/log/entry.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
+import type { ClockWindow } from '../replication/core/clock-window.ts';
 import type { PublishOrder, ReplicaEffect, ReplicaEvent } from '../replication/core/events.ts';
 import type { EntryDraft } from '../replication/wire/entry-draft.ts';
 import type { WriteKind } from '../storage/store/reserve-shares.ts';
 import type { StoredEntry } from '../storage/views/stored-entry.ts';
 import type { Views } from '../storage/views/views.ts';
-import type { Admission } from './admission.ts';
+import type { Admission, AdmittedDraft } from './admission.ts';
 
 type WriteEffect = Extract<ReplicaEffect, { type: 'settled' | 'rejected' }>;
 
@@ -116,6 +117,14 @@ export class Publisher {
     return isUnchanged ? written : written.then((outcome) => withContentTypes(outcome, messages));
   }
 
+  /** Applies the rules of `publish` to a new message that is written later, with `append`. Throws like `publish`. */
+  admit(author: string, message: Draft, admission?: Admission): AdmittedDraft {
+    const draft = this.#draftOf(author, this.#parts.schemas?.withStoredType(message) ?? message, 0);
+    const admitted = admission?.admit([draft]);
+    if (admitted !== undefined && 'refused' in admitted) throw admitted.error;
+    return { draft, end: () => admitted?.end() };
+  }
+
   /** Writes a record of the nodes, which is not a message, and waits for other nodes like `publish`. */
   writeRecord(record: EntryDraft, concern: WriteConcern, kind: WriteKind = 'new'): Promise<PublishOutcome> {
     return this.#write(record.author, [record], concern, kind, () => record);
@@ -129,11 +138,11 @@ export class Publisher {
   }
 
   /**
-   * Appends entries to this node's own log, all or none, in the order of the calls. Resolves with the size that
-   * includes them.
+   * Appends entries to this node's own log, all or none, in the order of the calls, even if their idempotency keys are
+   * known. Resolves with the size that includes them.
    */
-  async append(drafts: readonly EntryDraft[], kind: WriteKind = 'new'): Promise<number> {
-    const { placements } = await this.#submit(drafts, kind, { acks: 1, timeoutMs: 0, isRecord: true });
+  async append(drafts: readonly EntryDraft[], kind: WriteKind = 'new', window?: ClockWindow): Promise<number> {
+    const { placements } = await this.#submit(drafts, kind, { acks: 1, timeoutMs: 0, isRecord: true, window });
     return (placements.at(-1)?.seq ?? -1) + 1;
   }
 
@@ -241,7 +250,7 @@ export class Publisher {
   #submit(
     drafts: readonly EntryDraft[],
     kind: WriteKind,
-    { acks, timeoutMs, isRecord = false }: WriteConcern & Pick<PublishOrder, 'isRecord'>,
+    { acks, timeoutMs, isRecord = false, window }: WriteConcern & Pick<PublishOrder, 'isRecord' | 'window'>,
   ): Promise<SettledOutcome> {
     // The replica would report an empty publish only with its next commit.
     if (drafts.length === 0) return Promise.resolve(nothingNew);
@@ -253,7 +262,7 @@ export class Publisher {
     }
     const ticket = this.#nextTicket++;
     const settled = this.#settled(ticket);
-    this.#enqueue({ ticket, drafts, acks, timeoutMs, isRecord });
+    this.#enqueue({ ticket, drafts, acks, timeoutMs, isRecord, window });
     if (endWrite !== undefined) settled.then(endWrite, endWrite);
     return settled;
   }
@@ -372,7 +381,7 @@ export function knownEntry({ id, entry: { origin, seq, hlc } }: StoredEntry): Kn
 }
 
 /** Throws `FORBIDDEN` for the message at `index` unless its idempotency key may return a message of `topic`. */
-function requireRepeatable({ mayRepeat }: Terms, topic: string, index: number): void {
+export function requireRepeatable({ mayRepeat }: Pick<Publication, 'mayRepeat'>, topic: string, index: number): void {
   if (mayRepeat?.(topic) !== false) return;
   const detail = 'This idempotency key was used for a message in a topic outside the permissions of this credential.';
   throw new GrapevineError('FORBIDDEN', detail, { extensions: { message: index } });
@@ -415,6 +424,8 @@ function rejection({ why, reason }: Extract<WriteEffect, { type: 'rejected' }>):
       return new GrapevineError('DISK_FAILED', `This node cannot write to its disk: ${reason}`, retry);
     case 'store-failed':
       return new GrapevineError('OUTCOME_UNKNOWN', `The disk failed while this was written: ${reason}`, retry);
+    case 'out-of-time':
+      return new GrapevineError('UNAVAILABLE', `This node cannot store conditional publishes now: ${reason}.`, retry);
     case 'superseded':
       return new GrapevineError('UNAVAILABLE', `This node no longer accepts writes: ${reason}.`, retry);
   }

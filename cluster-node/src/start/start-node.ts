@@ -44,9 +44,9 @@ export async function startNode(config: Config, logger: Logger): Promise<Started
   const network = await openNetwork(startup, data);
   const node = startReplication(startup, data, network);
   const ended = endWhenRetired(startup, node);
-  const queues = startQueues(startup, data, network, node);
   const stopping = new AbortController();
   const members = watchMembers(startup, data, network, node, stopping.signal);
+  const queues = startQueues(startup, data, network, node, () => members.clock.usualMs());
   const comparison = startComparison(startup, data, node, members);
   node.roster = members.roster;
   node.comparison = comparison;
@@ -55,7 +55,12 @@ export async function startNode(config: Config, logger: Logger): Promise<Started
   // Before these tasks stop: a request to a member that hangs would delay that.
   opened.defer(() => stopping.abort());
   watchUsage(startup, data, node);
-  const httpPort = await serveApi(startup, network, { service: node, queues: queues?.service, tracing });
+  const httpPort = await serveApi(startup, network, {
+    service: node,
+    queues: queues?.service,
+    conditional: queues?.conditional,
+    tracing,
+  });
   opened.defer(() => queues?.driver.handOver());
   const running = opened.move();
   return {
@@ -88,9 +93,10 @@ function startQueues(
   { store, bootEpoch }: NodeData,
   { access }: NodeNetwork,
   node: ClusterNode,
+  usualMs: () => number,
 ): OpenQueues | undefined {
   const { config, logger, metrics, opened } = startup;
-  const queues = openQueues({ settings: config.node, node, store, bootEpoch, access, logger });
+  const queues = openQueues({ settings: config.node, node, store, bootEpoch, access, usualMs, logger });
   if (queues === undefined) return undefined;
   const { driver } = queues;
   const depthLimits = new DepthLimits({
@@ -113,7 +119,7 @@ function startQueues(
 async function serveApi(
   { config, logger, metrics, opened }: Startup,
   { verifier, access, tls }: NodeNetwork,
-  served: Pick<NodeHttpOptions, 'service' | 'queues' | 'tracing'>,
+  served: Pick<NodeHttpOptions, 'service' | 'queues' | 'conditional' | 'tracing'>,
 ): Promise<number> {
   const { name, host, httpPort: port, maxBodyBytes, maxStreams } = config.node;
   const checks = { headVerifier: nodeHeadVerifier, treeHash: nodeTreeHash };

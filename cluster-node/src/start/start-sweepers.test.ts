@@ -41,12 +41,14 @@ async function openNode({ prunes = true } = {}) {
     grace: prunes ? { ms: graceMs, history: { includes: () => node.isCommon } } : undefined,
     work: { isNeeded: () => node.isNeeded },
   };
-  const sweepers = createSweepers(parts, rules, {
-    name: 'test',
-    topic: queuesTopic,
-    everyMs: 1,
-    isObsolete: () => true,
-  });
+  const sweepers = createSweepers(parts, rules, [
+    {
+      name: 'test',
+      topic: queuesTopic,
+      everyMs: 1,
+      isObsolete: () => true,
+    },
+  ]);
   const node = {
     log,
     origin,

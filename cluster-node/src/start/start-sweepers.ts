@@ -40,11 +40,14 @@ export function startSweepers(
 }
 
 /** Returns the sweepers that a node needs, not started. */
-export function createSweepers(parts: SweeperParts, rules: RetentionRules, ofQueues?: ExpiringRecords): AnySweeper[] {
+export function createSweepers(
+  parts: SweeperParts,
+  rules: RetentionRules,
+  ofQueues: readonly ExpiringRecords[] = [],
+): AnySweeper[] {
   const { grace } = parts;
   const kinds = grace === undefined ? [signOuts] : [expiredRevocations(grace), finishedErasures(grace)];
-  if (ofQueues !== undefined) kinds.push(ofQueues);
-  const sweepers: AnySweeper[] = kinds.map((records) => new RecordEraser({ ...parts, records }));
+  const sweepers: AnySweeper[] = [...kinds, ...ofQueues].map((records) => new RecordEraser({ ...parts, records }));
   if (grace !== undefined || rules.all.length > 0) sweepers.push(new ResultSweeper(parts));
   if (grace !== undefined && rules.hasKeys) sweepers.push(new Sweeper(parts, endedKeys(rules, grace)));
   if (grace !== undefined && rules.hasSizes) sweepers.push(new Sweeper(parts, oldCuts(grace)));

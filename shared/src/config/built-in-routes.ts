@@ -169,6 +169,7 @@ export const builtInRoutes: RouteInput[] = [
   { ...queuesApi, name: 'mobile-queue', path: '/mobile/v1/queues/{group}/**' },
   mobileApi,
   calls('service-publish', '/grapevine.v1.Messages/Publish', publishers),
+  calls('service-publish-if', '/grapevine.v1.Messages/PublishIf', publishers),
   calls('service-publish-stream', '/grapevine.v1.Messages/PublishStream', publishers),
   calls('service-messages', '/grapevine.v1.Messages/**', operations.readPage.scope),
   { ...calls('service-lease', '/grapevine.v1.Queues/Lease', operations.lease.scope), longPoll: true },

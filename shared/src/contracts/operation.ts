@@ -12,7 +12,7 @@ import type { Scope } from './scopes.ts';
  * - `withData`: further nodes after `NOT_FOUND`, because the first one may not have received the data yet.
  * - `lastWriterWithData`: first like `lastWriter`, and then like `withData`.
  * - `withQueues`: one that has work queues.
- * - `owner`: the owner of the group.
+ * - `owner`: the owner of the group, or of the group that has the name of the message's topic.
  */
 type NodeChoice = 'any' | 'named' | 'lastWriter' | 'withData' | 'lastWriterWithData' | 'withQueues' | 'owner';
 

@@ -33,6 +33,7 @@ import * as schemas from './messages/message-schema.ts';
 import { overviewRequestSchema, overviewResponseSchema } from './messages/overview.ts';
 import { publishRequestSchema, publishResponseSchema } from './messages/publish.ts';
 import { publishBatchResponseSchema, publishBatchSchema } from './messages/publish-batch.ts';
+import { publishIfRequestSchema, publishIfResponseSchema } from './messages/publish-if.ts';
 import { topicOfSegment } from './messages/topic-name.ts';
 import { topicPatternSchema } from './messages/topic-pattern.ts';
 import * as api from './node-api.ts';
@@ -98,6 +99,20 @@ const messageOperations = {
     repeatable: 'withKeys',
     waits: 'forAcks',
     node: 'any',
+  },
+  /**
+   * Throws `KEY_CHANGED` unless `newest` is the newest message of the key. It also requires `messages:read` for the
+   * topic. Nodes of release 0.4.0, and those whose work queues are off, respond with `NOT_FOUND`.
+   */
+  publishIf: {
+    method: 'POST',
+    path: '/v1/conditional-messages',
+    scope: ['messages:write', 'messages:post'],
+    body: publishIfRequestSchema,
+    maxBytes: 'ofMessages',
+    response: publishIfResponseSchema,
+    repeatable: true,
+    node: 'owner',
   },
   /** Messages in topic order, for both directions. */
   readPage: { ...ofTopic, path: '/v1/topics/:topic/messages', query: pageQuery, response: api.messagesResponseSchema },

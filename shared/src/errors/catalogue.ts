@@ -185,6 +185,13 @@ export const catalogue = {
       'Retry with the same idempotency key, which stores the message once. It may be delivered meanwhile. If the error persists, check that `acks` nodes are running and reach each other.',
     retryable: true,
   },
+  KEY_CHANGED: {
+    status: 409,
+    title: 'The newest message of the key is not the expected one',
+    remedy:
+      'Nothing was stored. Read `key` with `consistencyToken`, which are members of this error, and decide again. Use a new idempotency key for the new message.',
+    retryable: false,
+  },
   REPAIR_UNDER_WAY: {
     status: 409,
     title: 'Another repair is running on this node',
@@ -328,9 +335,9 @@ export const catalogue = {
   },
   NO_QUORUM: {
     status: 503,
-    title: 'This part of the cluster cannot deliver jobs',
+    title: 'This part of the cluster cannot deliver jobs or decide conditional publishes',
     remedy:
-      'Retry later: the part with the majority of `node.queues.voters` delivers meanwhile, and publishing works everywhere. A change of a group may still take effect.',
+      'Retry later: the part with the majority of `node.queues.voters` does so meanwhile, and other publishes work everywhere. A change of a group or a conditional publish may still take effect.',
     retryable: true,
   },
   QUEUE_FULL: {

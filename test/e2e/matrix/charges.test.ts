@@ -82,7 +82,7 @@ for (const row of rows) {
 test('what an end user can repeat without a charge for stored bytes adds nothing to the log', async (context) => {
   const kind = 'end user';
   const rights = new Rights(scopesOf(kind, ''));
-  const isFree = (row) => !row.operations.includes('publish');
+  const isFree = (row) => !row.operations.some((name) => name === 'publish' || name === 'publishIf');
   const repeatable = rows.filter((row) => isFree(row) && /allowed|unchanged/.test(row.expected(rights, 'acme:1')));
   const size = async () => (await matrix.node.root()).token;
   const cells = repeatable.flatMap((row) => matrix.columnsOf(row).map((column) => ({ row, column })));

@@ -3,13 +3,16 @@
  * and exchange them with old ones. Each step continues with the cluster of the step before.
  */
 import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setInterval as ticks } from 'node:timers/promises';
+import { preferredOwner, slotOf } from '@grapevine/cluster-node/queues/core/ownership/slots.ts';
 import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
 import { releasedCheckout } from '../../fixtures/released-checkout.ts';
 import { until } from '../../fixtures/until.ts';
 import { root } from '../../runner/test-files.ts';
+import { errorOf, request } from '../clients.ts';
 import { grapevine } from '../command.ts';
 import { type Application, startApplication } from './application.ts';
 import { bffs, checkFeatures, nodes, startReleased, type Upgrade } from './rolling-upgrade.ts';
@@ -34,6 +37,8 @@ const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 let upgrade: Upgrade;
 let application: Application;
+/** A conditional publish that old nodes have confirmed. */
+let seat: { topic: string; id: string };
 let load: ReturnType<typeof startLoad>;
 
 before(async () => {
@@ -45,12 +50,48 @@ before(async () => {
 
 test('the old nodes have gaps', () => untilNextEventIsPruned());
 
+test('old servers refuse a conditional publish, and store nothing', async () => {
+  const { cluster, target, libraries } = upgrade;
+  await assert.rejects(libraries.new.publishIf('seats', 'ada', { key: 'a1', newest: null }), {
+    code: 'METHOD_NOT_ALLOWED',
+    message: /conditional publishes/,
+  });
+  await cluster.run('bff-mobile', root, settings);
+  const url = (topic) => `${target.gateway}/mobile/v1/topics/${topic}/state`;
+  const json = { key: 'a1', body: 'ada', newest: null, idempotencyKey: randomUUID() };
+  const isRefused = async (topic, cause) => {
+    const error = errorOf(await request(url(topic), { token: target.token, json }));
+    return error.code === 'UNAVAILABLE' && cause.test(error.message);
+  };
+  await until('a new BFF names the old nodes', () => isRefused('seats', /No node knows conditional publishes/));
+
+  // Old nodes count as voters for a new owner, but cannot be owners themselves.
+  await cluster.run('node-1', root, settings);
+  const topics = Array.from({ length: 30 }, (_, i) => `seats-${i}`);
+  const [ofNew, ofOld] = ['node-1', 'node-2'].map((name) =>
+    topics.find((one) => preferredOwner(slotOf(one), nodes) === name),
+  );
+  const { id } = await libraries.new.publishIf(ofNew, 'ada', { key: 'a1', newest: null });
+  await until('it names an old owner', () => isRefused(ofOld, /node-2 owns seats-\d+, but does not know conditional/));
+  assert.deepEqual((await libraries.old.messages(ofOld)).messages, []);
+  assert.deepEqual((await libraries.old.messages('seats')).messages, []);
+  seat = { topic: ofNew, id };
+  await cluster.run('bff-mobile', released, settings);
+});
+
 for (const [index, [name, processes]] of steps.entries()) {
   test(name, async (t) => {
     for (const process of processes) await upgrade.cluster.run(process, root, settings);
     await checkFeatures(t, upgrade, index);
   });
 }
+
+test('conditional publishes continue from before the upgrade', async () => {
+  const library = upgrade.libraries.new;
+  await assert.rejects(library.publishIf(seat.topic, 'bob', { key: 'a1', newest: null }), { code: 'KEY_CHANGED' });
+  await library.publishIf(seat.topic, 'bob', { key: 'a1', newest: seat.id });
+  await library.publishIf('seats', 'ada', { key: 'a1', newest: null });
+});
 
 test('the new nodes go on pruning', () => untilNextEventIsPruned());
 

@@ -71,6 +71,18 @@ export class MixedCluster implements AsyncDisposable {
     assert.equal(child.exitCode, null, withOutput(`${name} did not start`, lastLines));
   }
 
+  portOf(name: string, protocol: 'tcp' | 'udp'): number {
+    const use = this.#plans.find((one) => one.name === name)?.ports.find((one) => one.protocol === protocol);
+    assert.ok(use !== undefined, `${name} has no port for ${protocol}`);
+    return use.port;
+  }
+
+  pidOf(name: string): number {
+    const pid = this.#running.get(name)?.child.pid;
+    assert.ok(pid !== undefined, `${name} does not run`);
+    return pid;
+  }
+
   async stop(name: string): Promise<void> {
     const running = this.#running.get(name);
     if (running === undefined) return;

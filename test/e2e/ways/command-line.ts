@@ -10,6 +10,7 @@ import type { Call, Entry, Reply, Values, Way } from './way.ts';
  */
 const commands: Record<string, string> = {
   publish: '{topic} {body} --key={key} --idempotency-key={idempotencyKey} --header={header}',
+  'publish --if-newest=none': '{topic} {body} --key={key} --idempotency-key={idempotencyKey} --header={header}',
   messages: '{topic} --json',
   tail: '{topics} --since={since} --json',
   erase: '{id} --yes',

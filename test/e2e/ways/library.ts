@@ -8,6 +8,7 @@ type Known = Readonly<
   Record<'topic' | 'group' | 'id' | 'body' | 'since' | 'node' | 'origin' | 'nonce' | 'subject', string> & {
     topics: string[];
     key?: string;
+    newest?: string | null;
     idempotencyKey?: string;
     headers?: Record<string, string>;
     maxDepth?: number;
@@ -18,6 +19,9 @@ type Method = (grapevine: Grapevine, values: Known) => Promise<unknown> | AsyncI
 
 const methods: Record<string, Method> = {
   publish: (client, values) => client.publish(values.topic, values.body, optionsIn(values)),
+  publishIf: (client, values) =>
+    client.publishIf(values.topic, values.body, { key: '', ...optionsIn(values), newest: values.newest ?? null }),
+  update: (client, { topic, key = '', body }) => client.update(topic, key, () => body),
   async publishAll(client, values) {
     const [result] = await client.publishAll([{ topic: values.topic, body: values.body, ...optionsIn(values) }]);
     if (result?.error !== undefined) throw result.error;

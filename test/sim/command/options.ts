@@ -21,7 +21,7 @@ Many runs:
 
 Work queues:
   npm run sim -- --queues 100 [--from 1]
-                                        simulates only the work queues, over a simplified replication, for many seeds
+                                        simulates only work queues and conditional publishes, over a simplified replication
 
 Mutation tests:
   npm run sim -- --mutants [NAME …]     breaks the nodes' code in each listed way, or only in those named, and checks

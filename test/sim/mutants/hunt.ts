@@ -12,8 +12,8 @@ export interface SweepHunt {
   readonly install: string;
   /** Seeds to try, from 1 on. */
   readonly seeds: number;
-  /** The kinds of faults and their duration, or undefined to simulate work queues instead of a whole cluster. */
-  readonly overrides: Pick<PlanOverrides, 'faults' | 'endMs' | 'hasBadMember'> | undefined;
+  /** The kinds of faults and their duration, or the part that is simulated instead of a whole cluster. */
+  readonly overrides: Pick<PlanOverrides, 'faults' | 'endMs' | 'hasBadMember'> | 'queues' | 'conditions';
 }
 
 /** The first seed that broke a guarantee, if any did. */
@@ -22,7 +22,7 @@ export type SweepHuntResult = { readonly seed: number; readonly message: string 
 /** With the right faults, the first ten seeds catch nearly every mutant. */
 const mostSeeds = 300;
 const endMs = 6_000;
-const overridesOf = { queues: undefined, 'bad member': { hasBadMember: true } };
+const overridesOf = { queues: 'queues', conditions: 'conditions', 'bad member': { hasBadMember: true } } as const;
 /** A test file takes seconds. A mutant may make it hang, which counts as caught. */
 const testTimeoutMs = 120_000;
 const maxOutputBytes = 16 * 1024 * 1024;

@@ -21,12 +21,13 @@ async function inCluster(settings: PlanOverrides): Promise<SweepHuntResult> {
   return hunt(async (seed) => (await outcomeOf(drawPlan(seed, settings))).failure?.message);
 }
 
-async function inQueues(): Promise<SweepHuntResult> {
+async function inQueues(part: 'queues' | 'conditions'): Promise<SweepHuntResult> {
   const { runQueues } = await import('../queues/run-queues.ts');
+  const { runConditions } = await import('../queues/conditions/run-conditions.ts');
   return hunt(async (seed) => {
-    const { error } = runQueues(seed);
+    const { error } = part === 'queues' ? runQueues(seed) : runConditions(seed);
     return error === undefined ? undefined : String(error);
   });
 }
 
-parentPort?.postMessage(await (overrides === undefined ? inQueues() : inCluster(overrides)));
+parentPort?.postMessage(await (typeof overrides === 'string' ? inQueues(overrides) : inCluster(overrides)));

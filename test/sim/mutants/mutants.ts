@@ -4,6 +4,7 @@
  */
 
 import { badMemberMutants } from './bad-member-mutants.ts';
+import { conditionMutants } from './condition-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { pruningMutants } from './pruning-mutants.ts';
 import { queueMutants } from './queue-mutants.ts';
@@ -524,6 +525,7 @@ export const mutants: readonly Mutant[] = [
     caughtBy: { test: `${closed}/closed-logs.long.test.ts` },
   },
   ...queueMutants,
+  ...conditionMutants,
   ...pruningMutants,
   ...badMemberMutants,
 ];

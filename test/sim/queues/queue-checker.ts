@@ -21,6 +21,13 @@ export const promises = {
   Q13: 'all readers get the same result of a job',
   Q14: 'a node that has erased a job neither writes nor shows a result of it',
   Q15: 'a job that was cancelled while it waited never runs, and one that ran does not run again',
+  C1: 'the message of a conditional publish is appended only if its condition is true',
+  C2: 'a conditional publish succeeds if its message is stored, and is refused only if it never will be',
+  C3: 'no owner begins to append a message after its conditional publish has succeeded',
+  C4: 'topic order is the order in which conditional publishes have won',
+  C5: 'in the end every node shows every winner',
+  C6: 'plans with messages are erased',
+  C7: 'once the faults end, every conditional publish gets its outcome',
 } as const;
 
 export class BrokenPromise extends Error {

@@ -157,6 +157,7 @@ export function calm(world: QueueWorld): void {
     node.writeMs = 3;
     node.receiveMs = 3;
     node.isDiskFull = false;
+    node.lagging.clear();
     node.wallOffsetMs = 0;
     node.start();
   }

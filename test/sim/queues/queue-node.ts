@@ -1,10 +1,12 @@
 import type { QueueEffect, QueueEvent } from '@grapevine/cluster-node/queues/core/events.ts';
 import type { JobResult } from '@grapevine/cluster-node/queues/core/jobs/job-result.ts';
+import { planIn } from '@grapevine/cluster-node/queues/core/plans/plan-bytes.ts';
 import {
   entryOf,
   QueueDisk,
   type SimEntry,
   type SimMessage,
+  type WholeEntry,
 } from '@grapevine/cluster-node/queues/core/queue-disk.fixture.ts';
 import { Queues } from '@grapevine/cluster-node/queues/core/queues.ts';
 import type { QueueRecord } from '@grapevine/cluster-node/queues/core/records/records.ts';
@@ -12,6 +14,7 @@ import type { Now } from '@grapevine/cluster-node/replication/core/ports.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { NodeLoop } from '../node-loop.ts';
+import { type DraftWrite, EntryWriter } from './entry-writer.ts';
 
 /** Shorter than in a real node, so that a run sees many of them. */
 export const times = { voteMs: 500, leaseMs: 2_500, maxLeaseMs: 10_000, retryMs: 50 } as const;
@@ -32,6 +35,10 @@ export interface QueueEnvironment {
   isLeaving(name: string): boolean;
   /** Called with every message that a node publishes itself. */
   published(message: SimMessage, origin: string, seq: number): void;
+  /** Called with the plan or the messages that an owner is about to append. */
+  appending(write: DraftWrite): void;
+  /** Called with every plan and keyed message that a node has appended to its own log. */
+  appended(node: QueueNode, entry: WholeEntry): void;
 }
 
 /** Milliseconds since the Unix epoch at which simulations begin. */
@@ -65,12 +72,17 @@ export class QueueNode {
   /** The same for entries of other nodes. */
   receiveMs = 3;
   isDiskFull = false;
+  /** The origins whose entries do not reach it, from any node. */
+  readonly lagging = new Set<string>();
   /** The voters in its configuration, which it reads when it starts. */
   voters: readonly string[];
   /** Whether the node has announced that it will stop, so that others take over its groups. */
   isLeaving = false;
   origin: string;
   erased = 0;
+  /** The idempotency keys of the messages whose erasure was requested. */
+  readonly erasures = new Set<string>();
+  #writer: EntryWriter | undefined;
   #lives = 0;
   #hasLostData = false;
   #boot = 0;
@@ -86,7 +98,7 @@ export class QueueNode {
   readonly #clockRate: number;
   readonly #clockStartMs: number;
   /** Entries of this node's own log that wait for the disk. */
-  #unwritten: { readonly entries: readonly SimEntry[]; readonly writeId: number | undefined }[] = [];
+  #unwritten: { readonly content: readonly SimEntry[] | DraftWrite; readonly writeId: number | undefined }[] = [];
 
   constructor(index: number, world: QueueEnvironment, random: Random) {
     this.index = index;
@@ -114,6 +126,8 @@ export class QueueNode {
     this.isLeaving = false;
     const life = ++this.#lives;
     this.loop.restart();
+    this.disk.erasures = this.erasures;
+    this.#writer = new EntryWriter(this.disk, this.origin, this.now().wallMs);
     const { voters } = this;
     const options = { ...times, name: this.name, origin: this.origin, boot: ++this.#boot, voters, checkpointEvery };
     this.queues = new Queues(
@@ -126,6 +140,8 @@ export class QueueNode {
           nextRunMs: this.disk.nextRunMs,
         },
         results: this.disk,
+        keys: this.disk,
+        usualMs: () => startWallMs + Math.floor(this.#world.nowMs()),
         random: this.#random,
         isGone: () => false,
       },
@@ -141,6 +157,10 @@ export class QueueNode {
     this.#repeat(life, gossipMs, () => this.#gossip());
     this.#repeat(life, eraseMs, () => {
       this.erased += this.disk.erase((record) => this.queues?.known.isObsolete(record) === true);
+      for (const { entry } of this.disk.entries()) {
+        const plan = planIn(entry);
+        if (plan !== undefined && this.queues?.known.plans.isObsolete(plan) === true) this.disk.eraseAt(entry);
+      }
     });
   }
 
@@ -176,6 +196,25 @@ export class QueueNode {
     this.#write([{ ...message, kind: 'message', hlc: this.#nextHlc(), deliverAtMs }], undefined);
   }
 
+  /** Publishes without a condition. */
+  append(write: DraftWrite): void {
+    if (this.queues !== undefined) this.#write(write, undefined);
+  }
+
+  /** Whether entries of its own log wait for the disk. */
+  get isWriting(): boolean {
+    return this.#unwritten.length > 0;
+  }
+
+  /** The end of a forked log is removed. */
+  replaceLog(origin: string, size: number): void {
+    if (this.disk.size(origin) <= size) return;
+    this.disk.cut(origin, size);
+    if ((this.#applied.get(origin) ?? 0) <= size) return;
+    this.#applied.set(origin, size);
+    this.step({ type: 'log-replaced', origin, size });
+  }
+
   /** Another node reports what it has on its disk. */
   hear(from: string, vector: Vector): void {
     this.#heardMs.set(from, this.#world.nowMs());
@@ -202,7 +241,8 @@ export class QueueNode {
     this.#world.send(this, to, (peer) => peer.#receive(logs));
   }
 
-  #receive(logs: readonly { origin: string; seq: number; entries: readonly SimEntry[] }[]): void {
+  #receive(sent: readonly { origin: string; seq: number; entries: readonly SimEntry[] }[]): void {
+    const logs = sent.filter(({ origin }) => !this.lagging.has(origin));
     const nowMs = this.#world.nowMs();
     if (nowMs < this.#receivingUntilMs) return;
     const forMs = this.#random.float() * this.receiveMs;
@@ -211,6 +251,7 @@ export class QueueNode {
     this.#world.schedule(forMs, () => {
       if (life !== this.#lives || this.isDiskFull) return;
       for (const { origin, seq, entries } of logs) if (origin !== this.origin) this.disk.append(origin, seq, entries);
+      for (const { entries } of logs) this.#writer?.observe(entries, this.now().wallMs);
       this.loop.run(() => this.#grew([]));
       const next = this.#next;
       this.#next = undefined;
@@ -229,6 +270,9 @@ export class QueueNode {
       });
       const records = effect.records.map(entryOf);
       this.#write([...copies, ...records], effect.writeId);
+    } else if (effect.type === 'append') {
+      this.#world.appending(effect);
+      this.#write(effect, effect.writeId);
     } else if (effect.type === 'ask') {
       for (const voter of effect.voters) {
         this.#world.send(this, voter, (node) =>
@@ -243,32 +287,41 @@ export class QueueNode {
   }
 
   /** Writes happen in order, several at once. */
-  #write(entries: readonly SimEntry[], writeId: number | undefined): void {
-    this.#unwritten.push({ entries, writeId });
+  #write(content: readonly SimEntry[] | DraftWrite, writeId: number | undefined): void {
+    this.#unwritten.push({ content, writeId });
     if (this.#unwritten.length > 1) return;
     const life = this.#lives;
     this.#world.schedule(0.3 + this.#random.float() * this.writeMs, () => {
       if (life !== this.#lives) return;
       const writes = this.#unwritten;
       this.#unwritten = [];
-      if (this.isDiskFull) {
-        this.loop.run(() => {
-          for (const failed of writes)
-            if (failed.writeId !== undefined) this.step({ type: 'write-failed', writeId: failed.writeId });
-        });
-        return;
-      }
       const written: { writeId: number; size: number }[] = [];
-      for (const write of writes) {
-        const seq = this.disk.size(this.origin);
-        this.disk.append(this.origin, seq, write.entries);
-        write.entries.forEach((entry, i) => {
-          if (entry.kind === 'message') this.#world.published(entry, this.origin, seq + i);
-        });
-        if (write.writeId !== undefined) written.push({ writeId: write.writeId, size: this.disk.size(this.origin) });
+      const failed: number[] = [];
+      for (const { content, writeId } of writes) {
+        const isStored = !this.isDiskFull && this.#store(content);
+        if (writeId === undefined) continue;
+        if (isStored) written.push({ writeId, size: this.disk.size(this.origin) });
+        else failed.push(writeId);
       }
-      this.loop.run(() => this.#grew(written));
+      const hasGrown = !this.isDiskFull;
+      this.loop.run(() => {
+        if (hasGrown) this.#grew(written);
+        for (const writeId of failed) this.step({ type: 'write-failed', writeId });
+      });
     });
+  }
+
+  /** Appends to this node's own log. Returns false if the clock values would be outside their window. */
+  #store(content: readonly SimEntry[] | DraftWrite): boolean {
+    const seq = this.disk.size(this.origin);
+    const entries = 'drafts' in content ? this.#writer?.place(content, seq, this.now().wallMs) : content;
+    if (entries === undefined) return false;
+    this.disk.append(this.origin, seq, entries);
+    entries.forEach((entry, i) => {
+      if (entry.kind === 'message') this.#world.published(entry, this.origin, seq + i);
+      else if (entry.kind === 'entry') this.#world.appended(this, entry);
+    });
+    return true;
   }
 
   /** Passes everything that is new on the disk to the queues. */
@@ -283,7 +336,8 @@ export class QueueNode {
       this.#applied.set(origin, size);
     }
     const sizes = grown.map(([origin, size]) => ({ origin, size }));
-    this.step({ type: 'flushed', sizes, records: this.disk.records(before), topics: [...topics], written });
+    const [records, plans] = [this.disk.records(before), this.disk.plans(before)];
+    this.step({ type: 'flushed', sizes, records, plans, topics: [...topics], written });
     this.#tellSoon();
   }
 

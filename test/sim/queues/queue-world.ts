@@ -1,11 +1,12 @@
 import type { QueueEffect } from '@grapevine/cluster-node/queues/core/events.ts';
 import type { JobResult } from '@grapevine/cluster-node/queues/core/jobs/job-result.ts';
-import type { SimMessage } from '@grapevine/cluster-node/queues/core/queue-disk.fixture.ts';
+import type { SimMessage, WholeEntry } from '@grapevine/cluster-node/queues/core/queue-disk.fixture.ts';
 import type { QueueRecord } from '@grapevine/cluster-node/queues/core/records/records.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { EventQueue } from '../event-queue.ts';
 import { Network } from '../network.ts';
 import type { ChangeChecker } from './change-checker.ts';
+import type { DraftWrite } from './entry-writer.ts';
 import { QueueChecker } from './queue-checker.ts';
 import { type QueueEnvironment, QueueNode } from './queue-node.ts';
 import { QueueWorkers } from './queue-workers.ts';
@@ -28,6 +29,10 @@ export class QueueWorld implements QueueEnvironment {
   readonly workers: QueueWorkers;
   /** Called with each record that a node is about to write. */
   readonly onRecord = new Set<(node: QueueNode, record: QueueRecord) => void>();
+  /** Called with the plan or the messages that an owner is about to append. */
+  readonly onAppend = new Set<(write: DraftWrite) => void>();
+  /** Called with each plan and keyed message that a node has appended to its own log. */
+  readonly onEntry = new Set<(node: QueueNode, entry: WholeEntry) => void>();
   isCalm = false;
   readonly #events = new EventQueue();
   #nowMs = 0;
@@ -81,6 +86,14 @@ export class QueueWorld implements QueueEnvironment {
   published(message: SimMessage, origin: string, seq: number): void {
     this.checker.published(message, { origin, seq });
     this.results.published(message, { origin, seq });
+  }
+
+  appending(write: DraftWrite): void {
+    for (const listener of this.onAppend) listener(write);
+  }
+
+  appended(node: QueueNode, entry: WholeEntry): void {
+    for (const listener of this.onEntry) listener(node, entry);
   }
 
   /** Runs everything that happens until a time. */

@@ -6,9 +6,11 @@ import { repetitionOf } from '@grapevine/shared/contracts/queues/queue-headers.t
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Identity, requireScope } from '@grapevine/shared/identity/identity.ts';
 import { draftAs, isSharedKey, usableTopics } from '@grapevine/shared/identity/publish-rules.ts';
+import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { traced } from '@grapevine/shared/telemetry/tracing/current-span.ts';
 import type { NodeFacade } from '../../node/node-facade.ts';
 import { withoutForbiddenAuthor } from '../../publishing/job-author.ts';
+import type { ConditionalPublisher } from '../../queues/driver/conditional-publisher.ts';
 import { keyOfTopic } from '../../storage/views/state-records.ts';
 import type { Views } from '../../storage/views/views.ts';
 import { decodeBody, type Handlers } from '../dispatcher.ts';
@@ -39,16 +41,27 @@ export function publishHandlers(
   };
 }
 
+export function publishIfHandler(service: NodeFacade, conditional: ConditionalPublisher): Handlers<'publishIf'> {
+  return {
+    publishIf({ message: sent, newest }, { identity }) {
+      // Success and refusal both tell what the newest message is.
+      if (!topicAccess(identity, 'messages:read').allows(sent.topic)) {
+        throw new GrapevineError('FORBIDDEN', `This requires the scope messages:read for the topic ${sent.topic}.`);
+      }
+      const { messages, mayRepeat } = publicationAs(service, identity, [sent]);
+      const [{ key = sent.key, idempotencyKey = sent.idempotencyKey, ...content } = sent] = messages;
+      const message = { ...content, key, idempotencyKey };
+      return conditional.publish(identity.subject, { message, newest, mayRepeat });
+    },
+  };
+}
+
 async function publish(
   service: NodeFacade,
   identity: Identity,
   request: PublishRequest,
 ): Promise<{ readonly status: 201 | 202; readonly body: PublishResponse }> {
-  const messages = request.messages.map((draft, index) =>
-    withoutForbiddenAuthor(identity, draftAs(identity, draft, index)),
-  );
-  requireNoCronKey(service.views, identity, messages);
-  const mayRepeat = (topic: string): boolean => usableTopics(identity).allows(topic);
+  const { messages, mayRepeat } = publicationAs(service, identity, request.messages);
   // The span covers the time in the queue, the flush and the wait for other nodes.
   const { acknowledged, results, token } = await traced(
     'publish',
@@ -57,6 +70,13 @@ async function publish(
     () => service.publish(identity.subject, { ...request, messages, mayRepeat }),
   );
   return { status: acknowledged ? 201 : 202, body: { results: [...results], token } };
+}
+
+/** Applies the caller's permissions. Returns the messages as they are stored for it. */
+function publicationAs({ views }: NodeFacade, identity: Identity, drafts: readonly Draft[]) {
+  const messages = drafts.map((draft, index) => withoutForbiddenAuthor(identity, draftAs(identity, draft, index)));
+  requireNoCronKey(views, identity, messages);
+  return { messages, mayRepeat: (topic: string): boolean => usableTopics(identity).allows(topic) };
 }
 
 /**

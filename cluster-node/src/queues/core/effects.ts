@@ -1,3 +1,5 @@
+import type { ClockWindow } from '../../replication/core/clock-window.ts';
+import type { EntryDraft } from '../../replication/wire/entry-draft.ts';
 import type { WriteKind } from '../../storage/store/reserve-shares.ts';
 import type { DeadLetter, QueueEffect, Refusal } from './events.ts';
 import type { JobResult } from './jobs/job-result.ts';
@@ -24,6 +26,13 @@ export class Effects {
   ): number {
     const writeId = ++this.#writeId;
     this.emit({ type: 'write', writeId, records, deadLetters, kind });
+    return writeId;
+  }
+
+  /** Like `write`, for a plan or its messages. */
+  append(drafts: readonly EntryDraft[], kind: WriteKind, window: ClockWindow): number {
+    const writeId = ++this.#writeId;
+    this.emit({ type: 'append', writeId, drafts, kind, window });
     return writeId;
   }
 

@@ -1,7 +1,11 @@
+import type { ClockWindow } from '../../replication/core/clock-window.ts';
+import type { EntryDraft } from '../../replication/wire/entry-draft.ts';
 import type { WriteKind } from '../../storage/store/reserve-shares.ts';
 import type { JobResult } from './jobs/job-result.ts';
 import type { JobQuery, JobState } from './jobs/job-states.ts';
 import type { VoteRequest, VoteResponse } from './ownership/voter.ts';
+import type { ConditionalPublish, Decided } from './plans/conditions.ts';
+import type { StoredPlan } from './plans/plan.ts';
 import type { GroupRules, Place, PlacedRecord, QueueRecord, Token } from './records/records.ts';
 
 /** A message that a worker gets. The worker has it for `leaseMs` from its request on, unless it extends the lease. */
@@ -72,11 +76,13 @@ export type QueueEvent =
       readonly sizes: readonly { readonly origin: string; readonly size: number }[];
       /** All records among the new entries. At the start of the process, all that are on disk. */
       readonly records: readonly PlacedRecord[];
+      /** The same for plans. */
+      readonly plans?: readonly StoredPlan[];
       /** Topics of the new messages. */
       readonly topics: readonly string[];
       /**
-       * The `write` effects whose records are among the new entries, each with the size of this node's log that
-       * includes them.
+       * The `write` and `append` effects whose entries are among the new ones, each with the size of this node's log
+       * that includes them.
        */
       readonly written: readonly { readonly writeId: number; readonly size: number }[];
     }
@@ -84,7 +90,7 @@ export type QueueEvent =
   | { readonly type: 'log-replaced'; readonly origin: string; readonly size: number }
   /** These messages were erased. */
   | { readonly type: 'erased'; readonly messages: readonly (Place & { readonly topic: string })[] }
-  /** The records of a `write` effect were not written. */
+  /** The entries of a `write` or `append` effect were not written. */
   | { readonly type: 'write-failed'; readonly writeId: number }
   /** A voter has flushed this many entries of this node's own log. */
   | { readonly type: 'held'; readonly voter: string; readonly size: number }
@@ -152,11 +158,15 @@ export type QueueEvent =
    * settled.
    */
   | { readonly type: 'replay'; readonly ticket: number; readonly group: string; readonly fromMs: number }
+  /** The result is a `decided` effect. */
+  | ({ readonly type: 'publish-if' } & ConditionalPublish)
   /** Retention is about to erase these messages, although the group has not settled them. */
   | { readonly type: 'expire'; readonly ticket: number; readonly group: string; readonly places: readonly Place[] };
 
-/** An event that the owner of its group responds to. */
-export type GroupRequest = Exclude<Extract<QueueEvent, { ticket: number }>, { type: 'cancel' }>;
+/** An event that the owner of a slot responds to. */
+export type OwnerRequest = Exclude<Extract<QueueEvent, { ticket: number }>, { type: 'cancel' }>;
+/** One of these that concerns a group. */
+export type GroupRequest = Exclude<OwnerRequest, { type: 'publish-if' }>;
 
 /**
  * Why a request is refused.
@@ -169,7 +179,7 @@ export type GroupRequest = Exclude<Extract<QueueEvent, { ticket: number }>, { ty
  * - `forbidden-limit`: `maxDepth` would refuse messages of a topic that the caller may not limit.
  * - `no-group`: the group was removed, or there is nothing to remove.
  * - `in-use`: a worker has the job.
- * - `too-many`: too many workers are waiting.
+ * - `too-many`: too many workers or conditional publishes are waiting.
  * - `store-failed`: the disk refused the records, or a dead letter could not be read. The worker still has its
  *   messages.
  */
@@ -200,6 +210,15 @@ export type QueueEffect =
       /** How the write counts for the disk's reserve. */
       readonly kind: WriteKind;
     }
+  /** Like `write`, for a plan or its messages. It has to fail if their clock values would be outside `window`. */
+  | {
+      readonly type: 'append';
+      readonly writeId: number;
+      readonly drafts: readonly EntryDraft[];
+      readonly kind: WriteKind;
+      readonly window: ClockWindow;
+    }
+  | ({ readonly type: 'decided' } & Decided)
   | { readonly type: 'ask'; readonly voters: readonly string[]; readonly request: VoteRequest }
   | { readonly type: 'respond'; readonly to: string; readonly response: VoteResponse }
   /** The result of a `lease` event; without deliveries if its time is up. */

@@ -1,9 +1,14 @@
 import type { MessageFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { nextRunMs, type Repetition } from '@grapevine/shared/contracts/queues/repetition.ts';
+import { compareMessages } from '../../storage/views/postings.ts';
+import type { CompleteEntry } from '../../storage/views/stored-entry.ts';
 import { isSkippedBy } from './groups/job-filter.ts';
 import type { JobResult, ResultReader } from './jobs/job-result.ts';
 import type { MessagePosition, MessageReader, Priority } from './message.ts';
+import type { KeyReader } from './plans/conditions.ts';
+import type { StoredPlan } from './plans/plan.ts';
+import { planIn } from './plans/plan-bytes.ts';
 import type { Place, PlacedRecord, QueueRecord } from './records/records.ts';
 
 export interface SimMessage {
@@ -21,8 +26,14 @@ export interface SimMessage {
   readonly keepsResult?: boolean;
 }
 
+/** A plan, or a message of which the key matters. */
+export interface WholeEntry extends CompleteEntry {
+  readonly kind: 'entry';
+}
+
 export type SimEntry =
   | SimMessage
+  | WholeEntry
   | { readonly kind: 'record'; readonly record: QueueRecord }
   | JobResult
   | { readonly kind: 'erased' };
@@ -32,9 +43,11 @@ export function entryOf(record: QueueRecord | JobResult): SimEntry {
 }
 
 /** The logs on a node's disk, without segments and signatures: the queues rely only on their order and sizes. */
-export class QueueDisk implements MessageReader, ResultReader {
+export class QueueDisk implements MessageReader, ResultReader, KeyReader {
   /** The ids of the messages that cannot be read. */
-  readonly damaged = new Set<number>();
+  readonly damaged = new Set<number | string>();
+  /** The idempotency keys of the messages whose erasure was requested. */
+  erasures: ReadonlySet<string | undefined> = new Set();
   readonly #logs: Map<string, SimEntry[]>;
 
   constructor(logs: ReadonlyMap<string, readonly SimEntry[]> = new Map()) {
@@ -74,6 +87,51 @@ export class QueueDisk implements MessageReader, ResultReader {
       }
     }
     return records;
+  }
+
+  /** All plans at or after the positions of `since`. */
+  plans(since: Vector): StoredPlan[] {
+    return this.entries(since).flatMap(({ entry }) => planIn(entry) ?? []);
+  }
+
+  entries(since: Vector = new Map()): WholeEntry[] {
+    const entries: WholeEntry[] = [];
+    for (const [origin, log] of this.#logs) {
+      for (let seq = since.get(origin) ?? 0; seq < log.length; seq++) {
+        const entry = log[seq];
+        if (entry?.kind === 'entry') entries.push(entry);
+      }
+    }
+    return entries;
+  }
+
+  /** The visible messages of a key in topic order: of those with one idempotency key, only the first. */
+  history(topic: string, key: string): WholeEntry[] {
+    const hidden = new Set(this.erasures);
+    return this.entries()
+      .filter(({ entry }) => entry.key === key && entry.topic === topic)
+      .sort((a, b) => compareMessages(a.entry, b.entry))
+      .filter(({ entry }) => !hidden.has(entry.idempotencyKey) && hidden.add(entry.idempotencyKey));
+  }
+
+  newest(topic: string, key: string): ReturnType<KeyReader['newest']> {
+    return this.#unlessDamaged(this.history(topic, key).at(-1));
+  }
+
+  first(author: string, idempotencyKey: string): ReturnType<KeyReader['first']> {
+    const [first] = this.entries()
+      .filter(({ entry }) => entry.idempotencyKey === idempotencyKey && entry.author === author)
+      .sort((a, b) => compareMessages(a.entry, b.entry));
+    return this.erasures.has(idempotencyKey) ? undefined : this.#unlessDamaged(first);
+  }
+
+  #unlessDamaged(message: WholeEntry | undefined): WholeEntry | undefined | 'damaged' {
+    return message !== undefined && this.damaged.has(message.id) ? 'damaged' : message;
+  }
+
+  /** Removes the end of a log. */
+  cut(origin: string, size: number): void {
+    this.#logs.get(origin)?.splice(size);
   }
 
   /** Erases records, as retention does with the internal topic. Returns how many. */

@@ -158,7 +158,14 @@ export class SingleNode {
     const times = { voteMs: 2_000, leaseMs: 30_000, maxLeaseMs: 43_200_000, retryMs: 1_000 };
     return new Queues(
       { ...options, ...times, checkpointEvery: this.#checkpointEvery },
-      { reader: this.disk, results: this.disk, random: new SeededRandom(1), isGone: () => false },
+      {
+        reader: this.disk,
+        results: this.disk,
+        keys: this.disk,
+        usualMs: () => this.now.wallMs,
+        random: new SeededRandom(1),
+        isGone: () => false,
+      },
     );
   }
 

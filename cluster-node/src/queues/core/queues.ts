@@ -15,6 +15,9 @@ import { Confirmations } from './ownership/confirmations.ts';
 import { Ownership, type OwnershipOptions } from './ownership/ownership.ts';
 import { slotOf } from './ownership/slots.ts';
 import { majorityOf, Voter } from './ownership/voter.ts';
+import type { ConditionalPublish } from './plans/conditions.ts';
+import { OwnedPlans } from './plans/owned-plans.ts';
+import type { RoundPorts } from './plans/rounds.ts';
 import { KnownRecords } from './records/known-records.ts';
 import type { Claim, Place, QueueRecord } from './records/records.ts';
 import type { WaitingReason } from './waiting/waiting-reason.ts';
@@ -26,7 +29,7 @@ export interface QueuesOptions extends OwnershipOptions, LeaseOptions {
   readonly checkpointEvery: number;
 }
 
-export interface QueuesPorts {
+export interface QueuesPorts extends Pick<RoundPorts, 'keys' | 'usualMs'> {
   readonly reader: MessageReader;
   readonly results: ResultReader;
   readonly random: Random;
@@ -39,7 +42,7 @@ export interface QueuesPorts {
  * `Now`; its monotonic clock also has to advance while the machine is suspended.
  *
  * Every node knows the records and may vote. `Ownership` decides which slots this one owns; an `OwnedSlot` serves the
- * requests about its groups, each with a `GroupQueue`.
+ * requests about its groups, each with a `GroupQueue`, and `OwnedPlans` the conditional publishes to its topics.
  *
  * A message of a group is delivered until it is settled, and never after a response has called it settled.
  */
@@ -55,6 +58,7 @@ export class Queues {
   readonly #agenda: Agenda;
   readonly #slotPorts: SlotPorts;
   readonly #slots = new Map<number, OwnedSlot>();
+  readonly #plans: OwnedPlans;
   #counter = 0;
 
   constructor(options: QueuesOptions, ports: QueuesPorts) {
@@ -73,14 +77,14 @@ export class Queues {
       isConfirming,
     });
     this.#agenda = new Agenda({ mayDeliver, retire: (queue) => this.#slotOf(queue.state.group)?.retire(queue) });
+    const shared = { ...ports, effects: this.#effects, confirmations: this.#confirmations };
+    this.#plans = new OwnedPlans({ ...shared, name, plans: this.known.plans });
     this.#slotPorts = {
-      ...ports,
+      ...shared,
       options,
       checkpointEvery,
       mayDeliver,
       known: this.known,
-      effects: this.#effects,
-      confirmations: this.#confirmations,
       agenda: this.#agenda,
       pending: this.#pending,
       abandoned: this.#abandoned,
@@ -95,12 +99,13 @@ export class Queues {
     if (isNews || this.#ownership.isDue(now.monotonicMs)) this.#updateOwnership(now);
     for (const change of this.#pending.takeDue()) this.#route(change, now);
     this.#agenda.advance(now);
+    this.#plans.advance(now);
     return this.#effects.take();
   }
 
   /** The monotonic time at which the next `wake` event is due. */
   get wakeAtMs(): number {
-    return Math.min(this.#ownership.wakeAtMs, this.#agenda.wakeAtMs);
+    return Math.min(this.#ownership.wakeAtMs, this.#agenda.wakeAtMs, this.#plans.wakeAtMs);
   }
 
   /** Whether this voter abstains, because it lost data and has not got everything back. */
@@ -204,6 +209,9 @@ export class Queues {
       case 'cancel':
         this.#cancel(event, now);
         break;
+      case 'publish-if':
+        this.#publishIf(event, now);
+        break;
       default:
         if (event.type === 'abandon') this.#abandoned.add(event.calls);
         this.#route(event, now);
@@ -211,7 +219,8 @@ export class Queues {
     return false;
   }
 
-  #flushed({ sizes, records, topics, written }: Extract<QueueEvent, { type: 'flushed' }>, now: Now): boolean {
+  #flushed(event: Extract<QueueEvent, { type: 'flushed' }>, now: Now): boolean {
+    const { sizes, records, plans = [], topics, written } = event;
     const { applied, groups } = this.known;
     const { name, origin } = this.#options;
     for (const { origin, size } of sizes) applied.set(origin, size);
@@ -219,6 +228,11 @@ export class Queues {
     for (const { record, origin: writer } of records) {
       if (writer !== origin && (record.kind === 'change' || record.kind === 'define' || record.kind === 'replay'))
         this.#slotOf(record.group)?.arrivedLate(record, now);
+    }
+    this.known.plans.apply(plans);
+    for (const { slot } of plans) {
+      const owned = this.#slots.get(slot);
+      if (owned !== undefined) this.#plans.takeOver(owned.claim, now);
     }
     this.#confirmations.held(name, applied.get(origin) ?? 0);
     for (const { writeId, size } of written) this.#confirmations.written(writeId, size);
@@ -276,6 +290,15 @@ export class Queues {
     else owned.serve(request, now);
   }
 
+  #publishIf(request: ConditionalPublish, now: Now): void {
+    const slot = slotOf(request.group);
+    const claim = this.#slots.get(slot)?.claim;
+    if (claim === undefined || !this.known.board.isHighest(claim)) this.#redirect(request.ticket, slot);
+    // Otherwise the request would wait here, and could be stored long after its sender has given up.
+    else if (!this.#ownership.mayDeliver(slot, now.monotonicMs)) this.#effects.refuse(request.ticket, 'no-quorum');
+    else this.#plans.serve(claim, request, now);
+  }
+
   /**
    * Whether another node has taken over the slot. An owner that is cut off does not see the new claim, only receipts
    * with a higher epoch. It must refuse those instead of calling them `late`, because the new owner may accept them.
@@ -300,9 +323,11 @@ export class Queues {
     for (const effect of this.#ownership.advance(now.monotonicMs)) {
       if (effect.type === 'claim') this.#effects.write(effect.claims.flatMap(claimRecords));
       else if (effect.type === 'ask') this.#effects.emit(effect);
-      else if (effect.type === 'start')
+      else if (effect.type === 'start') {
         this.#slots.set(effect.claim.slot, new OwnedSlot(effect.claim, this.#slotPorts, now));
-      else {
+        this.#plans.takeOver(effect.claim, now);
+      } else {
+        for (const ticket of this.#plans.stop(effect.slot)) this.#redirect(ticket, effect.slot);
         this.#slots.get(effect.slot)?.stop(effect.releaseTo, now, (ticket) => this.#redirect(ticket, effect.slot));
         this.#slots.delete(effect.slot);
       }

@@ -10,13 +10,17 @@ import type { ExpiringRecords } from '../../storage/retention/record-eraser.ts';
 import type { UnfinishedWork } from '../../storage/retention/unfinished-work.ts';
 import { BacklogFigures } from './backlog-figures.ts';
 import { CheckedWork } from './checked-work.ts';
+import { ConditionalPublisher } from './conditional-publisher.ts';
 import { Expiry } from './expiry.ts';
 import { MessagePositions } from './message-positions.ts';
+import { OwnerRequests } from './owner-requests.ts';
 import { QueueDriver, type QueueNode } from './queue-driver.ts';
 import type { QueueService } from './queue-service.ts';
 import { RecentMessages } from './recent-messages.ts';
+import { replacedPlans } from './replaced-plans.ts';
 import { replacedRecords } from './replaced-records.ts';
 import { unlessStalled } from './stalled-work.ts';
+import { storedKeys } from './stored-keys.ts';
 import { StoredResults } from './stored-results.ts';
 import { suspensionClock } from './suspension-clock.ts';
 import { WorkerRequests } from './worker-requests.ts';
@@ -27,13 +31,16 @@ export interface OpenQueuesParts {
   readonly store: NodeStore;
   readonly bootEpoch: number;
   readonly access: PeerAccess;
+  /** The wall-clock time that most members show, in milliseconds. */
+  readonly usualMs: () => number;
   readonly logger: Logger;
 }
 
 export interface OpenQueues {
   readonly driver: QueueDriver;
   readonly service: QueueService;
-  readonly records: ExpiringRecords;
+  readonly conditional: ConditionalPublisher;
+  readonly records: readonly ExpiringRecords[];
   readonly backlogs: BacklogFigures;
   /**
    * The messages that groups still need, as far as this node knows. That is enough for the archive, from which bodies
@@ -58,7 +65,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
     flushed: () => node.replica.flushed.vector,
     members: () => node.replica.members(),
     heldBy: (origin) => node.replica.heldBy(origin),
-    append: (drafts, kind) => node.append(drafts, kind),
+    append: (drafts, kind, window) => node.append(drafts, kind, window),
     suspect: (damage) => node.suspect(damage),
     bodies: node.bodies,
   };
@@ -86,6 +93,8 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
       onDamage: queueNode.suspect,
     }),
     recent,
+    keys: storedKeys(views, queueNode.suspect),
+    usualMs: parts.usualMs,
     askVoter: async (voter, request, timeoutMs) => {
       const address = { name: voter.name, http: httpUrl(voter) };
       const vote = await new PeerClient(address, parts.access, AbortSignal.timeout(timeoutMs)).vote(request);
@@ -106,7 +115,16 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
   });
   return {
     driver,
-    records: replacedRecords((record) => driver.hasStarted && driver.queues.known.isObsolete(record)),
+    conditional: new ConditionalPublisher({
+      owner: new OwnerRequests({ driver, node: queueNode }),
+      views,
+      voters: voters.length,
+      admit: (author, message) => node.admit(author, message),
+    }),
+    records: [
+      replacedRecords((record) => driver.hasStarted && driver.queues.known.isObsolete(record)),
+      replacedPlans((plan) => driver.hasStarted && driver.queues.known.plans.isObsolete(plan)),
+    ],
     backlogs: new BacklogFigures({
       driver,
       origin: node.origin,

@@ -69,8 +69,8 @@ export class OwnerRequests {
       this.#requireFirstOwner(group);
       const response = await this.#parts.driver.request(attempt, ...signals);
       if (response.type !== 'refused') return response;
-      const { why, owner, diskFull } = response;
-      if (diskFull !== undefined) throw diskFull;
+      const { why, owner, failure } = response;
+      if (failure !== undefined) throw failure;
       if (why === 'abandoned') return response;
       const error = this.#errorOf(group, why, owner);
       const patienceMs = error.code === 'UNAVAILABLE' ? Math.max(waitMs, ownerWaitMs) : ownerWaitMs;
@@ -112,7 +112,7 @@ export class OwnerRequests {
     const retry = { retryAfterSeconds: 1 };
     switch (why) {
       case 'too-many':
-        return new GrapevineError('OVERLOADED', `Too many requests are waiting for the group ${group}.`, retry);
+        return new GrapevineError('OVERLOADED', `Too many requests are waiting for the owner of ${group}.`, retry);
       case 'different-topics':
         return new GrapevineError(
           'GROUP_IN_USE',
@@ -155,12 +155,12 @@ export class OwnerRequests {
 }
 
 function notOwner(group: string, owner: string): GrapevineError {
-  const detail = `The node ${owner} delivers the messages of ${group}.`;
+  const detail = `The node ${owner} is the owner of ${group}.`;
   return new GrapevineError('NOT_OWNER', detail, { extensions: { owner } });
 }
 
 function noOwner(group: string): GrapevineError {
-  return new GrapevineError('UNAVAILABLE', `No node delivers the messages of ${group} yet; one is about to.`, {
+  return new GrapevineError('UNAVAILABLE', `No node is the owner of ${group} yet; one is about to take over.`, {
     retryAfterSeconds: 1,
   });
 }

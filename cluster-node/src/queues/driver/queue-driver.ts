@@ -6,6 +6,7 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
+import type { ClockWindow } from '../../replication/core/clock-window.ts';
 import type { Now } from '../../replication/core/ports.ts';
 import type { EntryDraft } from '../../replication/wire/entry-draft.ts';
 import type { MemberDigest } from '../../replication/wire/messages.ts';
@@ -16,10 +17,12 @@ import type { CheckedSegment } from '../../storage/store/log-store.ts';
 import type { WriteKind } from '../../storage/store/reserve-shares.ts';
 import { erasedBy } from '../../storage/views/requested-erasures.ts';
 import type { Views } from '../../storage/views/views.ts';
-import type { GroupRequest, QueueEffect, QueueEvent } from '../core/events.ts';
+import type { OwnerRequest, QueueEffect, QueueEvent } from '../core/events.ts';
 import type { MessageReader } from '../core/message.ts';
 import type { VoteResponse } from '../core/ownership/voter.ts';
-import { Queues } from '../core/queues.ts';
+import type { StoredPlan } from '../core/plans/plan.ts';
+import { planIn } from '../core/plans/plan-bytes.ts';
+import { Queues, type QueuesPorts } from '../core/queues.ts';
 import { decodeRecord, encodeRecord } from '../core/records/record-bytes.ts';
 import type { PlacedRecord } from '../core/records/records.ts';
 import { DeadLetterDrafts } from './dead-letter-drafts.ts';
@@ -27,7 +30,7 @@ import { isGone } from './gone-messages.ts';
 import { JobChanges } from './job-changes.ts';
 import { QueueCounts } from './queue-counts.ts';
 import type { RecentMessages } from './recent-messages.ts';
-import { readQueueRecords } from './stored-records.ts';
+import { readPlans, readQueueRecords } from './stored-records.ts';
 import type { StoredResults } from './stored-results.ts';
 import { type AskVoter, type Survey, type Vote, type VoteQuestion, Voters } from './voters.ts';
 
@@ -58,12 +61,12 @@ export interface QueueNode {
    * Appends entries to this node's log, all or none, in the order of the calls. Resolves with the size that includes
    * them. Rejects with `DISK_FULL` if there is no room for their `kind`.
    */
-  append(drafts: readonly EntryDraft[], kind: WriteKind): Promise<number>;
+  append(drafts: readonly EntryDraft[], kind: WriteKind, window?: ClockWindow): Promise<number>;
   suspect(damage: DataDamage): void;
   readonly bodies: Bodies;
 }
 
-export interface QueueDriverParts {
+export interface QueueDriverParts extends Pick<QueuesPorts, 'keys' | 'usualMs'> {
   readonly options: QueueDriverOptions;
   readonly node: QueueNode;
   /** Everything that is flushed. */
@@ -108,12 +111,13 @@ const handOverCheckMs = 20;
 /** The longest time that a timer can wait. */
 const maxTimerMs = 2 ** 31 - 1;
 
-type WithoutTicket<Event> = Event extends GroupRequest ? Omit<Event, 'ticket'> : never;
-/** What a worker wants. */
-export type QueueRequest = WithoutTicket<GroupRequest>;
+type WithoutTicket<Event> = Event extends OwnerRequest ? Omit<Event, 'ticket'> : never;
+/** What a worker or a conditional publish wants. */
+export type QueueRequest = WithoutTicket<OwnerRequest>;
+type WriteEffect = Extract<QueueEffect, { readonly writeId: number }>;
 export type QueueResponse = Extract<QueueEffect, { readonly ticket: number }> & {
-  /** Set if the request was refused because the disk had no room for its records. */
-  readonly diskFull?: GrapevineError;
+  /** Set if the request was refused because a write has failed, and its sender has to learn why. */
+  readonly failure?: GrapevineError;
 };
 
 /** Connects the core of the work queues to the node: its log, its peers and its clock. */
@@ -250,18 +254,22 @@ export class QueueDriver implements Stoppable {
   committed(segments: readonly CheckedSegment[]): void {
     if (this.#queues === undefined && this.#loading === undefined) return;
     const records: PlacedRecord[] = [];
+    const plans: StoredPlan[] = [];
     const topics = new Set<string>();
     for (const { entries } of segments) {
       for (const entry of entries) {
         if (entry === undefined) continue;
         const { topic, body } = entry;
         const record = topic === queuesTopic && body !== undefined ? decodeRecord(body) : undefined;
-        if (record === undefined) topics.add(entry.topic);
-        else records.push({ origin: entry.origin, seq: entry.seq, record });
+        const plan = planIn(entry);
+        if (record !== undefined) records.push({ origin: entry.origin, seq: entry.seq, record });
+        else if (plan !== undefined) plans.push(plan);
+        else topics.add(topic);
       }
     }
     if (this.#loading !== undefined) {
       this.#loading.known.apply(records);
+      this.#loading.known.plans.apply(plans);
       return;
     }
     this.#parts.recent.add(segments);
@@ -269,7 +277,7 @@ export class QueueDriver implements Stoppable {
       .map(({ segment: { origin, head } }) => ({ origin, size: head.size }))
       .filter(({ origin, size }) => size > (this.#applied.get(origin) ?? 0));
     for (const { origin, size } of sizes) this.#applied.set(origin, size);
-    this.#step({ type: 'flushed', sizes, records, topics: [...topics], written: [] });
+    this.#step({ type: 'flushed', sizes, records, plans, topics: [...topics], written: [] });
     for (const { record } of records) this.jobChanges.noteRecord(record);
     if (topics.has(erasuresTopic)) this.#noteErasures(segments);
   }
@@ -346,6 +354,7 @@ export class QueueDriver implements Stoppable {
     this.#loading = queues;
     try {
       for await (const records of readQueueRecords(store, this.#stop.signal)) queues.known.apply(records);
+      for await (const plans of readPlans(store, this.#stop.signal)) queues.known.plans.apply(plans);
     } catch (error) {
       if (!(error instanceof DataDamage)) throw error;
       node.suspect(error);
@@ -364,22 +373,29 @@ export class QueueDriver implements Stoppable {
   }
 
   #newQueues(): Queues {
-    const { options, node, reader, results, random } = this.#parts;
+    const { options, node, reader, results, keys, usualMs, random } = this.#parts;
     // If others had entries of this node's own log that its disk lacked, it was restored from a backup.
     const wasRestored = (node.flushed().get(options.origin) ?? 0) > this.#ownSizeAtStart;
     const times = { voteMs, leaseMs: options.leaseMs, maxLeaseMs, retryMs, checkpointEvery };
     return new Queues(
       { ...options, ...times, hasLostData: options.hasLostVotes || wasRestored },
-      { reader, results, random, isGone: (group, place, runMs) => isGone(this.#parts, group, place, runMs) },
+      {
+        reader,
+        results,
+        keys,
+        usualMs,
+        random,
+        isGone: (group, place, runMs) => isGone(this.#parts, group, place, runMs),
+      },
     );
   }
 
-  /** `diskFull`: the cause of a `write-failed` event, for the requests that waited for the write. */
-  #step(event: QueueEvent, diskFull?: GrapevineError): void {
+  /** `failure`: the cause of a `write-failed` event, for the requests that waited for the write. */
+  #step(event: QueueEvent, failure?: GrapevineError): void {
     const queues = this.#queues;
     if (queues === undefined || this.#stop.signal.aborted) return;
     const wasRecovering = queues.isRecovering;
-    for (const effect of queues.step(event, this.now())) this.#carryOut(effect, diskFull);
+    for (const effect of queues.step(event, this.now())) this.#carryOut(effect, failure);
     if (wasRecovering && !queues.isRecovering) this.#noteRecovery();
     this.#scheduleWake(queues.wakeAtMs);
   }
@@ -405,35 +421,36 @@ export class QueueDriver implements Stoppable {
     this.#timer = setTimeout(wake, Math.min(Math.max(1, delayMs), maxTimerMs));
   }
 
-  #carryOut(effect: QueueEffect, diskFull: GrapevineError | undefined): void {
+  #carryOut(effect: QueueEffect, failure: GrapevineError | undefined): void {
     this.counts.note(effect);
-    if (effect.type === 'write') this.#write(effect);
+    if (effect.type === 'write' || effect.type === 'append') this.#write(effect);
     else if (effect.type === 'ask') this.#voters.ask(effect.voters, effect.request);
     else if (effect.type === 'respond') this.#vote = effect.response;
     else {
       const respond = this.#open.get(effect.ticket);
       this.#open.delete(effect.ticket);
-      respond?.(diskFull !== undefined && effect.type === 'refused' ? { ...effect, diskFull } : effect);
+      respond?.(failure !== undefined && effect.type === 'refused' ? { ...effect, failure } : effect);
     }
   }
 
-  #write(effect: Extract<QueueEffect, { type: 'write' }>): void {
+  #write(effect: WriteEffect): void {
     const { writeId } = effect;
     this.#append(effect).then(
       (size) => this.#step({ type: 'flushed', sizes: [], records: [], topics: [], written: [{ writeId, size }] }),
       (error: unknown) => {
-        const diskFull = error instanceof GrapevineError && error.code === 'DISK_FULL' ? error : undefined;
-        // A full disk is logged once, by the reserve.
-        if (diskFull === undefined)
-          this.#parts.logger.warn({ err: error }, 'records of the work queues were not written');
-        this.#step({ type: 'write-failed', writeId }, diskFull);
+        // A full disk is logged once, by the reserve. Plans are retried often, and their senders get the error.
+        const isPassedOn = error instanceof GrapevineError && (error.code === 'DISK_FULL' || effect.type === 'append');
+        if (!isPassedOn) this.#parts.logger.warn({ err: error }, 'records of the work queues were not written');
+        this.#step({ type: 'write-failed', writeId }, isPassedOn ? error : undefined);
       },
     );
   }
 
   /** Has to call `append` before it returns, because the records must be in the order of the effects. */
-  async #append({ records, deadLetters, kind }: Extract<QueueEffect, { type: 'write' }>): Promise<number> {
+  async #append(effect: WriteEffect): Promise<number> {
     const { node, options, results } = this.#parts;
+    if (effect.type === 'append') return await node.append(effect.drafts, effect.kind, effect.window);
+    const { records, deadLetters, kind } = effect;
     const drafts = deadLetters.length === 0 ? [] : this.#deadLetters.draftsOf(deadLetters);
     const author = `node:${options.name}`;
     for (const record of records) {

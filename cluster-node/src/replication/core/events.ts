@@ -2,6 +2,7 @@ import type { CheckedSegment } from '../../storage/store/log-store.ts';
 import type { EntryDraft, LogPosition } from '../wire/entry-draft.ts';
 import type { Address, MemberDigest, NodeMessage } from '../wire/messages.ts';
 import type { Segment } from '../wire/segment.ts';
+import type { ClockWindow } from './clock-window.ts';
 import type { RefusalReason } from './log-tips.ts';
 import type { Placement } from './writer.ts';
 
@@ -15,6 +16,8 @@ export interface PublishOrder {
   readonly timeoutMs: number;
   /** Whether these are records of the nodes. Other nodes acknowledge them immediately, even if `acks` is 1. */
   readonly isRecord?: boolean;
+  /** They are rejected with `out-of-time` if their clock values would be outside it. */
+  readonly window?: ClockWindow | undefined;
 }
 
 /** Messages that this node has already flushed, and that enough other nodes must have too. */
@@ -114,7 +117,7 @@ export type ReplicaEffect =
   | { readonly type: 'clock-set-back'; readonly lastMs: number }
   | { readonly type: 'notice'; readonly notice: MembershipNotice };
 
-export type RejectionCause = 'queue-full' | 'store-refuses' | 'store-failed' | 'superseded';
+export type RejectionCause = 'queue-full' | 'store-refuses' | 'store-failed' | 'superseded' | 'out-of-time';
 
 /** Membership changes that are reported to operators. */
 export type MembershipNotice =

@@ -351,8 +351,9 @@ export class Replica {
     this.#reject(this.#writer.drain(), 'superseded', supersededBy(notice.by));
   }
 
-  #publish({ ticket, drafts, acks, timeoutMs, isRecord = false }: PublishOrder, now: Now): void {
+  #publish({ ticket, drafts, acks, timeoutMs, isRecord = false, window }: PublishOrder, now: Now): void {
     const { superseded } = this.membership;
+    const deadlineMs = now.monotonicMs + timeoutMs;
     if (superseded !== undefined) {
       this.#reject([ticket], 'superseded', supersededBy(superseded));
     } else if (this.#retired !== undefined) {
@@ -361,7 +362,7 @@ export class Replica {
       this.#reject([ticket], 'store-refuses', this.#diskFailure.reason);
     } else if (acks > 1 && this.#acks.isFull) {
       this.#reject([ticket], 'queue-full', tooManyWait);
-    } else if (!this.#writer.offer({ ticket, drafts, acks, isRecord, deadlineMs: now.monotonicMs + timeoutMs })) {
+    } else if (!this.#writer.offer({ ticket, drafts, acks, isRecord, window, deadlineMs })) {
       this.#reject([ticket], 'queue-full', `${this.#writer.queueBytes} bytes are waiting to be committed`);
     }
   }
@@ -410,6 +411,7 @@ export class Replica {
     for (let commit = next(); commit !== undefined; commit = next()) {
       this.#effects.push({ type: 'commit', commitId: commit.commitId, segments: commit.segments });
     }
+    this.#reject(this.#writer.takeOutOfTime(), 'out-of-time', outOfTime);
   }
 
   #awaitHolders({ ticket, places, hlc, acks, timeoutMs }: HoldersOrder, now: Now): void {
@@ -448,6 +450,7 @@ export class Replica {
   }
 }
 
+const outOfTime = "its clock or that of the previous owner differs from most members', or its disk is too slow";
 const tooManyWait = 'too many publishes are waiting for other nodes';
 
 /** Describes the later process, so that an operator can find and stop one of the two. */

@@ -6,6 +6,7 @@ import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
 import type { EntryDraft } from '../wire/entry-draft.ts';
 import { maxSegmentRecords } from '../wire/segment.ts';
+import { type ClockWindow, outsideWindows } from './clock-window.ts';
 import type { LogTips } from './log-tips.ts';
 import { signSegment } from './sign-segment.ts';
 
@@ -26,13 +27,14 @@ export interface Publish {
   readonly deadlineMs: number;
   /** See `PublishOrder`. */
   readonly isRecord?: boolean;
+  readonly window?: ClockWindow | undefined;
 }
 
 /**
  * A publish whose drafts have received their positions. It no longer contains the drafts, because it may wait long for
  * other nodes. It is complete once `seq` + 1 of the last placement has been flushed.
  */
-export interface PlacedPublish extends Omit<Publish, 'drafts'> {
+export interface PlacedPublish extends Omit<Publish, 'drafts' | 'window'> {
   readonly placements: readonly Placement[];
   /** Whether any of them has an idempotency key. */
   readonly hasKeys: boolean;
@@ -57,6 +59,7 @@ export class Writer {
   readonly #maxQueueBytes: number;
   #queue: { readonly publish: Publish; readonly size: number }[] = [];
   #queueBytes = 0;
+  readonly #outOfTime: number[] = [];
 
   constructor(signer: HeadSigner, tips: LogTips, clock: HybridClock, maxQueueBytes: number) {
     this.#signer = signer;
@@ -86,12 +89,17 @@ export class Writer {
     return drained;
   }
 
+  /** Returns the tickets of the publishes that `write` has dropped for their windows. The caller has to reject them. */
+  takeOutOfTime(): number[] {
+    return this.#outOfTime.splice(0);
+  }
+
   /**
    * Returns signed segments for queued publishes, up to `maxBytes` of entries, and these publishes with their
    * placements. The drafts of one publish are never split over two calls.
    */
   write(wallMs: number, maxBytes: number): { segments: CheckedSegment[]; placed: PlacedPublish[] } {
-    const taken = this.#dequeue(maxBytes);
+    const taken = this.#inTime(this.#dequeue(maxBytes), wallMs);
     const placements: Placement[] = [];
     const segments = groupForSegments(taken).map((group) => {
       const entries = this.#entriesOf(group, wallMs);
@@ -125,6 +133,13 @@ export class Writer {
     }
     this.#queueBytes -= bytes;
     return this.#queue.splice(0, count).map(({ publish }) => publish);
+  }
+
+  /** Windows are checked only now, because a publish can wait in the queue for any time. */
+  #inTime(publishes: Publish[], wallMs: number): Publish[] {
+    const outside = outsideWindows(publishes, this.#clock, wallMs);
+    for (const { ticket } of outside) this.#outOfTime.push(ticket);
+    return outside.length === 0 ? publishes : publishes.filter((publish) => !outside.includes(publish));
   }
 
   /** Gives the drafts the next positions and clock values of the log. */

@@ -54,7 +54,7 @@ export class AgreedClock implements Clock {
   /** Whether this clock, this machine's and those of most members show about the same time. */
   get isInStep(): boolean {
     const ownMs = this.#own.wallMs();
-    return ownMs - this.wallMs() <= maxDifferenceMs && this.#usualMs() - ownMs <= maxDifferenceMs;
+    return ownMs - this.wallMs() <= maxDifferenceMs && this.usualMs() - ownMs <= maxDifferenceMs;
   }
 
   /** Notes the time that a member has just told. */
@@ -71,7 +71,7 @@ export class AgreedClock implements Clock {
 
   /** `self` is the name of this node, whose clock can be among them. */
   wrongClocks(self: string): WrongClock[] {
-    const [usualMs, nowMs] = [this.#usualMs(), this.monotonicMs()];
+    const [usualMs, nowMs] = [this.usualMs(), this.monotonicMs()];
     const others = Array.from(this.#offsets, ([node, offsetMs]) => ({ node, wallMs: nowMs + offsetMs }));
     return [{ node: self, wallMs: this.#own.wallMs() }, ...others]
       .filter(({ wallMs }) => Math.abs(wallMs - usualMs) > maxDifferenceMs)
@@ -79,11 +79,11 @@ export class AgreedClock implements Clock {
   }
 
   /** The median of all clocks. Of two in the middle, the one that is nearer to this machine's counts. */
-  #usualMs(): number {
+  usualMs(): number {
     const [ownMs, nowMs, count] = [this.#own.wallMs(), this.monotonicMs(), this.#sorted.length];
     const latestMs = nowMs + (this.#sorted[Math.floor(count / 2) - 1] ?? Number.POSITIVE_INFINITY);
     const earliestMs = nowMs + (this.#sorted[Math.ceil(count / 2)] ?? Number.NEGATIVE_INFINITY);
-    return Math.max(earliestMs, Math.min(ownMs, latestMs));
+    return Math.floor(Math.max(earliestMs, Math.min(ownMs, latestMs)));
   }
 
   #sort(): void {

@@ -1,4 +1,5 @@
 import { operations } from '../../contracts/operations.ts';
+import type { GrapevineError } from '../../errors/grapevine-error.ts';
 import { isEndUser } from '../../shares/end-user.ts';
 import type { Caller } from '../cluster-client/caller.ts';
 import { ClusterClient, type PublishOrder } from '../cluster-client/cluster-client.ts';
@@ -28,6 +29,17 @@ export class FairClusterClient extends ClusterClient {
     return this.#shares.operations
       .take(identity.subject, messages.length)
       .then(() => this.#shares.store(identity.subject, bytes, () => super.publish(...args)));
+  }
+
+  override async publishIf(...args: Parameters<ClusterClient['publishIf']>): ReturnType<ClusterClient['publishIf']> {
+    const [{ identity }, { message }] = args;
+    if (!isEndUser(identity)) return super.publishIf(...args);
+    const bytes = messageBytes(message);
+    // A refusal makes the owner write an empty plan. After a failure of the cluster, the next owner may store the message.
+    const spent = ({ code, status }: GrapevineError): number =>
+      code === 'RATE_LIMITED' ? 0 : status < 500 || code === 'QUEUE_FULL' ? overheadBytes : bytes;
+    await this.#shares.operations.take(identity.subject, 1);
+    return this.#shares.store(identity.subject, bytes, () => super.publishIf(...args), spent);
   }
 
   override readonly call: ClusterClient['call'] = (caller, name, request) =>

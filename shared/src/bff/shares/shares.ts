@@ -67,8 +67,16 @@ export class Shares {
     this.#reads = new Quota('waiting reads (endUsers.maxWaitingReads)', config.maxWaitingReads);
   }
 
-  /** Runs a publish of `bytes`. They do not count if it is certain that nothing was stored. */
-  async store<Result>(principal: string, bytes: number, publish: () => Promise<Result>): Promise<Result> {
+  /**
+   * Runs a publish of `bytes`. After an error, only `spent` of them count: by default all, or none if it is certain
+   * that nothing was stored.
+   */
+  async store<Result>(
+    principal: string,
+    bytes: number,
+    publish: () => Promise<Result>,
+    spent = ({ code }: GrapevineError): number => (mayBeStored.has(code) ? bytes : 0),
+  ): Promise<Result> {
     const taken: Allowance[] = [];
     try {
       for (const allowance of this.#storedBytes) {
@@ -77,8 +85,8 @@ export class Shares {
       }
       return await publish();
     } catch (error) {
-      const isRefused = error instanceof GrapevineError && !mayBeStored.has(error.code);
-      if (isRefused) for (const allowance of taken) await allowance.giveBack(principal, bytes);
+      const unused = error instanceof GrapevineError ? bytes - spent(error) : 0;
+      if (unused > 0) for (const allowance of taken) await allowance.giveBack(principal, unused);
       throw error;
     }
   }

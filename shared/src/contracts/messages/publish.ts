@@ -29,7 +29,7 @@ export type PublishRequestInput = Omit<z.input<typeof publishRequestSchema>, 'me
   readonly messages: readonly DraftInput[];
 };
 
-const publishResultSchema = z.object({
+export const publishResultSchema = z.object({
   id: hashSchema,
   origin: originSchema,
   seq: sizeSchema,

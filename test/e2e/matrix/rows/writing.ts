@@ -18,6 +18,20 @@ const publishing = {
 /** `queue add` takes no headers and no idempotency key. */
 const withOptions = { ...publishing, entries: { ...publishing.entries, command: 'publish' } };
 
+const publishingIf = {
+  operations: ['publishIf'],
+  entries: {
+    GraphQL: 'publishIf',
+    REST: 'publishIf',
+    RPC: 'Messages/PublishIf',
+    library: 'publishIf, update',
+    command: 'publish --if-newest=none',
+  },
+} as const;
+/** `update` chooses its idempotency keys. */
+const publishingOnceIf = { ...publishingIf, entries: { ...publishingIf.entries, library: 'publishIf' } };
+const absent = { key: 'card', newest: null };
+
 const erasing = {
   operations: ['erase'],
   entries: { GraphQL: 'eraseMessage', REST: 'eraseMessage', library: 'erase', command: 'erase' },
@@ -61,6 +75,32 @@ export const writingRows: readonly Row[] = [
       const idempotencyKey = randomUUID();
       await stage.call('REST publish', { topic: 'salaries', body: 'first', idempotencyKey }, stage.subject);
       return publish(stage, stage.name, { idempotencyKey });
+    },
+  },
+  {
+    ...publishingIf,
+    name: 'publish if a key is absent',
+    expected: (may, topic) => allowedIf(may.publish(topic) && may.read(topic)),
+    charges: ['stored'],
+    prepare: (stage) => publish(stage, stage.name, absent),
+  },
+  {
+    ...publishingIf,
+    name: 'publish if the key of another user is absent',
+    expected: (may, topic) => allowedIf(may.write(topic) && may.read(topic)),
+    prepare: (stage) => publish(stage, stage.name, { ...absent, key: '~bob~status' }),
+  },
+  {
+    ...publishingOnceIf,
+    name: 'publish if a key is absent, with the idempotency key of a message in another topic',
+    expected(may, topic) {
+      if (!may.read(topic) || !may.write(topic)) return allowedIf(may.read(topic) && may.post(topic));
+      return may.read('salaries') || may.publish('salaries') ? 'unchanged' : 'FORBIDDEN';
+    },
+    async prepare(stage) {
+      const idempotencyKey = randomUUID();
+      await stage.call('REST publish', { topic: 'salaries', body: 'first', idempotencyKey }, stage.subject);
+      return publish(stage, stage.name, { ...absent, idempotencyKey });
     },
   },
   {

@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file grapevine/v1/error.proto.
  */
 export const file_grapevine_v1_error: GenFile = /*@__PURE__*/
-  fileDesc("ChhncmFwZXZpbmUvdjEvZXJyb3IucHJvdG8SDGdyYXBldmluZS52MSJ+CgtFcnJvckRldGFpbBIMCgRjb2RlGAEgASgJEg8KB21lc3NhZ2UYAiABKAkSDAoEaGludBgDIAEoCRIRCglyZXRyeWFibGUYBCABKAgSGwoTcmV0cnlfYWZ0ZXJfc2Vjb25kcxgFIAEoDRISCgpyZXF1ZXN0X2lkGAYgASgJYgZwcm90bzM");
+  fileDesc("ChhncmFwZXZpbmUvdjEvZXJyb3IucHJvdG8SDGdyYXBldmluZS52MSKmAQoLRXJyb3JEZXRhaWwSDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEgwKBGhpbnQYAyABKAkSEQoJcmV0cnlhYmxlGAQgASgIEhsKE3JldHJ5X2FmdGVyX3NlY29uZHMYBSABKA0SEgoKcmVxdWVzdF9pZBgGIAEoCRILCgNrZXkYByABKAkSGQoRY29uc2lzdGVuY3lfdG9rZW4YCCABKAliBnByb3RvMw");
 
 /**
  * The reason for an error, in the details of every error that this API returns. docs/errors.md lists the codes.
@@ -59,6 +59,18 @@ export type ErrorDetail = Message<"grapevine.v1.ErrorDetail"> & {
    * @generated from field: string request_id = 6;
    */
   requestId: string;
+
+  /**
+   * Only for `KEY_CHANGED`: the key as it is stored, and a token with which a read returns its newest message.
+   *
+   * @generated from field: string key = 7;
+   */
+  key: string;
+
+  /**
+   * @generated from field: string consistency_token = 8;
+   */
+  consistencyToken: string;
 };
 
 /**

@@ -14,7 +14,7 @@ import type { Message as Message$1 } from "@bufbuild/protobuf";
  * Describes the file grapevine/v1/messages.proto.
  */
 export const file_grapevine_v1_messages: GenFile = /*@__PURE__*/
-  fileDesc("ChtncmFwZXZpbmUvdjEvbWVzc2FnZXMucHJvdG8SDGdyYXBldmluZS52MSKXAgoHTWVzc2FnZRIKCgJpZBgBIAEoCRINCgV0b3BpYxgCIAEoCRIMCgRib2R5GAMgASgJEhQKDGNvbnRlbnRfdHlwZRgEIAEoCRILCgNrZXkYBSABKAkSMwoHaGVhZGVycxgGIAMoCzIiLmdyYXBldmluZS52MS5NZXNzYWdlLkhlYWRlcnNFbnRyeRIOCgZhdXRob3IYByABKAkSLgoKY3JlYXRlZF9hdBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGb3JpZ2luGAkgASgJEgsKA3NlcRgKIAEoBBouCgxIZWFkZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLDAQoFRHJhZnQSDQoFdG9waWMYASABKAkSDAoEYm9keRgCIAEoCRIUCgxjb250ZW50X3R5cGUYAyABKAkSCwoDa2V5GAQgASgJEjEKB2hlYWRlcnMYBSADKAsyIC5ncmFwZXZpbmUudjEuRHJhZnQuSGVhZGVyc0VudHJ5EhcKD2lkZW1wb3RlbmN5X2tleRgGIAEoCRouCgxIZWFkZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKKAQoJUHVibGlzaGVkEgoKAmlkGAEgASgJEg4KBm9yaWdpbhgCIAEoCRILCgNzZXEYAyABKAQSDwoHaGVsZF9ieRgEIAEoDRIRCglkdXBsaWNhdGUYBSABKAgSFQoNaWRfbWF5X2NoYW5nZRgGIAEoCBIZChFjb25zaXN0ZW5jeV90b2tlbhgHIAEoCSJuCg5QdWJsaXNoUmVxdWVzdBIkCgdtZXNzYWdlGAEgASgLMhMuZ3JhcGV2aW5lLnYxLkRyYWZ0EgwKBGFja3MYAiABKA0SEgoKdGltZW91dF9tcxgDIAEoDRIUCgxyZXF1aXJlX2Fja3MYBCABKAgiPQoPUHVibGlzaFJlc3BvbnNlEioKCXB1Ymxpc2hlZBgBIAEoCzIXLmdyYXBldmluZS52MS5QdWJsaXNoZWQidAoUUHVibGlzaFN0cmVhbVJlcXVlc3QSJAoHbWVzc2FnZRgBIAEoCzITLmdyYXBldmluZS52MS5EcmFmdBIMCgRhY2tzGAIgASgNEhIKCnRpbWVvdXRfbXMYAyABKA0SFAoMcmVxdWlyZV9hY2tzGAQgASgIInsKFVB1Ymxpc2hTdHJlYW1SZXNwb25zZRIsCglwdWJsaXNoZWQYASABKAsyFy5ncmFwZXZpbmUudjEuUHVibGlzaGVkSAASKgoFZXJyb3IYAiABKAsyGS5ncmFwZXZpbmUudjEuRXJyb3JEZXRhaWxIAEIICgZyZXN1bHQiOwoSTWVzc2FnZXNHZXRSZXF1ZXN0EgoKAmlkGAEgASgJEhkKEWNvbnNpc3RlbmN5X3Rva2VuGAIgASgJIj0KE01lc3NhZ2VzR2V0UmVzcG9uc2USJgoHbWVzc2FnZRgBIAEoCzIVLmdyYXBldmluZS52MS5NZXNzYWdlIpIBChNNZXNzYWdlc0xpc3RSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg0KBWxpbWl0GAIgASgNEg0KBWFmdGVyGAMgASgJEg4KBmJlZm9yZRgEIAEoCRIZChFjb25zaXN0ZW5jeV90b2tlbhgFIAEoCRIWCg5uZXdlc3RfcGVyX2tleRgGIAEoCBILCgNrZXkYByABKAkiygEKFE1lc3NhZ2VzTGlzdFJlc3BvbnNlEicKCG1lc3NhZ2VzGAEgAygLMhUuZ3JhcGV2aW5lLnYxLk1lc3NhZ2USDAoEbmV4dBgCIAEoCRIOCgZyZXN1bWUYAyABKAkSGQoRY29uc2lzdGVuY3lfdG9rZW4YBCABKAkSFAoMc3RhcnRfY3Vyc29yGAUgASgJEhIKCmVuZF9jdXJzb3IYBiABKAkSFAoMaGFzX3ByZXZpb3VzGAcgASgIEhAKCGhhc19uZXh0GAggASgIIl4KFE1lc3NhZ2VzQ291bnRSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg0KBWFmdGVyGAIgASgJEg0KBXNpbmNlGAMgASgJEhkKEWNvbnNpc3RlbmN5X3Rva2VuGAQgASgJIjUKFU1lc3NhZ2VzQ291bnRSZXNwb25zZRINCgVjb3VudBgBIAEoDRINCgVleGFjdBgCIAEoCCKmAQoGRmlsdGVyEhAKA2tleRgBIAEoCUgAiAEBEhMKBmF1dGhvchgCIAEoCUgBiAEBEjIKB2hlYWRlcnMYAyADKAsyIS5ncmFwZXZpbmUudjEuRmlsdGVyLkhlYWRlcnNFbnRyeRouCgxIZWFkZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4AUIGCgRfa2V5QgkKB19hdXRob3IilwEKEFN1YnNjcmliZVJlcXVlc3QSDQoFdG9waWMYASABKAkSDQoFc2luY2UYAiABKAkSFgoObmV3ZXN0X3Blcl9rZXkYAyABKAgSDgoGdG9waWNzGAQgAygJEiQKBmZpbHRlchgFIAEoCzIULmdyYXBldmluZS52MS5GaWx0ZXISFwoPZmFpbF9pZl9leHBpcmVkGAYgASgIIlYKEVN1YnNjcmliZVJlc3BvbnNlEiYKB21lc3NhZ2UYASABKAsyFS5ncmFwZXZpbmUudjEuTWVzc2FnZRIZChFjb25zaXN0ZW5jeV90b2tlbhgCIAEoCTL8AwoITWVzc2FnZXMSRgoHUHVibGlzaBIcLmdyYXBldmluZS52MS5QdWJsaXNoUmVxdWVzdBodLmdyYXBldmluZS52MS5QdWJsaXNoUmVzcG9uc2USXAoNUHVibGlzaFN0cmVhbRIiLmdyYXBldmluZS52MS5QdWJsaXNoU3RyZWFtUmVxdWVzdBojLmdyYXBldmluZS52MS5QdWJsaXNoU3RyZWFtUmVzcG9uc2UoATABEk8KA0dldBIgLmdyYXBldmluZS52MS5NZXNzYWdlc0dldFJlcXVlc3QaIS5ncmFwZXZpbmUudjEuTWVzc2FnZXNHZXRSZXNwb25zZSIDkAIBElIKBExpc3QSIS5ncmFwZXZpbmUudjEuTWVzc2FnZXNMaXN0UmVxdWVzdBoiLmdyYXBldmluZS52MS5NZXNzYWdlc0xpc3RSZXNwb25zZSIDkAIBElUKBUNvdW50EiIuZ3JhcGV2aW5lLnYxLk1lc3NhZ2VzQ291bnRSZXF1ZXN0GiMuZ3JhcGV2aW5lLnYxLk1lc3NhZ2VzQ291bnRSZXNwb25zZSIDkAIBEk4KCVN1YnNjcmliZRIeLmdyYXBldmluZS52MS5TdWJzY3JpYmVSZXF1ZXN0Gh8uZ3JhcGV2aW5lLnYxLlN1YnNjcmliZVJlc3BvbnNlMAFiBnByb3RvMw", [file_google_protobuf_timestamp, file_grapevine_v1_error]);
+  fileDesc("ChtncmFwZXZpbmUvdjEvbWVzc2FnZXMucHJvdG8SDGdyYXBldmluZS52MSKXAgoHTWVzc2FnZRIKCgJpZBgBIAEoCRINCgV0b3BpYxgCIAEoCRIMCgRib2R5GAMgASgJEhQKDGNvbnRlbnRfdHlwZRgEIAEoCRILCgNrZXkYBSABKAkSMwoHaGVhZGVycxgGIAMoCzIiLmdyYXBldmluZS52MS5NZXNzYWdlLkhlYWRlcnNFbnRyeRIOCgZhdXRob3IYByABKAkSLgoKY3JlYXRlZF9hdBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGb3JpZ2luGAkgASgJEgsKA3NlcRgKIAEoBBouCgxIZWFkZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLDAQoFRHJhZnQSDQoFdG9waWMYASABKAkSDAoEYm9keRgCIAEoCRIUCgxjb250ZW50X3R5cGUYAyABKAkSCwoDa2V5GAQgASgJEjEKB2hlYWRlcnMYBSADKAsyIC5ncmFwZXZpbmUudjEuRHJhZnQuSGVhZGVyc0VudHJ5EhcKD2lkZW1wb3RlbmN5X2tleRgGIAEoCRouCgxIZWFkZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKKAQoJUHVibGlzaGVkEgoKAmlkGAEgASgJEg4KBm9yaWdpbhgCIAEoCRILCgNzZXEYAyABKAQSDwoHaGVsZF9ieRgEIAEoDRIRCglkdXBsaWNhdGUYBSABKAgSFQoNaWRfbWF5X2NoYW5nZRgGIAEoCBIZChFjb25zaXN0ZW5jeV90b2tlbhgHIAEoCSJuCg5QdWJsaXNoUmVxdWVzdBIkCgdtZXNzYWdlGAEgASgLMhMuZ3JhcGV2aW5lLnYxLkRyYWZ0EgwKBGFja3MYAiABKA0SEgoKdGltZW91dF9tcxgDIAEoDRIUCgxyZXF1aXJlX2Fja3MYBCABKAgiPQoPUHVibGlzaFJlc3BvbnNlEioKCXB1Ymxpc2hlZBgBIAEoCzIXLmdyYXBldmluZS52MS5QdWJsaXNoZWQiSwoQUHVibGlzaElmUmVxdWVzdBIkCgdtZXNzYWdlGAEgASgLMhMuZ3JhcGV2aW5lLnYxLkRyYWZ0EhEKCW5ld2VzdF9pZBgCIAEoCSI/ChFQdWJsaXNoSWZSZXNwb25zZRIqCglwdWJsaXNoZWQYASABKAsyFy5ncmFwZXZpbmUudjEuUHVibGlzaGVkInQKFFB1Ymxpc2hTdHJlYW1SZXF1ZXN0EiQKB21lc3NhZ2UYASABKAsyEy5ncmFwZXZpbmUudjEuRHJhZnQSDAoEYWNrcxgCIAEoDRISCgp0aW1lb3V0X21zGAMgASgNEhQKDHJlcXVpcmVfYWNrcxgEIAEoCCJ7ChVQdWJsaXNoU3RyZWFtUmVzcG9uc2USLAoJcHVibGlzaGVkGAEgASgLMhcuZ3JhcGV2aW5lLnYxLlB1Ymxpc2hlZEgAEioKBWVycm9yGAIgASgLMhkuZ3JhcGV2aW5lLnYxLkVycm9yRGV0YWlsSABCCAoGcmVzdWx0IjsKEk1lc3NhZ2VzR2V0UmVxdWVzdBIKCgJpZBgBIAEoCRIZChFjb25zaXN0ZW5jeV90b2tlbhgCIAEoCSI9ChNNZXNzYWdlc0dldFJlc3BvbnNlEiYKB21lc3NhZ2UYASABKAsyFS5ncmFwZXZpbmUudjEuTWVzc2FnZSKSAQoTTWVzc2FnZXNMaXN0UmVxdWVzdBINCgV0b3BpYxgBIAEoCRINCgVsaW1pdBgCIAEoDRINCgVhZnRlchgDIAEoCRIOCgZiZWZvcmUYBCABKAkSGQoRY29uc2lzdGVuY3lfdG9rZW4YBSABKAkSFgoObmV3ZXN0X3Blcl9rZXkYBiABKAgSCwoDa2V5GAcgASgJIsoBChRNZXNzYWdlc0xpc3RSZXNwb25zZRInCghtZXNzYWdlcxgBIAMoCzIVLmdyYXBldmluZS52MS5NZXNzYWdlEgwKBG5leHQYAiABKAkSDgoGcmVzdW1lGAMgASgJEhkKEWNvbnNpc3RlbmN5X3Rva2VuGAQgASgJEhQKDHN0YXJ0X2N1cnNvchgFIAEoCRISCgplbmRfY3Vyc29yGAYgASgJEhQKDGhhc19wcmV2aW91cxgHIAEoCBIQCghoYXNfbmV4dBgIIAEoCCJeChRNZXNzYWdlc0NvdW50UmVxdWVzdBINCgV0b3BpYxgBIAEoCRINCgVhZnRlchgCIAEoCRINCgVzaW5jZRgDIAEoCRIZChFjb25zaXN0ZW5jeV90b2tlbhgEIAEoCSI1ChVNZXNzYWdlc0NvdW50UmVzcG9uc2USDQoFY291bnQYASABKA0SDQoFZXhhY3QYAiABKAgipgEKBkZpbHRlchIQCgNrZXkYASABKAlIAIgBARITCgZhdXRob3IYAiABKAlIAYgBARIyCgdoZWFkZXJzGAMgAygLMiEuZ3JhcGV2aW5lLnYxLkZpbHRlci5IZWFkZXJzRW50cnkaLgoMSGVhZGVyc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCBgoEX2tleUIJCgdfYXV0aG9yIpcBChBTdWJzY3JpYmVSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg0KBXNpbmNlGAIgASgJEhYKDm5ld2VzdF9wZXJfa2V5GAMgASgIEg4KBnRvcGljcxgEIAMoCRIkCgZmaWx0ZXIYBSABKAsyFC5ncmFwZXZpbmUudjEuRmlsdGVyEhcKD2ZhaWxfaWZfZXhwaXJlZBgGIAEoCCJWChFTdWJzY3JpYmVSZXNwb25zZRImCgdtZXNzYWdlGAEgASgLMhUuZ3JhcGV2aW5lLnYxLk1lc3NhZ2USGQoRY29uc2lzdGVuY3lfdG9rZW4YAiABKAkyygQKCE1lc3NhZ2VzEkYKB1B1Ymxpc2gSHC5ncmFwZXZpbmUudjEuUHVibGlzaFJlcXVlc3QaHS5ncmFwZXZpbmUudjEuUHVibGlzaFJlc3BvbnNlEkwKCVB1Ymxpc2hJZhIeLmdyYXBldmluZS52MS5QdWJsaXNoSWZSZXF1ZXN0Gh8uZ3JhcGV2aW5lLnYxLlB1Ymxpc2hJZlJlc3BvbnNlElwKDVB1Ymxpc2hTdHJlYW0SIi5ncmFwZXZpbmUudjEuUHVibGlzaFN0cmVhbVJlcXVlc3QaIy5ncmFwZXZpbmUudjEuUHVibGlzaFN0cmVhbVJlc3BvbnNlKAEwARJPCgNHZXQSIC5ncmFwZXZpbmUudjEuTWVzc2FnZXNHZXRSZXF1ZXN0GiEuZ3JhcGV2aW5lLnYxLk1lc3NhZ2VzR2V0UmVzcG9uc2UiA5ACARJSCgRMaXN0EiEuZ3JhcGV2aW5lLnYxLk1lc3NhZ2VzTGlzdFJlcXVlc3QaIi5ncmFwZXZpbmUudjEuTWVzc2FnZXNMaXN0UmVzcG9uc2UiA5ACARJVCgVDb3VudBIiLmdyYXBldmluZS52MS5NZXNzYWdlc0NvdW50UmVxdWVzdBojLmdyYXBldmluZS52MS5NZXNzYWdlc0NvdW50UmVzcG9uc2UiA5ACARJOCglTdWJzY3JpYmUSHi5ncmFwZXZpbmUudjEuU3Vic2NyaWJlUmVxdWVzdBofLmdyYXBldmluZS52MS5TdWJzY3JpYmVSZXNwb25zZTABYgZwcm90bzM", [file_google_protobuf_timestamp, file_grapevine_v1_error]);
 
 /**
  * A stored message.
@@ -259,6 +259,51 @@ export const PublishResponseSchema: GenMessage<PublishResponse> = /*@__PURE__*/
   messageDesc(file_grapevine_v1_messages, 4);
 
 /**
+ * @generated from message grapevine.v1.PublishIfRequest
+ */
+export type PublishIfRequest = Message$1<"grapevine.v1.PublishIfRequest"> & {
+  /**
+   * Needs `key` and `idempotency_key`.
+   *
+   * @generated from field: grapevine.v1.Draft message = 1;
+   */
+  message?: Draft | undefined;
+
+  /**
+   * The id of the key's newest message. Empty if the key has to be absent or ended.
+   *
+   * @generated from field: string newest_id = 2;
+   */
+  newestId: string;
+};
+
+/**
+ * Describes the message grapevine.v1.PublishIfRequest.
+ * Use `create(PublishIfRequestSchema)` to create a new message.
+ */
+export const PublishIfRequestSchema: GenMessage<PublishIfRequest> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_messages, 5);
+
+/**
+ * @generated from message grapevine.v1.PublishIfResponse
+ */
+export type PublishIfResponse = Message$1<"grapevine.v1.PublishIfResponse"> & {
+  /**
+   * A majority of the voters has the message on disk.
+   *
+   * @generated from field: grapevine.v1.Published published = 1;
+   */
+  published?: Published | undefined;
+};
+
+/**
+ * Describes the message grapevine.v1.PublishIfResponse.
+ * Use `create(PublishIfResponseSchema)` to create a new message.
+ */
+export const PublishIfResponseSchema: GenMessage<PublishIfResponse> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_messages, 6);
+
+/**
  * @generated from message grapevine.v1.PublishStreamRequest
  */
 export type PublishStreamRequest = Message$1<"grapevine.v1.PublishStreamRequest"> & {
@@ -290,7 +335,7 @@ export type PublishStreamRequest = Message$1<"grapevine.v1.PublishStreamRequest"
  * Use `create(PublishStreamRequestSchema)` to create a new message.
  */
 export const PublishStreamRequestSchema: GenMessage<PublishStreamRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_messages, 5);
+  messageDesc(file_grapevine_v1_messages, 7);
 
 /**
  * @generated from message grapevine.v1.PublishStreamResponse
@@ -321,7 +366,7 @@ export type PublishStreamResponse = Message$1<"grapevine.v1.PublishStreamRespons
  * Use `create(PublishStreamResponseSchema)` to create a new message.
  */
 export const PublishStreamResponseSchema: GenMessage<PublishStreamResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_messages, 6);
+  messageDesc(file_grapevine_v1_messages, 8);
 
 /**
  * @generated from message grapevine.v1.MessagesGetRequest
@@ -345,7 +390,7 @@ export type MessagesGetRequest = Message$1<"grapevine.v1.MessagesGetRequest"> & 
  * Use `create(MessagesGetRequestSchema)` to create a new message.
  */
 export const MessagesGetRequestSchema: GenMessage<MessagesGetRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_messages, 7);
+  messageDesc(file_grapevine_v1_messages, 9);
 
 /**
  * @generated from message grapevine.v1.MessagesGetResponse
@@ -362,7 +407,7 @@ export type MessagesGetResponse = Message$1<"grapevine.v1.MessagesGetResponse"> 
  * Use `create(MessagesGetResponseSchema)` to create a new message.
  */
 export const MessagesGetResponseSchema: GenMessage<MessagesGetResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_messages, 8);
+  messageDesc(file_grapevine_v1_messages, 10);
 
 /**
  * @generated from message grapevine.v1.MessagesListRequest
@@ -421,7 +466,7 @@ export type MessagesListRequest = Message$1<"grapevine.v1.MessagesListRequest"> 
  * Use `create(MessagesListRequestSchema)` to create a new message.
  */
 export const MessagesListRequestSchema: GenMessage<MessagesListRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_messages, 9);
+  messageDesc(file_grapevine_v1_messages, 11);
 
 /**
  * @generated from message grapevine.v1.MessagesListResponse
@@ -486,7 +531,7 @@ export type MessagesListResponse = Message$1<"grapevine.v1.MessagesListResponse"
  * Use `create(MessagesListResponseSchema)` to create a new message.
  */
 export const MessagesListResponseSchema: GenMessage<MessagesListResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_messages, 10);
+  messageDesc(file_grapevine_v1_messages, 12);
 
 /**
  * @generated from message grapevine.v1.MessagesCountRequest
@@ -524,7 +569,7 @@ export type MessagesCountRequest = Message$1<"grapevine.v1.MessagesCountRequest"
  * Use `create(MessagesCountRequestSchema)` to create a new message.
  */
 export const MessagesCountRequestSchema: GenMessage<MessagesCountRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_messages, 11);
+  messageDesc(file_grapevine_v1_messages, 13);
 
 /**
  * @generated from message grapevine.v1.MessagesCountResponse
@@ -550,7 +595,7 @@ export type MessagesCountResponse = Message$1<"grapevine.v1.MessagesCountRespons
  * Use `create(MessagesCountResponseSchema)` to create a new message.
  */
 export const MessagesCountResponseSchema: GenMessage<MessagesCountResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_messages, 12);
+  messageDesc(file_grapevine_v1_messages, 14);
 
 /**
  * Only messages that have all of these values. At most 1,024 bytes as JSON.
@@ -581,7 +626,7 @@ export type Filter = Message$1<"grapevine.v1.Filter"> & {
  * Use `create(FilterSchema)` to create a new message.
  */
 export const FilterSchema: GenMessage<Filter> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_messages, 13);
+  messageDesc(file_grapevine_v1_messages, 15);
 
 /**
  * @generated from message grapevine.v1.SubscribeRequest
@@ -637,7 +682,7 @@ export type SubscribeRequest = Message$1<"grapevine.v1.SubscribeRequest"> & {
  * Use `create(SubscribeRequestSchema)` to create a new message.
  */
 export const SubscribeRequestSchema: GenMessage<SubscribeRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_messages, 14);
+  messageDesc(file_grapevine_v1_messages, 16);
 
 /**
  * @generated from message grapevine.v1.SubscribeResponse
@@ -663,7 +708,7 @@ export type SubscribeResponse = Message$1<"grapevine.v1.SubscribeResponse"> & {
  * Use `create(SubscribeResponseSchema)` to create a new message.
  */
 export const SubscribeResponseSchema: GenMessage<SubscribeResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_messages, 15);
+  messageDesc(file_grapevine_v1_messages, 17);
 
 /**
  * Publishes and reads messages. Every call works at any instance: a later call with a consistency token includes everything that the token
@@ -683,6 +728,17 @@ export const Messages: GenService<{
     methodKind: "unary";
     input: typeof PublishRequestSchema;
     output: typeof PublishResponseSchema;
+  },
+  /**
+   * Stores a message only if the newest message of its key is still the expected one. Otherwise it fails with `ABORTED` and the code
+   * `KEY_CHANGED`. Requires the scopes of `Publish`, and `messages:read` for the topic.
+   *
+   * @generated from rpc grapevine.v1.Messages.PublishIf
+   */
+  publishIf: {
+    methodKind: "unary";
+    input: typeof PublishIfRequestSchema;
+    output: typeof PublishIfResponseSchema;
   },
   /**
    * Stores messages as they arrive, with one response for each, in the same order. Requires HTTP/2.

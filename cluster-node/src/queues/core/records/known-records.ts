@@ -2,6 +2,7 @@ import { ChangeMarks } from '../groups/change-marks.ts';
 import { Groups } from '../groups/groups.ts';
 import { ClaimBoard } from '../ownership/claim-board.ts';
 import { UnaccountedClaims } from '../ownership/unaccounted-claims.ts';
+import { LatestPlans } from '../plans/latest-plans.ts';
 import type { Claim, PlacedRecord, UnknownLeases } from './records.ts';
 
 /** What the records on this node's disk say, whichever node wrote them. */
@@ -12,6 +13,7 @@ export class KnownRecords {
   readonly unaccounted = new UnaccountedClaims();
   readonly marks = new ChangeMarks();
   readonly groups = new Groups();
+  readonly plans = new LatestPlans();
 
   /**
    * Applies records that are on disk. Those from before the first event come in parts, because there can be too many

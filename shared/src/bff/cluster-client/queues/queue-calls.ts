@@ -1,5 +1,6 @@
 import { LRUCache } from 'lru-cache';
 import { definedOnly } from '../../../contracts/input/defined-only.ts';
+import type { PublishIfResponse } from '../../../contracts/messages/publish-if.ts';
 import type { Operation } from '../../../contracts/operation.ts';
 import { type OperationName, operations, type RequestOf, type ResponseOf } from '../../../contracts/operations.ts';
 import { leaseCallHeader } from '../../../contracts/queues/queue-api.ts';
@@ -9,7 +10,7 @@ import { NodeFailure } from '../../../node-calls/node-failure.ts';
 import { pause } from '../../../resilience/pause.ts';
 import type { Caller } from '../caller.ts';
 import type { CallOptions } from '../nodes/call.ts';
-import type { ClusterCalls } from '../nodes/cluster-calls.ts';
+import type { CallResponse, ClusterCalls } from '../nodes/cluster-calls.ts';
 import { LostLeases } from './lost-leases.ts';
 
 /** Groups whose owners are remembered, about 200 bytes each. Others cost one more request. */
@@ -42,7 +43,7 @@ export class QueueCalls {
   /** The names of nodes by group. */
   readonly #owners = new LRUCache<string, string>({ max: maxOwners });
   readonly #lost = new LostLeases((caller, group, calls) =>
-    this.#search(caller, 'abandon', { group, calls: [...calls] }),
+    this.#search(caller, group, 'abandon', { group, calls: [...calls] }),
   );
 
   constructor(calls: ClusterCalls) {
@@ -60,6 +61,16 @@ export class QueueCalls {
       const { node, body } = await this.#calls.call(caller, name, request, { avoid });
       if (!(body instanceof GrapevineError)) return body;
       this.#avoid(avoid, node);
+    }
+  }
+
+  /** Calls the owner of the group that has the name of the message's topic. */
+  async publishIf(caller: Caller, request: RequestOf<'publishIf'>): Promise<CallResponse<PublishIfResponse>> {
+    const { topic } = request.message;
+    try {
+      return await this.#search(caller, topic, 'publishIf', request);
+    } catch (error) {
+      throw namingGroup(error, topic);
     }
   }
 
@@ -89,7 +100,7 @@ export class QueueCalls {
     const hasResults = settlements.some(({ result }) => result !== undefined);
     const workGroup = name === 'work' && count === 1 && waitMs === 0 && !hasResults ? group : undefined;
     try {
-      return await this.#search(caller, name, request, leases ? { beginAttempt, workGroup } : {});
+      return (await this.#search(caller, group, name, request, leases ? { beginAttempt, workGroup } : {})).body;
     } catch (error) {
       throw namingGroup(error, group);
     } finally {
@@ -102,15 +113,16 @@ export class QueueCalls {
   /** Follows the nodes' hints to the owner. The search takes a part of the time for which a request waits for jobs. */
   async #search<Name extends OperationName>(
     caller: Caller,
+    group: string,
     name: Name,
     request: RequestOf<Name>,
     options?: CallOptions,
-  ): Promise<ResponseOf<Name>> {
+  ): Promise<CallResponse<ResponseOf<Name>>> {
     const { clock, requestTimeoutMs } = this.#calls;
-    const { group, waitMs = 0 } = request as unknown as GroupRequest;
+    const { waitMs = 0 } = request as unknown as GroupRequest;
     const waitEndMs = clock.monotonicMs() + waitMs;
     const deadlineMs = Math.min(waitEndMs + requestTimeoutMs, caller.deadlineMs ?? Number.POSITIVE_INFINITY);
-    /** Nodes whose work queues are off. */
+    /** Nodes that do not know the operation: their work queues are off, or they run an earlier release. */
     const avoid = new Set<string>();
     let lastAsked: string | undefined;
     for (;;) {
@@ -119,9 +131,12 @@ export class QueueCalls {
       const sent = waitMs === 0 ? request : { ...(request as object), waitMs: leftMs };
       try {
         const target = { ...options, ...(owner === undefined ? { avoid } : { node: owner }) };
-        const { node, body } = await this.#calls.call({ ...caller, deadlineMs }, name, sent as RequestOf<Name>, target);
-        if (!(body instanceof GrapevineError)) return body;
+        const response = await this.#calls.call({ ...caller, deadlineMs }, name, sent as RequestOf<Name>, target);
+        const { node, status, body } = response;
+        if (!(body instanceof GrapevineError)) return { node, status, body };
         this.#owners.delete(group);
+        const isLast = owner !== undefined || !this.#calls.hasOthers(avoid.add(node));
+        if (name === 'publishIf' && isLast) throw noConditions(group, owner);
         this.#avoid(avoid, node);
       } catch (error) {
         const next = ownerIn(error);
@@ -144,6 +159,12 @@ export class QueueCalls {
   }
 }
 
+function noConditions(topic: string, owner: string | undefined): GrapevineError {
+  const found = owner === undefined ? 'No node knows' : `The node ${owner} owns ${topic}, but does not know`;
+  const detail = `${found} conditional publishes. They need node.queues.voters, and release 0.5.0 or later.`;
+  return new GrapevineError('UNAVAILABLE', detail, { retryAfterSeconds: 1, extensions: { topic } });
+}
+
 /** Adds the group to an error with a 5xx status. That also tells gateways that the failure affects only this group. */
 function namingGroup(error: unknown, group: string): unknown {
   if (!(error instanceof GrapevineError) || error.status < 500) return error;
@@ -162,7 +183,7 @@ function mayHaveLeased(error: unknown): boolean {
 }
 
 function stillChanging(group: string): GrapevineError {
-  return new GrapevineError('UNAVAILABLE', `The group ${group} is moving to another node.`, { retryAfterSeconds: 1 });
+  return new GrapevineError('UNAVAILABLE', `Another node is taking over ${group}.`, { retryAfterSeconds: 1 });
 }
 
 /** The name of the owner, if another node than the one that was asked owns the group. */
@@ -172,9 +193,12 @@ function ownerIn(error: unknown): string | undefined {
   return typeof owner === 'string' ? owner : undefined;
 }
 
-/** Whether a node may have stopped, been renamed or been cut off, so that another one has its groups. */
+/**
+ * Whether a node may have stopped, been renamed or been cut off, so that another one has its groups. An error that
+ * names a `topic` would be the same at every node.
+ */
 function isUnreachable(error: unknown): boolean {
-  return error instanceof GrapevineError && unreachable.has(error.code);
+  return error instanceof GrapevineError && unreachable.has(error.code) && !('topic' in error.extensions);
 }
 
 /** `NOT_FOUND`: no node has this name any more. */

@@ -1,0 +1,66 @@
+import { GrapevineError } from '../client-error.ts';
+import type { Draft, Message } from '../message.ts';
+import type { Api, CallOptions } from '../transport/api.ts';
+import { retryForMs } from '../transport/retry.ts';
+import type { Published } from './publishing.ts';
+
+/**
+ * After each conflict, the longest pause of `update` doubles from the first to the last, in milliseconds. A conflict
+ * takes a few milliseconds, and the last pause leaves room for hundreds of clients that change one key.
+ */
+const firstPauseMs = 10;
+const lastPauseMs = 1_000;
+
+/**
+ * Publishes a message if `newest` is the newest message of its key. Later reads of this client include the message, or
+ * after `KEY_CHANGED`, the one that has prevented it.
+ */
+export async function publishDraftIf(
+  api: Api,
+  draft: Draft,
+  newest: string | null,
+  options: CallOptions,
+): Promise<Published> {
+  const { topic, ...content } = draft;
+  // URL parsers would remove the segments `.` and `..`.
+  const path = `/mobile/v1/topics/${encodeURIComponent(topic).replace(/^\.\.?$/, '~$&')}/state`;
+  const after = [...api.starting].filter(({ selects }) => selects(draft));
+  try {
+    const response = await api.call({ method: 'POST', path, body: { ...content, newest }, after }, options);
+    const { id, heldBy, idMayChange, token } = response as Published & { readonly token: string };
+    api.coverage.add(token);
+    return { id, heldBy, idMayChange };
+  } catch (error) {
+    if (!(error instanceof GrapevineError)) throw error;
+    if (error.consistencyToken) api.coverage.add(error.consistencyToken);
+    if (error.code === 'METHOD_NOT_ALLOWED') error.message = 'The server is too old for conditional publishes.';
+    throw error;
+  }
+}
+
+/** The steps of `update`. */
+interface Update<Body> {
+  readonly read: (key: string) => Promise<Message<Body> | undefined>;
+  readonly change: (old: Message<Body> | undefined) => unknown;
+  readonly write: (key: string, body: unknown, newest: string | null) => Promise<Published>;
+  readonly pause: (ms: number) => Promise<void>;
+}
+
+/** Reads, changes and writes a key until no other write comes between, for up to `retryForMs`. */
+export async function updateKey<Body>(given: string, { read, change, write, pause }: Update<Body>): Promise<Published> {
+  const lastRetryMs = Date.now() + retryForMs;
+  for (let key = given, pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, lastPauseMs)) {
+    const old = await read(key);
+    // Without its body, the message would count as absent, and be overwritten.
+    if (old?.error) throw old.error;
+    const body = await change(old);
+    try {
+      return await write(key, body, old?.id ?? null);
+    } catch (error) {
+      if (!(error instanceof GrapevineError) || error.code !== 'KEY_CHANGED' || Date.now() > lastRetryMs) throw error;
+      // An end user's `card` is stored as `~ada~card`, unless keys are shared.
+      key = error.key ?? key;
+      await pause(Math.random() * pauseMs);
+    }
+  }
+}

@@ -1,0 +1,109 @@
+import { versionHeader, versionOf } from '@grapevine/shared/contracts/messages/publish-if.ts';
+import { estimatedBytes } from '@grapevine/shared/log/entry.ts';
+import { hlcMs, maxForwardMs } from '@grapevine/shared/log/hlc.ts';
+import type { EntryDraft } from '../../../replication/wire/entry-draft.ts';
+import type { StoredEntry } from '../../../storage/views/stored-entry.ts';
+import { maxPlannedBytes } from './plan-bytes.ts';
+
+/** A request to store a message only if the newest message of its key is still `newest`. */
+export interface ConditionalPublish {
+  readonly ticket: number;
+  /** The topic. It belongs to the same slot as a group with its name. */
+  readonly group: string;
+  readonly key: string;
+  readonly author: string;
+  readonly idempotencyKey: string;
+  /** The id of a message, or null if the key has to be absent or ended. */
+  readonly newest: string | null;
+  /** Undefined if a rule such as a schema refuses the message. The request then succeeds only if it is a retry. */
+  readonly draft: EntryDraft | undefined;
+}
+
+/** How a conditional publish has ended. */
+export type Verdict =
+  | { readonly kind: 'stored' | 'repeated'; readonly message: StoredEntry }
+  /**
+   * - `changed`: the condition is false.
+   * - `unacceptable`: the request has no draft.
+   * - `ahead`: the newest message has a time in the future, so a new one would not replace it.
+   * - `unreadable`: a message on which the verdict depends is damaged, or has just been erased.
+   */
+  | { readonly kind: 'changed' | 'unacceptable' | 'ahead' | 'unreadable' };
+
+export interface Decided {
+  readonly ticket: number;
+  readonly verdict: Verdict;
+}
+
+/** The visible messages on this node's disk. */
+export interface KeyReader {
+  /** The newest message of a key, also if it ends the key. */
+  newest(topic: string, key: string): StoredEntry | undefined | 'damaged';
+  /** The message that owns an idempotency key. */
+  first(author: string, idempotencyKey: string): StoredEntry | undefined | 'damaged';
+}
+
+/** What one round does with the waiting requests. */
+export interface Round {
+  /** The requests whose conditions are true, and their messages in the same order. */
+  readonly winners: ConditionalPublish[];
+  readonly messages: EntryDraft[];
+  /** The requests that store nothing. */
+  readonly decided: Decided[];
+  /** The messages have to get higher clock values, or they would not be the newest of their keys. */
+  floor: bigint;
+}
+
+/** Decides requests in their order. `deferred` are those that depend on a winner, or for which the plan has no room. */
+export function decide(
+  requests: readonly ConditionalPublish[],
+  keys: KeyReader,
+  wallMs: number,
+): { readonly round: Round; readonly deferred: ConditionalPublish[] } {
+  const round: Round = { winners: [], messages: [], decided: [], floor: 0n };
+  const deferred: ConditionalPublish[] = [];
+  const taken = new Set<string>();
+  let bytes = 0;
+  for (const request of requests) {
+    const { ticket, group, key, author, idempotencyKey } = request;
+    const names = [JSON.stringify(['key', group, key]), JSON.stringify(['retry', author, idempotencyKey])];
+    const outcome = names.some((name) => taken.has(name)) ? undefined : judge(request, keys, wallMs);
+    if (outcome !== undefined && 'kind' in outcome) round.decided.push({ ticket, verdict: outcome });
+    else if (outcome === undefined || bytes + estimatedBytes(outcome.message) > maxPlannedBytes) deferred.push(request);
+    else {
+      bytes += estimatedBytes(outcome.message);
+      for (const name of names) taken.add(name);
+      round.winners.push(request);
+      round.messages.push(outcome.message);
+      if (outcome.floor > round.floor) round.floor = outcome.floor;
+    }
+  }
+  return { round, deferred };
+}
+
+/** Returns the verdict of a winner whose message has been appended. */
+export function verdictOfWinner({ ticket, author, idempotencyKey }: ConditionalPublish, keys: KeyReader): Decided {
+  const message = keys.first(author, idempotencyKey);
+  return { ticket, verdict: typeof message === 'object' ? { kind: 'stored', message } : { kind: 'unreadable' } };
+}
+
+function judge(
+  request: ConditionalPublish,
+  keys: KeyReader,
+  wallMs: number,
+): Verdict | { readonly message: EntryDraft; readonly floor: bigint } {
+  // First, because the message of an earlier attempt has made the condition false.
+  const first = keys.first(request.author, request.idempotencyKey);
+  if (first === 'damaged') return { kind: 'unreadable' };
+  if (first !== undefined) return { kind: 'repeated', message: first };
+  const { draft } = request;
+  if (draft === undefined) return { kind: 'unacceptable' };
+  const newest = keys.newest(request.group, request.key);
+  if (newest === 'damaged') return { kind: 'unreadable' };
+  const isAbsent = newest === undefined || newest.entry.body?.length === 0;
+  if (request.newest === null ? !isAbsent : request.newest !== newest?.id) return { kind: 'changed' };
+  const floor = newest?.entry.hlc ?? 0n;
+  if (hlcMs(floor) > wallMs + maxForwardMs) return { kind: 'ahead' };
+  const version = String(versionOf(newest?.entry.headers ?? {}) + 1);
+  return { message: { ...draft, headers: { ...draft.headers, [versionHeader]: version } }, floor };
+}

@@ -1,0 +1,36 @@
+import { compareRanks, type PlanRank, type StoredPlan } from './plan.ts';
+
+/** What the plans on this node's disk say. Nodes reach the same state in whatever order they receive them. */
+export class LatestPlans {
+  readonly #latest = new Map<number, StoredPlan>();
+  /** By slot, the latest plan of which this node knows that a majority of the voters has it. */
+  readonly #confirmed = new Map<number, PlanRank>();
+
+  apply(plans: readonly StoredPlan[]): void {
+    for (const plan of plans) {
+      const { slot, epoch, number } = plan;
+      const latest = this.#latest.get(slot);
+      if (latest === undefined || isLater(plan, latest)) this.#latest.set(slot, plan);
+      const [previous, confirmed] = [{ epoch, number: number - 1 }, this.#confirmed.get(slot)];
+      if (number > 1 && (confirmed === undefined || compareRanks(previous, confirmed) > 0))
+        this.#confirmed.set(slot, previous);
+    }
+  }
+
+  /** Only this plan of a slot counts. */
+  of(slot: number): StoredPlan | undefined {
+    return this.#latest.get(slot);
+  }
+
+  /** Whether every later owner has a later plan, so that this one can be erased. */
+  isObsolete(plan: StoredPlan): boolean {
+    const confirmed = this.#confirmed.get(plan.slot);
+    return confirmed !== undefined && compareRanks(plan, confirmed) < 0;
+  }
+}
+
+/** Plans of the same rank are in one log, where clock values ascend. The clocks of different owners do not count. */
+function isLater(a: StoredPlan, b: StoredPlan): boolean {
+  const order = compareRanks(a, b);
+  return order === 0 ? a.hlc > b.hlc : order > 0;
+}

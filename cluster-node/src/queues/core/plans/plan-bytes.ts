@@ -1,0 +1,62 @@
+/**
+ * A plan as the body of an entry:
+ *
+ * ```
+ * 0xff · version u8 = 1 · slot u8 · epoch u48 · number u48 · to the end: (length u32 · entry)
+ * ```
+ *
+ * Each message is encoded as an entry whose origin, sequence number and clock value are zero.
+ */
+import { ByteReader, ByteWriter } from '@grapevine/shared/encoding/bytes.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
+import { decodeEntry, encodeEntry, entryLimits } from '@grapevine/shared/log/entry.ts';
+import { plansTopic, recordMark } from '@grapevine/shared/log/internal-topics.ts';
+import type { LocalEntry } from '../../../replication/wire/archived-record.ts';
+import type { EntryDraft } from '../../../replication/wire/entry-draft.ts';
+import type { Plan, StoredPlan } from './plan.ts';
+
+const version = 1;
+const headerBytes = 15;
+const noPlace = { origin: '0'.repeat(32), seq: 0, hlc: 0n };
+
+/** The most `estimatedBytes` of all messages in one plan. */
+export const maxPlannedBytes = entryLimits.body - headerBytes;
+
+// One writer is enough for all calls, because encoding is synchronous.
+const writer = new ByteWriter(entryLimits.body);
+
+/** Returns the record with which the node `name` writes a plan. */
+export function planDraft({ slot, epoch, number, messages }: Plan, name: string): EntryDraft {
+  writer.reset();
+  writer.u8(recordMark);
+  writer.u8(version);
+  writer.u8(slot);
+  writer.u48(epoch);
+  writer.u48(number);
+  for (const message of messages) {
+    const bytes = encodeEntry({ ...message, ...noPlace });
+    writer.u32(bytes.length);
+    writer.bytes(bytes);
+  }
+  const body = writer.finishPooled();
+  return { topic: plansTopic, author: `node:${name}`, contentType: 'application/octet-stream', headers: {}, body };
+}
+
+/** Returns the plan in an entry; undefined if it has none that this release knows. */
+export function planIn({ topic, hlc, body }: LocalEntry): StoredPlan | undefined {
+  if (topic !== plansTopic || body?.[0] !== recordMark || body[1] !== version) return undefined;
+  // A view would keep the whole segment in memory.
+  const reader = new ByteReader(new Uint8Array(body.subarray(2)));
+  try {
+    const [slot, epoch, number] = [reader.u8(), reader.u48(), reader.u48()];
+    const messages: EntryDraft[] = [];
+    while (reader.remaining > 0) {
+      const { origin: _origin, seq: _seq, hlc: _hlc, ...message } = decodeEntry(reader.bytes(reader.u32()));
+      messages.push(message);
+    }
+    return { slot, epoch, number, hlc, messages };
+  } catch (error) {
+    if (error instanceof DecodeError) return undefined;
+    throw error;
+  }
+}

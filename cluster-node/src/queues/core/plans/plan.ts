@@ -1,0 +1,40 @@
+import { hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
+import type { EntryDraft } from '../../../replication/wire/entry-draft.ts';
+
+/** Orders the plans of a slot. */
+export interface PlanRank {
+  /** The epoch of the claim under which the plan was written. */
+  readonly epoch: number;
+  /** From 1. An owner uses the next number only after a majority of the voters has confirmed a plan with this one. */
+  readonly number: number;
+}
+
+/**
+ * The conditional publishes that the owner of a slot has accepted in one round, and is about to append. If it fails,
+ * the next owner appends them. A plan without messages says that those of all earlier plans are complete.
+ */
+export interface Plan extends PlanRank {
+  readonly slot: number;
+  readonly messages: readonly EntryDraft[];
+}
+
+/** A plan in a log. */
+export interface StoredPlan extends Plan {
+  readonly hlc: bigint;
+}
+
+/**
+ * How long after its plan a message can be appended, in milliseconds of clock values. Confirming a plan takes far less,
+ * and a takeover moves the clocks ahead by up to this much. All nodes have to use the same number.
+ */
+const validMs = 5_000;
+
+/** The highest clock value that the writer of a plan can give to its messages. */
+export function ceilingOf({ hlc }: StoredPlan): bigint {
+  return packHlc(hlcMs(hlc) + validMs, 0);
+}
+
+/** Positive when `a` is later. */
+export function compareRanks(a: PlanRank, b: PlanRank): number {
+  return a.epoch - b.epoch || a.number - b.number;
+}

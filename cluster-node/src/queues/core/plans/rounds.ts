@@ -1,0 +1,188 @@
+import { estimatedBytes } from '@grapevine/shared/log/entry.ts';
+import { isFarAhead, maxForwardMs, packHlc } from '@grapevine/shared/log/hlc.ts';
+import type { ClockWindow } from '../../../replication/core/clock-window.ts';
+import type { Now } from '../../../replication/core/ports.ts';
+import type { EntryDraft } from '../../../replication/wire/entry-draft.ts';
+import type { WriteKind } from '../../../storage/store/reserve-shares.ts';
+import type { Effects } from '../effects.ts';
+import type { Confirmations } from '../ownership/confirmations.ts';
+import type { Claim } from '../records/records.ts';
+import {
+  type ConditionalPublish,
+  type Decided,
+  decide,
+  type KeyReader,
+  type Round,
+  verdictOfWinner,
+} from './conditions.ts';
+import type { LatestPlans } from './latest-plans.ts';
+import { ceilingOf } from './plan.ts';
+import { maxPlannedBytes, planDraft } from './plan-bytes.ts';
+
+export interface RoundPorts {
+  /** The name of this node. */
+  readonly name: string;
+  readonly plans: LatestPlans;
+  readonly keys: KeyReader;
+  /** The wall-clock time that most members show, in milliseconds. */
+  readonly usualMs: () => number;
+  readonly effects: Effects;
+  readonly confirmations: Confirmations;
+  /** Has `wake` called at a monotonic time, instead of at the one before. */
+  readonly wakeAt: (rounds: Rounds, atMs: number) => void;
+}
+
+/** Bytes of requests that wait for a round in one slot: four full plans, which take well under a second. */
+const maxWaitingBytes = 4 * maxPlannedBytes;
+/** What a waiting request takes besides its message. */
+const requestBytes = 512;
+/** Time until the second empty plan, in milliseconds. If requests come meanwhile, it is not needed. */
+const idleMs = 3_000;
+/** Time after a failed write, in milliseconds. A full disk or a wrong clock lasts longer than that. */
+const retryMs = 250;
+
+/**
+ * Serves the conditional publishes of a slot while this node owns it under one claim. It repeats this round:
+ *
+ * 1. Decide the waiting requests.
+ * 2. Write the winners into a plan, and wait until a majority of the voters has it. Any later owner then finds it.
+ * 3. Respond to the other requests of this round, and to the winners of the previous one.
+ * 4. Append the messages, and wait for a majority again.
+ *
+ * A new owner starts at step 2, with the messages of the latest plan. If the previous owner has appended them too, its
+ * copies sort earlier, and hide the new ones by their idempotency keys.
+ */
+export class Rounds {
+  readonly #claim: Claim;
+  readonly #ports: RoundPorts;
+  /** Above all clock values that earlier owners can have given to messages. */
+  readonly #floor: bigint;
+  #round: Round;
+  /** Whether the messages of `#round` may be in a log already. Every plan then has to contain them. */
+  #isBinding: boolean;
+  #number = 1;
+  #waiting: ConditionalPublish[] = [];
+  #waitingBytes = 0;
+  /** The winners of the previous round. Until the next plan is confirmed, a new owner would append them again. */
+  #published: Decided[] = [];
+  /** Confirmed plans without messages since the last one with messages. After two, all others can be erased. */
+  #emptyPlans = 0;
+  /** Whether a write is in progress, or the pause after one that has failed. */
+  #isBusy = false;
+
+  constructor(claim: Claim, ports: RoundPorts) {
+    const latest = ports.plans.of(claim.slot);
+    const messages = [...(latest?.messages ?? [])];
+    const floor = latest !== undefined && messages.length > 0 ? ceilingOf(latest) : (latest?.hlc ?? 0n);
+    this.#claim = claim;
+    this.#ports = ports;
+    // Only a time at which most clocks were wrong can be so far ahead. Waiting for it could take years.
+    this.#floor = isFarAhead(floor, ports.usualMs()) ? 0n : floor;
+    this.#round = { ...noRound(), messages };
+    this.#isBinding = messages.length > 0;
+  }
+
+  /** The tickets of all requests that have no response yet. */
+  get tickets(): number[] {
+    const { winners, decided } = this.#round;
+    return [...this.#published, ...decided, ...winners, ...this.#waiting].map(({ ticket }) => ticket);
+  }
+
+  serve(request: ConditionalPublish, now: Now): void {
+    if (this.#waitingBytes + bytesOf(request) > maxWaitingBytes) {
+      this.#ports.effects.refuse(request.ticket, 'too-many');
+      return;
+    }
+    this.#waiting.push(request);
+    this.#waitingBytes += bytesOf(request);
+    if (!this.#isBusy) this.#plan(now);
+  }
+
+  /** Call this once at the start, unless there is a request, and then as `wakeAt` says. */
+  wake(now: Now): void {
+    this.#isBusy = false;
+    if (this.#isBinding || this.#waiting.length > 0 || this.#emptyPlans < 2) this.#plan(now);
+  }
+
+  /** Steps 1 and 2. */
+  #plan(now: Now): void {
+    const { name, keys, usualMs, wakeAt } = this.#ports;
+    const { slot, epoch } = this.#claim;
+    this.#isBusy = true;
+    wakeAt(this, Number.POSITIVE_INFINITY);
+    if (!this.#isBinding) {
+      const { round, deferred } = decide(this.#waiting, keys, now.wallMs);
+      this.#round = round;
+      this.#keepWaiting(deferred);
+    }
+    const { messages, decided, floor } = this.#round;
+    // The room for the messages is checked with their first plan. Afterwards, nothing may refuse them.
+    const kind = messages.length > 0 && !this.#isBinding ? 'new' : decided.length > 0 ? 'work' : 'upkeep';
+    const draft = planDraft({ slot, epoch, number: this.#number, messages }, name);
+    this.#append([draft], kind, planWindow([this.#floor, floor], usualMs()), (then) => this.#publish(then));
+  }
+
+  /** Steps 3 and 4. */
+  #publish(now: Now): void {
+    const { plans, keys, effects, wakeAt } = this.#ports;
+    const { winners, messages, decided } = this.#round;
+    this.#number++;
+    for (const one of [...this.#published.splice(0), ...decided.splice(0)]) effects.emit({ type: 'decided', ...one });
+    if (messages.length === 0) {
+      this.#isBusy = false;
+      this.#emptyPlans++;
+      if (this.#waiting.length > 0) this.#plan(now);
+      else if (this.#emptyPlans < 2) wakeAt(this, now.monotonicMs + idleMs);
+      return;
+    }
+    this.#emptyPlans = 0;
+    this.#isBinding = true;
+    const plan = plans.of(this.#claim.slot);
+    this.#append(messages, 'upkeep', { floor: 0n, ceiling: plan === undefined ? 0n : ceilingOf(plan) }, (then) => {
+      this.#published = winners.map((winner) => verdictOfWinner(winner, keys));
+      this.#isBinding = false;
+      this.#plan(then);
+    });
+  }
+
+  #append(drafts: readonly EntryDraft[], kind: WriteKind, window: ClockWindow, held: (now: Now) => void): void {
+    const { effects, confirmations } = this.#ports;
+    confirmations.add(effects.append(drafts, kind, window), this.#claim.slot, (confirmation, now) => {
+      if (confirmation === 'held') held(now);
+      else if (confirmation === 'failed') this.#failed(now);
+    });
+  }
+
+  /** Refuses all requests to which this owner is not committed, so that their senders learn the cause. */
+  #failed({ monotonicMs }: Now): void {
+    const { winners, decided } = this.#isBinding ? noRound() : this.#round;
+    for (const { ticket } of [...winners, ...decided, ...this.#waiting])
+      this.#ports.effects.refuse(ticket, 'store-failed');
+    if (!this.#isBinding) this.#round = noRound();
+    this.#keepWaiting([]);
+    this.#ports.wakeAt(this, monotonicMs + retryMs);
+  }
+
+  #keepWaiting(requests: ConditionalPublish[]): void {
+    this.#waiting = requests;
+    this.#waitingBytes = requests.reduce((sum, request) => sum + bytesOf(request), 0);
+  }
+}
+
+function noRound(): Round {
+  return { winners: [], messages: [], decided: [], floor: 0n };
+}
+
+function bytesOf({ draft }: ConditionalPublish): number {
+  return requestBytes + (draft === undefined ? 0 : estimatedBytes(draft));
+}
+
+/**
+ * The clock values that a plan may get. They are near the time of most members, so that an owner with a wrong clock
+ * writes none: later owners would have to wait for its time. Right clocks can be `maxForwardMs` ahead, because they
+ * follow the entries of others.
+ */
+function planWindow(floors: readonly bigint[], usualMs: number): ClockWindow {
+  const floor = floors.reduce((a, b) => (a > b ? a : b), packHlc(usualMs - maxForwardMs, 0));
+  return { floor, ceiling: packHlc(usualMs + 2 * maxForwardMs, 0) };
+}

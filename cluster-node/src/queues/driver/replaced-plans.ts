@@ -1,0 +1,28 @@
+import { hlcMs, maxForwardMs } from '@grapevine/shared/log/hlc.ts';
+import { erasuresTopic, plansTopic } from '@grapevine/shared/log/internal-topics.ts';
+import { noteOwnRemains } from '../../storage/notes/remains.ts';
+import type { ExpiringRecords } from '../../storage/retention/record-eraser.ts';
+import { newestHlc } from '../../storage/views/postings.ts';
+import type { StoredPlan } from '../core/plans/plan.ts';
+import { planIn } from '../core/plans/plan-bytes.ts';
+
+/** Plans contain messages, which users may erase. So they are kept for far less time than other records. */
+const keepMs = 60_000;
+
+/** The plans of conditional publishes that later ones have replaced. */
+export function replacedPlans(isReplaced: (plan: StoredPlan) => boolean): ExpiringRecords {
+  return {
+    name: 'plans',
+    topic: plansTopic,
+    isObsolete: (entry, _nowMs, { batch }) => {
+      const plan = planIn(entry);
+      if (plan === undefined || !isReplaced(plan)) return false;
+      // An erasure that came after the plan may be that of one of its messages. It has wiped the files too early.
+      const mayBeErased = () => hlcMs(newestHlc(batch, erasuresTopic)) > hlcMs(plan.hlc) - maxForwardMs;
+      if (plan.messages.length > 0 && mayBeErased()) noteOwnRemains(batch, entry.origin, entry.seq);
+      return true;
+    },
+    minAgeMs: keepMs,
+    everyMs: keepMs,
+  };
+}
