@@ -2,11 +2,20 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
-import { erasuresTopic, queuesTopic, resultsTopic, revocationsTopic } from '@grapevine/shared/log/internal-topics.ts';
+import {
+  erasuresTopic,
+  plansTopic,
+  queuesTopic,
+  resultsTopic,
+  revocationsTopic,
+} from '@grapevine/shared/log/internal-topics.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
+import { planDraft } from '../queues/core/plans/plan-bytes.ts';
+import { replacedPlans } from '../queues/driver/replaced-plans.ts';
 import { nodeTreeHash as hash } from '../replication/crypto/node-tree-hash.ts';
+import { hasRemains } from '../storage/notes/remains.ts';
 import { readCut, writeCut } from '../storage/retention/progress.ts';
 import { keepMs } from '../storage/retention/record-eraser.ts';
 import { RetentionRules } from '../storage/retention/rules.ts';
@@ -48,6 +57,7 @@ async function openNode({ prunes = true } = {}) {
       everyMs: 1,
       isObsolete: () => true,
     },
+    replacedPlans(({ number }) => number === 1),
   ]);
   const node = {
     log,
@@ -82,6 +92,20 @@ async function openNode({ prunes = true } = {}) {
     },
   };
   return node;
+}
+
+for (const isErased of [false, true]) {
+  test(`a replaced plan goes after a minute, ${isErased ? 'and is wiped after an erasure' : 'without a wipe'}`, async () => {
+    const node = await openNode({ prunes: false });
+    const message = { topic: 'cards', author: 'ann', contentType: 'text/plain', headers: {}, body: Uint8Array.of(1) };
+    const add = (number) => node.add(planDraft({ slot: 0, epoch: 1, number, messages: [message] }, 'node-1'));
+    const { origin, seq } = await add(1);
+    await add(2);
+    if (isErased) await node.add(erasureRecord('ann', [{ id: unknownId, topic: 'cards' }]));
+    assert.equal(await node.left(plansTopic, 25_000), 2);
+    assert.equal(await node.left(plansTopic, 25_000), 1);
+    assert.equal(hasRemains(node.log.flushed, origin, seq), isErased);
+  });
 }
 
 const lasting = {

@@ -87,9 +87,13 @@ async function enter(page, name) {
   await Promise.all([isLive, page.getByRole('button', { name: 'Sign in' }).click()]);
 }
 
-async function addCard(page, title) {
+async function submitCard(page, title) {
   await page.getByLabel('New card').fill(title);
   await page.getByRole('button', { name: 'Add' }).click();
+}
+
+async function addCard(page, title) {
+  await submitCard(page, title);
   await page.locator('li:not([aria-busy="true"])', { hasText: title }).waitFor();
 }
 
@@ -105,7 +109,7 @@ const placesOf = (page, title) =>
 const showsIn = (page, title, place) =>
   until(`${title} is in ${place}`, async () => isDeepStrictEqual(await placesOf(page, title), [place]), timeout);
 
-test('two users move the same card, also at once and offline, and both see it in one place', async () => {
+test('two users move the same card at once and add one offline, and both see each in one place', async () => {
   await using ada = await signIn('ada');
   await using bob = await signIn('bob');
   await addCard(ada, 'Book the band');
@@ -123,31 +127,49 @@ test('two users move the same card, also at once and offline, and both see it in
 
   await ada.context().setOffline(true);
   await move(ada, 'Book the band', 'Done');
-  await showsIn(ada, 'Book the band', 'waiting');
+  await submitCard(ada, 'Order chairs');
+  await showsIn(ada, 'Order chairs', 'waiting');
   await ada.context().setOffline(false);
   for (const page of [ada, bob]) await showsIn(page, 'Book the band', 'Done');
+  for (const page of [ada, bob]) await showsIn(page, 'Order chairs', 'To do');
 
   const html = await (await fetch(url, { headers: { cookie: 'user=cleo' } })).text();
   assert.match(html, /<ul aria-label="Done">.*<span>Book the band<\/span>/);
   assert.deepEqual([...ada.errors, ...bob.errors], []);
 });
 
-test('a move that a user has left in the outbox waits while another one uses the browser', async () => {
+test('a move that arrives after the removal of its card does not bring it back', async () => {
+  await using ada = await signIn('ada');
+  await using bob = await signIn('bob');
+  await addCard(ada, 'Rent a tent');
+  const held = Promise.withResolvers();
+  await bob.route('**/topics/cards/state', held.resolve, { times: 1 });
+  await move(bob, 'Rent a tent', 'Done');
+  const route = await held.promise;
+  await move(ada, 'Rent a tent', 'Remove');
+  await until('the card is gone', async () => (await placesOf(ada, 'Rent a tent')).length === 0, timeout);
+  const decidedAgain = bob.waitForResponse(
+    (response) => response.url().endsWith('/state') && response.status() === 201,
+  );
+  await Promise.all([decidedAgain, route.continue()]);
+  assert.doesNotMatch(await (await fetch(url, { headers: { cookie: 'user=cleo' } })).text(), /Rent a tent/);
+});
+
+test('a card that a user has left in the outbox waits while another one uses the browser', async () => {
   await using page = await signIn('ada');
-  await addCard(page, 'Hire the lights');
   await page.route('**/mobile/v1/outbox', (route) => route.abort());
-  await move(page, 'Hire the lights', 'Done');
+  await submitCard(page, 'Hire the lights');
   await page.getByRole('status').filter({ hasText: 'Offline' }).waitFor();
   await page.getByRole('button', { name: 'Sign out' }).click();
   await page.getByLabel('Your name').waitFor();
   await page.unrouteAll();
   await enter(page, 'bob');
-  // An outbox sends in order, so Ada's move would have gone before this.
+  // An outbox sends in order, so Ada's card would have gone before this.
   await addCard(page, 'Sell lemonade');
-  assert.deepEqual(await placesOf(page, 'Hire the lights'), ['To do']);
+  assert.deepEqual(await placesOf(page, 'Hire the lights'), []);
   await page.getByRole('button', { name: 'Sign out' }).click();
   await enter(page, 'ada');
-  await showsIn(page, 'Hire the lights', 'Done');
+  await showsIn(page, 'Hire the lights', 'To do');
 });
 
 test('two users contest 100 seats while the node that delivers their bookings is killed: each is sold once', async (t) => {

@@ -11,7 +11,9 @@ import { connect, userKey } from '@grapevine/client/connect.ts';
 import { encryption } from '@grapevine/client/encryption/encryption.ts';
 import { runCommand } from '../../../cli/src/commands/command.fixture.ts';
 import { withoutRateLimits } from '../../bench/publish-path/default-cluster.ts';
+import { codeBlocks } from '../../fixtures/code-blocks.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { until } from '../../fixtures/until.ts';
 import { errorOf, request } from '../clients.ts';
 import { startCluster, stopCluster } from '../cluster.ts';
 import { tokenOf } from '../revocation/credentials.ts';
@@ -178,6 +180,29 @@ test('update opens and seals messages, and never replaces one that it cannot ope
   );
   assert.deepEqual((await client.state(topic)).messages.get('secret').body, { count: 2 });
   assert.doesNotMatch((await historyOf(topic, 'secret')).at(-1).body, /count/);
+});
+
+test("the guide's accounts are never overdrawn, and its read models follow them", async () => {
+  const code = codeBlocks('docs/event-sourcing.md', 'js').join('\n');
+  const { deposit, withdraw, followBalances } = await import(`data:text/javascript,${encodeURIComponent(code)}`);
+  const over = new AbortController();
+  const [early, late] = [new Map(), new Map()];
+  const following = [followBalances(clientWith(token), early, over.signal)];
+  await deposit(service, 'ada', 500);
+  await until('the deposit is shown', () => early.get('ada')?.cents === 500);
+  const clients = Array.from({ length: 8 }, () => clientWith(token));
+  for (const client of clients)
+    await until('the client sees it', async () => (await client.state('accounts')).messages.size);
+  const results = await Promise.allSettled(clients.map((client) => withdraw(client, 'ada', 150)));
+  const refusals = results.flatMap(({ reason }) => reason?.message ?? []);
+  assert.deepEqual(refusals, Array(5).fill('The balance is too low.'));
+  following.push(followBalances(clientWith(token), late, over.signal));
+  for (const balances of [early, late]) {
+    await until('the read model has all events', () => balances.get('ada')?.version === 4);
+    assert.equal(balances.get('ada').cents, 50);
+  }
+  over.abort();
+  await Promise.all(following);
 });
 
 test('REST names what a request lacks, and refuses acks', async () => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { hlcFromHex, packHlc } from '@grapevine/shared/log/hlc.ts';
 import fc from '@grapevine/test/fixtures/fast-check.ts';
 import { draft, TestOrigin, tipsOver } from './origin.fixture.ts';
 
@@ -45,6 +46,31 @@ describe('the writer', () => {
     }
     const tickets = (): number[] => writer.write(0, 5_000).placed.map(({ ticket }) => ticket);
     assert.deepEqual([tickets(), tickets(), tickets()], [[0, 1], [2], []]);
+  });
+
+  it('moves its clock past the floor of a window, and drops publishes that would be outside theirs', () => {
+    const { writer } = new TestOrigin(1);
+    const wallMs = 1_700_000_000_000;
+    const at = (afterMs) => packHlc(wallMs + afterMs, 0);
+    const windows = [
+      undefined,
+      // The floor of the next one moves the clock past this ceiling.
+      { floor: 0n, ceiling: at(1_000) },
+      { floor: at(2_000), ceiling: at(3_000) },
+      // The clock does not follow that far.
+      { floor: at(100_000), ceiling: at(200_000) },
+    ];
+    for (const [ticket, window] of windows.entries())
+      writer.offer({ ticket, drafts: [draft(1)], acks: 1, deadlineMs: 0, window });
+    const { placed } = writer.write(wallMs, Number.POSITIVE_INFINITY);
+    assert.deepEqual(
+      placed.map(({ ticket, placements: [{ hlc }] }) => [ticket, hlcFromHex(hlc) - at(2_000)]),
+      [
+        [0, 1n],
+        [2, 2n],
+      ],
+    );
+    assert.deepEqual([writer.takeOutOfTime(), writer.takeOutOfTime()], [[1, 3], []]);
   });
 
   it('rejects publishes that do not fit into its queue, but never the only one', () => {

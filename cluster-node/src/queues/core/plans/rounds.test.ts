@@ -1,0 +1,123 @@
+/** What the simulation in `test/sim/queues/conditions/` does not reach: disks without room, limits, and odd times. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
+import { Effects } from '../effects.ts';
+import { Confirmations } from '../ownership/confirmations.ts';
+import { LatestPlans } from './latest-plans.ts';
+import { planDraft, planIn } from './plan-bytes.ts';
+import { Rounds } from './rounds.ts';
+
+const now = { wallMs: 1_700_000_000_000, monotonicMs: 0 };
+const claim = { slot: 3, epoch: 2, origin: 'a', boot: 1 };
+const message = (key, bytes = 1) => ({
+  topic: 'cards',
+  key,
+  author: 'ada',
+  idempotencyKey: `for-${key}`,
+  contentType: 'text/plain',
+  headers: { colour: 'grün' },
+  body: new Uint8Array(bytes),
+});
+
+function owner({ inherited = [], newest } = {}) {
+  const [effects, confirmations, plans] = [new Effects(), new Confirmations(['node-1']), new LatestPlans()];
+  plans.apply(inherited);
+  const keys = { first: () => undefined, newest: () => newest };
+  const ports = { name: 'node-1', plans, keys, usualMs: () => now.wallMs, effects, confirmations, wakeAt() {} };
+  const rounds = new Rounds(claim, ports);
+  let tickets = 0;
+  return {
+    rounds,
+    take: () => effects.take(),
+    serve(key, condition = null, bytes = 1) {
+      const draft = message(key, bytes);
+      rounds.serve({ ...draft, ticket: ++tickets, group: 'cards', newest: condition, draft }, now);
+    },
+    confirm({ writeId, drafts }) {
+      plans.apply(drafts.flatMap((draft) => planIn({ ...draft, hlc: packHlc(now.wallMs, writeId) }) ?? []));
+      confirmations.written(writeId, writeId);
+      confirmations.held('node-1', writeId);
+      confirmations.review(() => true, now);
+      return effects.take();
+    },
+    fail({ writeId }) {
+      confirmations.failed(writeId, now);
+      return effects.take();
+    },
+  };
+}
+
+const keysIn = ({ drafts: [draft] }) => planIn({ ...draft, hlc: 0n }).messages.map(({ key }) => key);
+
+test('a plan keeps its messages, and one of another version or length is none', () => {
+  const plan = { slot: 63, epoch: 2 ** 40, number: 7, messages: [message('a', 0), message('ü', 300)] };
+  const draft = { ...planDraft(plan, 'node-1'), hlc: 5n };
+  assert.deepEqual(planIn(draft), { ...plan, hlc: 5n });
+  assert.equal(planIn({ ...draft, body: draft.body.subarray(0, -1) }), undefined);
+  assert.equal(planIn({ ...draft, body: draft.body.with(1, 2) }), undefined);
+});
+
+test('a full disk refuses new messages, but never those of a confirmed plan', () => {
+  const node = owner();
+  node.serve('refused');
+  const [first] = node.take();
+  assert.equal(first.kind, 'new');
+  assert.deepEqual(node.fail(first), [{ type: 'refused', ticket: 1, why: 'store-failed', owner: undefined }]);
+  node.serve('planned');
+  node.rounds.wake(now);
+  const [second] = node.take();
+  assert.deepEqual(keysIn(second), ['planned']);
+  const [append] = node.confirm(second);
+  assert.equal(append.kind, 'upkeep');
+  assert.deepEqual(node.fail(append), []);
+  node.rounds.wake(now);
+  const [again] = node.take();
+  assert.deepEqual([keysIn(again), again.kind], [['planned'], 'upkeep']);
+});
+
+test('refusals cannot fill the reserve of the disk', () => {
+  const node = owner();
+  for (let i = 0; i < 2; i++) {
+    node.rounds.wake(now);
+    node.confirm(node.take()[0]);
+  }
+  node.serve('card', 'another');
+  const [plan] = node.take();
+  assert.equal(plan.kind, 'work');
+  node.fail(plan);
+  node.rounds.wake(now);
+  assert.deepEqual(node.take(), []);
+});
+
+test('only a few plans of requests wait', () => {
+  const node = owner();
+  for (let i = 0; i < 6; i++) node.serve(`${i}`, null, 1_000_000);
+  assert.deepEqual(
+    node.take().map(({ type, why, ticket }) => (why ? `${ticket} ${why}` : type)),
+    ['append', '6 too-many'],
+  );
+});
+
+test('a message is stored after one from the near future, and waits for one from the far future', () => {
+  const outcome = (aheadMs) => {
+    const entry = { ...message('card'), hlc: packHlc(now.wallMs + aheadMs, 0) };
+    const node = owner({ newest: { id: 'old', entry } });
+    node.serve('card', 'old');
+    const [plan] = node.take();
+    return keysIn(plan).length > 0 ? hlcMs(plan.window.floor) - now.wallMs : node.confirm(plan)[0].verdict.kind;
+  };
+  assert.deepEqual([outcome(50_000), outcome(70_000)], [50_000, 'ahead']);
+});
+
+test('a new owner waits for the ceiling of an open plan, unless all clocks were years ahead', () => {
+  const floorAfter = (aheadMs) => {
+    const hlc = packHlc(now.wallMs + aheadMs, 0);
+    const node = owner({ inherited: [{ slot: 3, epoch: 1, number: 1, hlc, messages: [message('open')] }] });
+    node.rounds.wake(now);
+    const [plan] = node.take();
+    assert.deepEqual(keysIn(plan), ['open']);
+    return hlcMs(plan.window.floor) - now.wallMs;
+  };
+  assert.deepEqual([floorAfter(100_000), floorAfter(100_000_000_000)], [105_000, -60_000]);
+});
