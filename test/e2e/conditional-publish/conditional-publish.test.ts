@@ -7,7 +7,7 @@ import { Code, ConnectError, createClient } from '@connectrpc/connect';
 import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
 import { ErrorDetailSchema } from '@grapevine/bff-service/generated/grapevine/v1/error_pb.ts';
 import { Messages } from '@grapevine/bff-service/generated/grapevine/v1/messages_pb.ts';
-import { connect, userKey } from '@grapevine/client/connect.ts';
+import { connect, type Grapevine, userKey } from '@grapevine/client/connect.ts';
 import { encryption } from '@grapevine/client/encryption/encryption.ts';
 import { runCommand } from '../../../cli/src/commands/command.fixture.ts';
 import { withoutRateLimits } from '../../bench/publish-path/default-cluster.ts';
@@ -15,14 +15,14 @@ import { codeBlocks } from '../../fixtures/code-blocks.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { errorOf, request } from '../clients.ts';
-import { startCluster, stopCluster } from '../cluster.ts';
+import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { tokenOf } from '../revocation/credentials.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-let cluster;
-let token;
-let service;
+let cluster: Cluster;
+let token: string;
+let service: Grapevine;
 
 before(async () => {
   const { path: dataDir } = resources.use(await temporaryFolder());

@@ -105,6 +105,21 @@ await client.publish(\`rooms/\${text}\`, 4);
 await client.publish('rooms/polls/1', 'Hello');
 // wrong
 await client.publish('invoices', 'Hello');
+await client.publishIf('orders', { crates: 4 }, { key: 'k', newest: null });
+await client.update('orders', 'k', (old) => ({ crates: (old?.body.crates ?? 0) + 1 }));
+await client.update('orders', 'k', async (old) => old?.body ?? '');
+await client.update<number>('other', 'k', (old) => (old?.body ?? 0) + 1);
+await board.update('k', (old) => ({ ...old?.body, crates: 4 }));
+// wrong
+await client.publishIf('orders', { crates: 4 }, { key: 'k' });
+// wrong
+await client.publishIf('orders', 4, { key: 'k', newest: text });
+// wrong
+await client.update('orders', 'k', (old) => old?.body.crates ?? 0);
+// wrong
+await client.update<number>('other', 'k', () => 'text');
+// wrong
+await board.update('k', (old) => old?.body);
 await client.outbox().publish('orders', { crates: 4 });
 // wrong
 await client.outbox().publish('orders', 4);

@@ -26,7 +26,7 @@ export const promises = {
   C3: 'no owner begins to append a message after its conditional publish has succeeded',
   C4: 'topic order is the order in which conditional publishes have won',
   C5: 'in the end every node shows every winner',
-  C6: 'plans with messages are erased',
+  C6: 'plans with messages are erased, but only once a majority has a later plan',
   C7: 'once the faults end, every conditional publish gets its outcome',
 } as const;
 

@@ -80,11 +80,12 @@ export class QueueNode {
   isLeaving = false;
   origin: string;
   erased = 0;
+  /** Whether it may still lack entries that it once had. */
+  hasLostData = false;
   /** The idempotency keys of the messages whose erasure was requested. */
   readonly erasures = new Set<string>();
   #writer: EntryWriter | undefined;
   #lives = 0;
-  #hasLostData = false;
   #boot = 0;
   #lastHlc = 0n;
   #wakeAtMs = Number.POSITIVE_INFINITY;
@@ -131,7 +132,7 @@ export class QueueNode {
     const { voters } = this;
     const options = { ...times, name: this.name, origin: this.origin, boot: ++this.#boot, voters, checkpointEvery };
     this.queues = new Queues(
-      { ...options, hasLostData: this.#hasLostData },
+      { ...options, hasLostData: this.hasLostData },
       {
         reader: {
           read: (...query) => this.disk.read(...query),
@@ -174,13 +175,13 @@ export class QueueNode {
   loseData(copy = new QueueDisk()): void {
     this.disk = copy;
     this.origin = this.#newOrigin();
-    this.#hasLostData = true;
+    this.hasLostData = true;
   }
 
   /** Whether this node runs and has recovered from the loss of its disk, so that another one may lose its own. */
   hasRecovered(): boolean {
     if (this.queues?.isRecovering !== false) return false;
-    this.#hasLostData = false;
+    this.hasLostData = false;
     return true;
   }
 

@@ -1,5 +1,8 @@
+import { majorityOf } from '@grapevine/cluster-node/queues/core/ownership/voter.ts';
 import type { Verdict } from '@grapevine/cluster-node/queues/core/plans/conditions.ts';
+import { compareRanks, type StoredPlan } from '@grapevine/cluster-node/queues/core/plans/plan.ts';
 import { planIn } from '@grapevine/cluster-node/queues/core/plans/plan-bytes.ts';
+import type { Place } from '@grapevine/cluster-node/queues/core/records/records.ts';
 import type { CompleteEntry } from '@grapevine/cluster-node/storage/views/stored-entry.ts';
 import { versionOf } from '@grapevine/shared/contracts/messages/publish-if.ts';
 import { plansTopic } from '@grapevine/shared/log/internal-topics.ts';
@@ -36,6 +39,9 @@ export class ConditionChecker {
   /** For each key, the calls in the order in which their first message was appended at any node. */
   readonly winners = new Map<string, Call[]>(keys.map((key) => [key, []]));
   readonly #profile: Profile;
+  readonly #plans: (StoredPlan & Place)[] = [];
+  /** Those of them that no node has erased yet. */
+  #kept: (StoredPlan & Place)[] = [];
 
   constructor(profile: Profile) {
     this.#profile = profile;
@@ -56,6 +62,8 @@ export class ConditionChecker {
 
   /** Any appended message can reach subscribers and workers, so it has to be the only successor of what it expected. */
   appended(message: CompleteEntry): void {
+    const plan = planIn(message.entry);
+    if (plan !== undefined) for (const list of [this.#plans, this.#kept]) list.push({ ...message.entry, ...plan });
     const call = this.callOf(message);
     const chain = this.winners.get(call?.key ?? '');
     if (call === undefined || chain === undefined) return;
@@ -90,6 +98,18 @@ export class ConditionChecker {
       if (ranks.some((rank, i) => rank <= (ranks[i - 1] ?? -1)))
         throw new BrokenPromise('C4', `${node.name} shows the winners ${ranks.slice(-8).join(', ')} of ${key}`);
     }
+  }
+
+  /** A plan can reach a new owner as a hash, so that owner has to find a later one. All nodes are voters. */
+  requireSuccessors(nodes: readonly QueueNode[]): void {
+    const isHeld = ({ origin, seq }: Place): boolean =>
+      nodes.filter((node) => node.disk.size(origin) > seq || node.hasLostData).length >= majorityOf(nodes.length);
+    const erased = this.#kept.filter((plan) => nodes.some(({ disk }) => disk.isErased(plan)));
+    for (const plan of erased) {
+      if (this.#plans.findLast((later) => compareRanks(later, plan) > 0 && isHeld(later)) === undefined)
+        throw new BrokenPromise('C6', `plan ${plan.number} of epoch ${plan.epoch} was erased too early`);
+    }
+    this.#kept = this.#kept.filter((plan) => !erased.includes(plan));
   }
 
   /** Call this when the cluster has been quiet for a while. */

@@ -38,6 +38,7 @@ export function runConditions(seed: number): ConditionRun {
     for (const untilMs = world.nowMs() + ms; world.nowMs() < untilMs; ) {
       world.runUntil(world.nowMs() + checkMs);
       for (const node of nodes) checker.requireOrder(node);
+      checker.requireSuccessors(nodes);
       if (profile === 'retention') retain(world, checker);
       if (profile === 'erasure' && !world.isCalm && random.below(4) === 0) eraseNewest(world, checker);
     }
