@@ -27,6 +27,7 @@ import type { Received, Swarm } from './gossip-worker.ts';
 const gossipDefaults = {
   intervalMs: 200,
   fanout: 2,
+  pushes: true,
   suspectAfterMs: 2_000,
   deadAfterMs: 10_000,
   forgetAfterMs: 3_600_000,

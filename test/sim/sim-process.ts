@@ -203,6 +203,7 @@ export class SimProcess {
       expectsPeers: false,
       intervalMs: settings.intervalMs,
       fanout: settings.fanout,
+      pushes: settings.pushes,
       maxDatagramBytes: this.#maxDatagramBytes,
       seedsOnly: false,
       suspectAfterMs: settings.suspectAfterMs,

@@ -9,6 +9,8 @@ import { runPlan } from './run-plan.ts';
 import { outcomeOf } from './sweep/outcome.ts';
 import { sweep } from './sweep/sweep.ts';
 
+const short = { nodes: 3, endMs: 3_000 };
+
 describe('the simulator', () => {
   it('produces the same trace for a seed in every thread, and different traces for different seeds', async () => {
     const overrides = { endMs: 4_000 };
@@ -30,6 +32,15 @@ describe('the simulator', () => {
     const summary = await sweep({ from: 1, count: 24, overrides: { endMs: 3_000 }, jobs: availableParallelism() });
     assert.deepEqual(summary.failures, []);
     assert.ok(summary.acknowledged > 500);
+  });
+
+  it('keeps every guarantee without pushes', async () => {
+    for (const seed of [1, 2, 3]) {
+      const { failure, acknowledged, traceHash } = await outcomeOf(drawPlan(seed, { ...short, pushes: false }));
+      assert.equal(failure, undefined);
+      assert.ok(acknowledged > 0);
+      if (seed === 1) assert.notEqual(traceHash, (await outcomeOf(drawPlan(seed, short))).traceHash);
+    }
   });
 
   it('converges in a cluster of one', async () => {

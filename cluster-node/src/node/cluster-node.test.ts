@@ -76,6 +76,7 @@ async function startNode(network: MemoryNetwork, address: Address, seeds: readon
       seeds,
       intervalMs: 20,
       fanout: 2,
+      pushes: true,
       maxDatagramBytes,
       seedsOnly: false,
       expectsPeers: false,

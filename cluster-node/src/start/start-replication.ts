@@ -75,6 +75,7 @@ function replicaOptions(settings: NodeConfig, data: NodeData, network: NodeNetwo
     expectsPeers: settings.registry.kind !== 'static',
     intervalMs,
     fanout,
+    pushes: settings.gossip.push,
     maxDatagramBytes,
     seedsOnly: settings.gossip.insecure,
     suspectAfterMs,

@@ -21,6 +21,12 @@ const gossip = z
       .describe(
         'Peers to pull from in each interval. Higher: messages spread faster, idle traffic grows proportionally.',
       ),
+    push: z
+      .boolean()
+      .default(true)
+      .describe(
+        'Sends new messages to the peers without waiting for their pulls, if there are at most 16 peers. Off: peers pull every message, which takes one more round trip; the guarantees are the same.',
+      ),
     maxDatagramBytes: z
       .int()
       .min(576)

@@ -35,6 +35,7 @@ Options for one run and for many:
   --nodes       number of nodes, 1 to 1000 (default: drawn by the seed)
   --for         duration of the faults in simulated milliseconds (default: drawn by the seed)
   --prune       nodes prune erased entries (default: drawn by the seed)
+  --no-push     nodes do not push, so every message travels by a pull
   --bad-member  one member has a wrong clock, wrong rules, an old backup or an empty disk for a while; not with --for,
                 --prune or --faults
   --faults      comma-separated kinds of faults (default: drawn by the seed):
@@ -90,6 +91,7 @@ export function readCommand(args: readonly string[], cores: number): Command {
       for: { type: 'string' },
       faults: { type: 'string' },
       prune: { type: 'boolean' },
+      'no-push': { type: 'boolean', default: false },
       'bad-member': { type: 'boolean', default: false },
       help: { type: 'boolean', short: 'h', default: false },
     },
@@ -117,6 +119,7 @@ export function readCommand(args: readonly string[], cores: number): Command {
     ...(values.nodes === undefined ? {} : { nodes: wholeNumber('nodes', values.nodes, 1, 1_000) }),
     ...(values.for === undefined ? {} : { endMs: wholeNumber('for', values.for, 1, 3_600_000) }),
     ...(values.prune === true ? { prunes: true } : {}),
+    ...(values['no-push'] ? { pushes: false } : {}),
     ...(values.faults === undefined ? {} : { faults: faultKinds(values.faults) }),
   };
   if (values.sweep !== undefined) {

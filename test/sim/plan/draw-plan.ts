@@ -14,8 +14,10 @@ export interface PlanOverrides {
   readonly faults?: readonly string[];
   /** Makes nodes prune, and gives them retention unless their clocks jump. */
   readonly prunes?: boolean;
-  /** One member makes mistakes. Of the other overrides, only `nodes` counts then. */
+  /** One member makes mistakes. Of the other overrides, only `nodes` and `pushes` count then. */
   readonly hasBadMember?: boolean;
+  /** Default: true. */
+  readonly pushes?: boolean;
 }
 
 /**
@@ -23,7 +25,12 @@ export interface PlanOverrides {
  * (swarm testing: Groce et al., 2012): constant faults would hide bugs that need a quiet moment.
  */
 export function drawPlan(seed: number, overrides: PlanOverrides = {}): Plan {
-  if (overrides.hasBadMember === true) return drawBadMemberPlan(seed, overrides.nodes);
+  const { hasBadMember = false, pushes = true } = overrides;
+  const plan = hasBadMember ? drawBadMemberPlan(seed, overrides.nodes) : drawUsualPlan(seed, overrides);
+  return { ...plan, settings: { ...plan.settings, pushes } };
+}
+
+function drawUsualPlan(seed: number, overrides: PlanOverrides): Plan {
   const random = new SeededRandom(seed);
   const settings = drawSettings(seed, random, overrides);
   const endMs = overrides.endMs ?? 4_000 + random.below(20_000);

@@ -12,6 +12,8 @@ const settingsSchema = z.strictObject({
   nodes: z.int().min(1).max(1_000),
   intervalMs: z.int().min(10).max(60_000),
   fanout: z.int().min(1).max(16),
+  /** Without pushes, every message travels by a pull. */
+  pushes: z.boolean(),
   maxDatagramBytes: z.int().min(576).max(65_507),
   /** The same for every second node. */
   oddDatagramBytes: z.int().min(576).max(65_507),
@@ -90,6 +92,7 @@ export function planFromWord(word: string): Plan {
 export const usualSettings: Omit<Settings, 'seed' | 'nodes'> = {
   intervalMs: 200,
   fanout: 2,
+  pushes: true,
   maxDatagramBytes: 1_400,
   oddDatagramBytes: 1_400,
   suspectAfterMs: 2_000,

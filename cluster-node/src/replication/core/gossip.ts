@@ -35,6 +35,8 @@ export interface GossipOptions extends MembershipOptions, MessageSenderOptions {
   readonly expectsPeers: boolean;
   /** Peers contacted in each round. */
   readonly fanout: number;
+  /** Whether this node's nudges may include its new segments. It accepts the pushes of peers either way. */
+  readonly pushes: boolean;
 }
 
 /** Maximum number of seeds contacted in the first round: enough for most lists, and a limit for very long ones. */
@@ -482,7 +484,7 @@ export class Gossip {
     const { heads } = nudge;
     const { self } = this.membership;
     // In large clusters, peers also receive the segments from each other.
-    const mayPush = nudgesAll(this.membership.reachable().length);
+    const mayPush = this.#options.pushes && nudgesAll(this.membership.reachable().length);
     if (!mayPush || heads.every(({ origin }) => origin !== self.origin)) return nudge;
     const room = maxPayload(this.#options.maxDatagramBytes) - pushBytes - heads.length * originSizeBytes;
     const held = this.knowledge.heldBy(peer);

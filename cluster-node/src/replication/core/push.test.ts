@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { draft } from './origin.fixture.ts';
 import type { TestReplica } from './replica.fixture.ts';
-import { cluster, type TestNetwork } from './replica-network.fixture.ts';
+import { cluster, TestNetwork } from './replica-network.fixture.ts';
 
 /** Publishes at `author` and returns the types of all messages that follow from it, sorted. */
 async function messagesOf(network: TestNetwork, author: TestReplica, bodyBytes: number, acks = 1): Promise<string[]> {
@@ -38,6 +38,20 @@ describe('a publish in a small cluster', () => {
     }
     await network.pass(50);
     assert.equal(author.replica.heldBy(peer.signer.origin), 3);
+  });
+
+  it('takes a pull if pushes are off, also when the nudge is lost', async () => {
+    const network = new TestNetwork();
+    const author = await network.start({ index: 1, changes: { pushes: false } });
+    await network.start({ index: 2 });
+    await network.pass(2_000);
+    assert.ok(!(await messagesOf(network, author, 100)).includes('push'));
+    assert.deepEqual(sizesAt(network, author), [1, 1]);
+    network.loses = ({ type }) => type === 'nudge';
+    await messagesOf(network, author, 100);
+    assert.deepEqual(sizesAt(network, author), [2, 1]);
+    await network.pass(1_000);
+    assert.deepEqual(sizesAt(network, author), [2, 2]);
   });
 
   it('takes a pull if the message does not fit into a datagram', async () => {

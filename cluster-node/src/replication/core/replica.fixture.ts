@@ -41,6 +41,7 @@ export class TestReplica {
         expectsPeers: false,
         intervalMs: 200,
         fanout: 2,
+        pushes: true,
         maxDatagramBytes: 1_400,
         seedsOnly: false,
         suspectAfterMs: 2_000,
