@@ -24,6 +24,8 @@ export interface HostProcess {
   readonly ppid: number;
   /** Path of the running Node, which also runs the child processes. */
   readonly execPath: string;
+  /** Its version, such as `v26.0.0`. */
+  readonly version: string;
   /** The second element is the file that was started. */
   readonly argv: readonly string[];
   readonly env: Readonly<Record<string, string | undefined>>;

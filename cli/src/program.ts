@@ -13,6 +13,7 @@ import { addErase } from './commands/erase.ts';
 import { addForget } from './commands/forget.ts';
 import { addFsck } from './commands/fsck.ts';
 import { addInit } from './commands/init.ts';
+import { addLoad } from './commands/load.ts';
 import { addMessages } from './commands/messages.ts';
 import { addMoveArchive } from './commands/move-archive.ts';
 import { addPublish } from './commands/publish.ts';
@@ -53,7 +54,9 @@ export async function runProgram(args: readonly string[], context: Context): Pro
     await program.parseAsync(args, { from: 'user' });
     return exitCode;
   } catch (error) {
-    return report(error, context);
+    const code = report(error, context);
+    // `npm run load` has exit codes of its own, which scripts rely on.
+    return code === exitCodes.usage && context.host.env['npm_lifecycle_event'] === 'load' ? 2 : code;
   }
 }
 
@@ -103,6 +106,7 @@ Examples:
   addCompare(program, context, setExitCode);
   addVerify(program, context, setExitCode);
   addAudit(program, context, setExitCode);
+  addLoad(program, context, setExitCode);
   addFsck(program, context, setExitCode);
   addCompact(program, context);
   addRepair(program, context, setExitCode);

@@ -2,8 +2,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { thisMachine } from '../../cli/src/load/report/machine.ts';
 import { warnOfMissingPrograms } from '../programs/missing-programs.ts';
-import { thisMachine } from '../report/machine.ts';
 import { append } from './append.ts';
 import { badInstance } from './bad-instance.ts';
 import { cells } from './cells.ts';
@@ -90,7 +90,7 @@ async function measureAll({ chosen, quick, settings }: BenchOptions<Benchmark>):
 
 function write(reports: readonly Report[], { chosen, writesDocument }: BenchOptions<Benchmark>): void {
   const at = new Date().toISOString();
-  const machine = thisMachine();
+  const machine = thisMachine(process.version);
   const documentOf = (): string =>
     chosen.length === benchmarks.length
       ? resultsDocument(reports, machine, at)

@@ -1,5 +1,5 @@
-import { escapeHtml, htmlPage } from '../report/html-page.ts';
-import { describeMachine, type Machine } from '../report/machine.ts';
+import { escapeHtml, htmlPage } from '../../cli/src/load/report/html-page.ts';
+import { describeMachine, type Machine } from '../../cli/src/load/report/machine.ts';
 import { formatted, goalOf, type Measured, type Report, times } from './harness.ts';
 
 const style = `

@@ -132,6 +132,7 @@ export const systemPrograms: readonly SystemProgram[] = [
     purposes: tests,
     source: { kind: 'conda', package: 'minio-server=2025.01.20.14.49.07' },
   },
+  { name: 'k6', use: 'the scripts for load tests', purposes: tests, source: { kind: 'conda', package: 'k6=1.2.3' } },
   {
     name: 'actionlint',
     use: 'the workflow file',

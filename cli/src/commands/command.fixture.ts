@@ -36,6 +36,7 @@ export async function runCommand(args: readonly string[], options: CommandOption
     pid: process.pid,
     ppid: process.ppid,
     execPath: process.execPath,
+    version: process.version,
     argv: [process.execPath, `${process.cwd()}/grapevine`],
     env: { PATH: process.env['PATH'], ...options.env },
     cwd: () => process.cwd(),

@@ -19,12 +19,17 @@ export async function readBody(file: string, context: Context): Promise<string> 
   throw new CommandError(`${nameOf(file)} is not UTF-8 text; save it as UTF-8, or encode it, for example with base64.`);
 }
 
+/** Returns the text of a file, or of standard input for `-`, in whichever encoding an editor has saved it. */
+export async function readText(file: string, context: Context): Promise<string> {
+  return decoded(await readBytes(file, context), file);
+}
+
 /**
  * Returns the value in a file of JSON or YAML, or in standard input for `-`. Throws `CommandError` with the place of
  * the first mistake.
  */
 export async function readDocument(file: string, context: Context): Promise<unknown> {
-  const text = decoded(await readBytes(file, context), file);
+  const text = await readText(file, context);
   // JSON is YAML, whose parser also reports repeated keys.
   const { value, problems } = parseYaml(text);
   const [problem] = problems;

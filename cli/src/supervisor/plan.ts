@@ -58,8 +58,8 @@ const mobileOffset = 2;
 const serviceOffset = 3;
 const webhooksOffset = 4;
 const bridgeOffset = 5;
-const nodeHttpOffset = -980;
-const nodeUdpOffset = -880;
+export const nodeHttpOffset = -980;
+export const nodeUdpOffset = -880;
 
 /** Base ports that keep all others between 1,024 (below needs privileges) and 65,535. */
 const minBasePort = 1_024 - nodeHttpOffset;

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { WebSocket } from 'ws';
+import { manySubscribers } from '../../../cli/src/load/target/many-subscribers.ts';
 import { startCluster, stopCluster } from '../../e2e/cluster.ts';
-import { manySubscribers } from '../../fixtures/many-subscribers.ts';
 import { userTokens } from '../../fixtures/user-tokens.ts';
 import { type LiveServer, post } from './live-server.ts';
 

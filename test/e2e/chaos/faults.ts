@@ -1,8 +1,8 @@
 import { rm } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Random } from '@grapevine/shared/ports/random.ts';
+import { fairWeather, type ProxyNetwork, storm, type Weather } from '../../../cli/src/load/target/proxy-network.ts';
 import type { NodeFamily, NodeProcess } from '../node-process.ts';
-import { fairWeather, type ProxyNetwork, storm, type Weather } from './proxy-network.ts';
 
 /** The network between severe faults: bad, but usable. */
 const drizzle: Weather = { loss: 0.02, duplication: 0.01, delayMs: [0, 3] };

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { ProxyNetwork } from '../../../cli/src/load/target/proxy-network.ts';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { grapevine } from '../command.ts';
@@ -8,7 +9,6 @@ import { readSettled } from '../node-api.ts';
 import { NodeFamily, type NodeProcess } from '../node-process.ts';
 import { type Acknowledged, ChaosClient } from './client.ts';
 import { Faults } from './faults.ts';
-import { ProxyNetwork } from './proxy-network.ts';
 
 const nodeCount = 5;
 const clientCount = 4;

@@ -18,6 +18,9 @@ import { internalOperations, otherRows, rows } from './rows/all-rows.ts';
 const localMethods =
   /^(constructor|session|watch\w+|reconnect|renewToken|close|audit|queue|expirations|queue\.job|job\.updates)$/;
 
+/** Commands whose requests are those of other entries, many times. test/e2e/operators runs `load` as an end user. */
+const compositeCommands = ['load'];
+
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 let matrix: Matrix;
@@ -50,7 +53,8 @@ test('the ways have every method of the library, and every command that takes a 
       ...namesIn(command, `${command.name()} `),
     ]);
   const program = buildProgram({ root: '.', host: process, stdout: output, stderr: output }, () => {});
-  assert.deepEqual(distinct(namesIn(program)), distinct(entriesOf('command').map((name) => name.split(' --')[0])));
+  const inWays = entriesOf('command').map((name) => name.split(' --')[0]);
+  assert.deepEqual(distinct(namesIn(program)), distinct([...inWays, ...compositeCommands]));
 });
 
 for (const row of otherRows) test(row.name, async (context) => context.diagnostic(await checkPermissions(matrix, row)));

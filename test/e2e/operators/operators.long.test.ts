@@ -1,43 +1,46 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { createSocket } from 'node:dgram';
-import { readFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { once } from 'node:events';
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
+import { runCommand } from '../../../cli/src/commands/command.fixture.ts';
+import { thisMachine } from '../../../cli/src/load/report/machine.ts';
+import { runLoad } from '../../../cli/src/load/run-load.ts';
+import { fairWeather } from '../../../cli/src/load/target/proxy-network.ts';
 import { exposedLabels } from '../../deploy/exposition.ts';
 import { alertExpressions, dashboardExpressions, unknownNames } from '../../deploy/expressions.ts';
 import { everyProcess, metricsPage } from '../../docs/metrics-page.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
-import { runLoad } from '../../load/run-load.ts';
-import { type OwnTarget, startOwnTarget } from '../../load/target.ts';
 import { root } from '../../runner/test-files.ts';
-import { fairWeather } from '../chaos/proxy-network.ts';
 import { request } from '../clients.ts';
 import { grapevine } from '../command.ts';
 import { startBrowser } from '../console/browser.ts';
 import { ConsolePage } from '../console/console-page.ts';
 import { scrape } from '../metrics.ts';
 import { nodeApis, untilRootsEqual } from '../node-api.ts';
+import { type ProxiedTarget, startProxiedTarget } from './proxied-target.ts';
 
-const command = resolve(import.meta.dirname, '../../load/main.ts');
+const command = join(root, 'bin/grapevine.js');
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-let target: OwnTarget;
+let target: ProxiedTarget;
 let out: string;
 
 before(async () => {
   out = resources.use(await temporaryFolder()).path;
-  target = resources.use(await startOwnTarget(true, await everyProcess()));
+  target = resources.use(await startProxiedTarget(await everyProcess()));
 });
 
 /** Runs the command against the cluster, with nothing but its URL and a token. */
 function spawnLoad(...args: readonly string[]) {
   const { url, tokens } = target;
-  const child = spawn(process.execPath, [command, '--target', url, '--out', out, ...args], {
+  const child = spawn(process.execPath, [command, 'load', '--target', url, '--out', out, ...args], {
     env: { ...process.env, GRAPEVINE_TOKEN: tokens.operator },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
@@ -64,7 +67,8 @@ test('a mixed load while a node is killed: what was acknowledged is there, once,
     maxErrorRate: 1,
   } as const;
   const quiet = { onProgress: () => {}, onEvent: () => {} };
-  const report = await runLoad({ options, target, random: systemRandom, ...quiet }, new AbortController().signal);
+  const run = { options, profile: {}, target, machine: thisMachine(process.version), random: systemRandom };
+  const report = await runLoad({ ...run, ...quiet }, new AbortController().signal);
   for (const { name, passed, found } of report.checks) assert.equal(passed, true, `${name}: ${found}`);
   assert.equal(report.passed, true);
   assert.match(report.faults[0]?.what ?? '', /^node-/);
@@ -123,6 +127,74 @@ test('a threshold that is missed ends the command with 1, whatever else is well'
     [true, false],
   );
   assert.match(await readFile(join(out, 'load-report.html'), 'utf8'), /<svg/);
+});
+
+/** Runs a short load in this process. How many requests a busy machine fails is not what is tested. */
+async function shortLoad(...args: readonly string[]) {
+  const flags = ['--rate=20', '--duration=1s', '--max-error-rate=1', '--out', out];
+  const { code, stdout, stderr } = await runCommand(['load', ...flags, ...args]);
+  assert.equal(code, 0, stdout + stderr);
+  return stdout;
+}
+
+async function endUserToken(scope: string): Promise<string> {
+  return (await runCommand(['token', '--data-dir', target.dataDir, '--scope', scope])).stdout.trim();
+}
+
+test('end users send the messages and jobs of a profile, and subscribe', async () => {
+  const profile = join(out, 'profile.json');
+  const topics = [{ name: 'shop/$RUN', count: 2 }];
+  await writeFile(profile, JSON.stringify({ mix: { 'web publish': 1, job: 1 }, sizes: [{ bytes: 3_000 }], topics }));
+  const live = ['--scenario=live', '--subscribers=3'];
+  const printed = await shortLoad('--data-dir', target.dataDir, '--users=5', '--profile', profile, ...live);
+  assert.match(printed, /^✔ every subscriber gets every message once: /m);
+  assert.match(printed, /^✔ every acknowledged job is done: ([1-9]\d*) of \1,/m);
+  const query = '{ topics(prefix: "shop/") { edges { node { name } } } }';
+  const { body } = await request(`${target.url}/web/graphql`, { token: target.tokens.operator, json: { query } });
+  const sent = [];
+  for (const { node } of body.data.topics.edges) {
+    const path = `/mobile/v1/topics/${encodeURIComponent(node.name)}/messages`;
+    sent.push(...(await request(`${target.url}${path}`, { token: target.tokens.operator })).body.items);
+  }
+  assert.ok(sent.some((message) => message.body.length === 3_000));
+  assert.ok(sent.every(({ author }) => author.startsWith('load-user-')));
+  assert.ok(new Set(sent.map(({ author }) => author)).size > 1);
+});
+
+test("a ramp with an end user's token, which is limited to some topics, reports the capacity", async () => {
+  const token = await endUserToken('messages:read:rooms/* messages:post:rooms/*');
+  const printed = await shortLoad('--target', target.url, '--token', token, '--ramp=30', '--max-p99=600000');
+  assert.match(printed, /^Capacity: at least 30 requests\/s/m);
+  assert.match(printed, /^– all roots are equal: not checked: the token lacks the scope cluster:read$/m);
+  assert.match(printed, /^✔ no acknowledged message is lost: /m);
+  assert.doesNotMatch(printed, /FORBIDDEN/);
+});
+
+test("the manual's scripts for k6 fail when their queries do", async () => {
+  const mayNotRead = await endUserToken('messages:post:load/* messages:read:other');
+  for (const script of ['graphql.js', 'web-sockets.js']) {
+    /** Whether the threshold on the checks was crossed. Those on latencies depend on the machine. */
+    const hasFailed = async (token: string) => {
+      const file = join(out, 'k6.json');
+      const env = { ...process.env, GATEWAY: target.url, TOKEN: token, SECONDS: '1', RATE: '5', USERS: '1' };
+      const flags = ['--no-usage-report', '--address=', '--summary-export', file];
+      const k6 = spawn('k6', ['run', ...flags, join(root, 'docs/examples/k6', script)], { env, stdio: 'ignore' });
+      const [code] = await once(k6, 'close');
+      const { thresholds, passes, fails } = JSON.parse(await readFile(file, 'utf8')).metrics.checks;
+      assert.ok(passes + fails > 0);
+      const [isCrossed] = Object.values(thresholds);
+      if (isCrossed) assert.notEqual(code, 0);
+      return isCrossed;
+    };
+    assert.deepEqual([await hasFailed(target.tokens.web), await hasFailed(mayNotRead)], [false, true], script);
+  }
+});
+
+test('the load starts a cluster without pushes, which loses nothing while datagrams are dropped', async () => {
+  const printed = await shortLoad('--no-push', '--chaos=drop', '--duration=3s');
+  assert.match(printed, /on 3 nodes without pushes/);
+  assert.match(printed, / s: drop datagrams$/m);
+  assert.match(printed, /^✔ all roots are equal: .*\n✔ no acknowledged message is lost: /m);
 });
 
 test('Ctrl-C ends the load, and what was seen until then is checked and reported', async () => {

@@ -65,6 +65,17 @@ test('the tarball runs a cluster for the libraries of both packages, and leaves 
   assert.ok((await readdir(project.path)).includes('grapevine-data'));
 });
 
+test('in an empty folder, a load test with faults writes its report', async () => {
+  const folder = join(project.path, 'empty');
+  await mkdir(folder);
+  const load = 'npx grapevine load --chaos kill --rate 20 --duration 3s --max-error-rate 1';
+  await project.run('sh', '-c', `cd empty && ${load}`);
+  assert.deepEqual((await readdir(folder)).sort(), ['load-report.html', 'load-report.json']);
+  const { faults, checks } = JSON.parse(await readFile(join(folder, 'load-report.json'), 'utf8'));
+  assert.equal(faults[0].kind, 'kill');
+  assert.ok(checks.length > 0 && checks.every(({ passed }) => passed));
+});
+
 test('the package has the code that is loaded on demand: S3, PostgreSQL, JSONata and OpenID', async () => {
   const publicUrl = 'http://localhost:8080';
   await using provider = await startOpenIdProvider(publicUrl);

@@ -10,13 +10,13 @@ import { scopes } from '@grapevine/shared/contracts/scopes.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { type Random, SeededRandom, systemRandom } from '@grapevine/shared/ports/random.ts';
+import { ProxyNetwork } from '../../../cli/src/load/target/proxy-network.ts';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
 import { readIdentityKey } from '../../fixtures/key-files.ts';
 import { pauseProcess } from '../../fixtures/pause-process.ts';
 import { endWithThisProcess } from '../../fixtures/started-processes.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
-import { ProxyNetwork } from '../chaos/proxy-network.ts';
 import { NodeFamily, type NodeProcess } from '../node-process.ts';
 import { JobHistory } from './job-history.ts';
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { manySubscribers } from '../../fixtures/many-subscribers.ts';
+import { Audience } from '../../../cli/src/load/activities/audience.ts';
+import { bodyOf, Published } from '../../../cli/src/load/checks/published.ts';
+import { manySubscribers } from '../../../cli/src/load/target/many-subscribers.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { userTokens } from '../../fixtures/user-tokens.ts';
-import { Audience } from '../../load/audience.ts';
-import { bodyOf, Published } from '../../load/published.ts';
 import { request } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 

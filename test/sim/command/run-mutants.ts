@@ -1,8 +1,8 @@
+import { ProgressLine, type ProgressStream } from '../../../cli/src/terminal/progress-line.ts';
 import { hunt } from '../mutants/hunt.ts';
 import type { Mutant } from '../mutants/mutant.ts';
 import { mutants } from '../mutants/mutants.ts';
 import { mutantNamed } from '../mutants/patch.ts';
-import { ProgressLine, type ProgressStream } from './progress.ts';
 
 /** Tests every mutant, or those named, and prints what caught each. Returns whether all were caught. */
 export async function runMutants(

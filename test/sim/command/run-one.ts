@@ -1,5 +1,6 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { ProgressLine, type ProgressStream } from '../../../cli/src/terminal/progress-line.ts';
 import { root } from '../../runner/test-files.ts';
 import { checkActs } from '../acts/all-acts.ts';
 import type { Broken } from '../check/violation.ts';
@@ -9,7 +10,6 @@ import { runPlan } from '../run-plan.ts';
 import { shrink } from '../shrink/shrink.ts';
 import { failureOf, outcomeOf } from '../sweep/outcome.ts';
 import type { Command } from './options.ts';
-import { ProgressLine, type ProgressStream } from './progress.ts';
 import { messagesText } from './run-sweep.ts';
 
 /** Each run takes about as long as the first; this many end within minutes. */

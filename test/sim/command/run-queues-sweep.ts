@@ -1,5 +1,5 @@
+import { ProgressLine, type ProgressStream } from '../../../cli/src/terminal/progress-line.ts';
 import { runQueues } from '../queues/run-queues.ts';
-import { ProgressLine, type ProgressStream } from './progress.ts';
 
 /** Simulates the work queues for many seeds, and prints what they broke. Returns whether they kept every promise. */
 export async function runQueuesSweep(

@@ -1,8 +1,8 @@
+import { ProgressLine, type ProgressStream } from '../../../cli/src/terminal/progress-line.ts';
 import type { SetFullCounts } from '../check/set-full.ts';
 import { situationsOf } from '../check/situations.ts';
 import { neverReached, type SweepSummary, sweep } from '../sweep/sweep.ts';
 import { type Command, seedsForAllSituations } from './options.ts';
-import { ProgressLine, type ProgressStream } from './progress.ts';
 
 type SweepCommand = Extract<Command, { kind: 'sweep' }>;
 

@@ -1,0 +1,5 @@
+import type { ActivityKind } from './activity.ts';
+import { jobs } from './jobs.ts';
+import { messages } from './messages.ts';
+
+export const allActivities: readonly ActivityKind[] = [messages, jobs];

@@ -1,0 +1,145 @@
+import { createHistogram } from 'node:perf_hooks';
+import { connect, type Grapevine, type LiveMessage } from '@grapevine/client/connect.ts';
+import { Agent, fetch } from 'undici';
+import { type Check, codeOf, notChecked, reasonOf } from '../checks/check.ts';
+import { keyIn, type Published } from '../checks/published.ts';
+import { waitUntil } from '../checks/wait-until.ts';
+
+export interface AudienceOptions {
+  /** The gateway. */
+  readonly url: string;
+  readonly subscribers: number;
+  /** Each subscriber follows one of them. */
+  readonly topics: readonly string[];
+  readonly tokenOf: (subscriber: number) => Promise<string>;
+  /** Subscribers must get the messages that are added to it after they have begun. */
+  readonly published: Published;
+}
+
+/** A message as the subscribers got it. */
+interface Delivery {
+  readonly id: string;
+  /** 1 for each subscriber of its topic that has it. */
+  readonly received: Uint8Array;
+}
+
+/** Subscribers that begin at the same time. */
+const beginAtOnce = 50;
+/**
+ * Connections for the HTTP requests of all subscribers. One for each would exceed this process's limit on open files.
+ */
+const httpConnections = 1_000;
+/** Messages that are recorded, so that a long run fits into memory. */
+const maxRecorded = 50_000;
+/** Time for the last messages to arrive, including a reconnection on a busy machine, in milliseconds. */
+const arrivalMs = 120_000;
+
+/** Subscribers that use the client library, each with its own WebSocket. Records which messages each of them gets. */
+export class Audience implements Disposable {
+  readonly #options: AudienceOptions;
+  readonly #clients: Grapevine[] = [];
+  /** By idempotency key. */
+  readonly #deliveries = new Map<string, Delivery>();
+  /** Keys of the messages from before the subscriptions. */
+  readonly #earlier: ReadonlySet<string>;
+  readonly #latencyMs = createHistogram();
+  readonly #agent = new Agent({ connections: httpConnections });
+  readonly #fetch = ((url: string, init: object) => fetch(url, { ...init, dispatcher: this.#agent })) as never;
+  readonly #errors: unknown[] = [];
+  /** Why subscribers have no connection at present, by their numbers. */
+  readonly #outages = new Map<number, unknown>();
+  #repeated = 0;
+
+  private constructor(options: AudienceOptions) {
+    this.#options = options;
+    this.#earlier = new Set([...options.published.topics()].flatMap(([, keys]) => [...keys]));
+  }
+
+  /** Resolves when all subscriptions have begun. */
+  static async gather(options: AudienceOptions): Promise<Audience> {
+    using failing = new DisposableStack();
+    const audience = failing.use(new Audience(options));
+    for (let first = 0; first < options.subscribers; first += beginAtOnce) {
+      const length = Math.min(beginAtOnce, options.subscribers - first);
+      await Promise.all(Array.from({ length }, (_, i) => audience.#begin(first + i)));
+    }
+    failing.move();
+    return audience;
+  }
+
+  /** Waits until every subscriber has the acknowledged messages of its topic. */
+  async check(): Promise<Check> {
+    const name = 'every subscriber gets every message once';
+    await waitUntil(() => this.#errors.some(isRejection) || this.#missing() === 0, arrivalMs);
+    const missing = this.#missing();
+    const outages = [...this.#errors.filter(isRejection), ...this.#outages.values()];
+    if (missing > 0 && this.#repeated === 0 && outages.length > 0) {
+      return notChecked(name, `subscribers could not stay connected: ${reasonOf(outages[0])}`);
+    }
+    const latency = this.#latencyMs;
+    const delivered = `${latency.count} deliveries to ${this.#clients.length} subscribers`;
+    const errors =
+      this.#errors.length === 0 ? '' : `; ${this.#errors.length} subscriptions failed: ${reasonOf(this.#errors[0])}`;
+    return {
+      name,
+      passed: missing === 0 && this.#repeated === 0 && errors === '',
+      found: `${delivered}, p50 ${latency.percentile(50)} ms, p99 ${latency.percentile(99)} ms; ${missing} missing, ${this.#repeated} repeated${errors}`,
+    };
+  }
+
+  [Symbol.dispose](): void {
+    for (const client of this.#clients) client.close();
+    void this.#agent.destroy();
+  }
+
+  async #begin(user: number): Promise<void> {
+    const { url, topics, tokenOf } = this.#options;
+    const onConnection = (error: unknown): void =>
+      void (error === undefined ? this.#outages.delete(user) : this.#outages.set(user, error));
+    const client = connect({ url, token: await tokenOf(user), fetch: this.#fetch, onConnection });
+    this.#clients.push(client);
+    const messages = client.subscribe<unknown>(topics[user % topics.length] ?? '');
+    const read = async (): Promise<void> => {
+      for await (const message of messages) this.#record(Math.floor(user / topics.length), message);
+    };
+    read().catch((error: unknown) => this.#errors.push(error));
+    await messages.ready;
+  }
+
+  /** `seat` numbers the subscribers of one topic. */
+  #record(seat: number, { id, topic, body, createdAt }: LiveMessage<unknown>): void {
+    // Others may publish to the topics of a profile.
+    if (typeof body !== 'string') return;
+    this.#latencyMs.record(Math.max(1, Date.now() - createdAt.getTime()));
+    const key = keyIn(body);
+    if (!this.#deliveries.has(key) && this.#deliveries.size >= maxRecorded) return;
+    const first = this.#deliveries.getOrInsertComputed(key, () => ({
+      id,
+      received: new Uint8Array(this.#seatsOf(topic)),
+    }));
+    // A publish that was retried at another node can be stored there too, with another id.
+    if (first.received[seat] === 1 && first.id === id) this.#repeated++;
+    first.received[seat] = 1;
+  }
+
+  #missing(): number {
+    let missing = 0;
+    for (const [topic, keys] of this.#options.published.topics()) {
+      const unseen = this.#deliveries.size >= maxRecorded ? 0 : this.#seatsOf(topic);
+      for (const key of keys.difference(this.#earlier)) {
+        missing += this.#deliveries.get(key)?.received.filter((has) => has === 0).length ?? unseen;
+      }
+    }
+    return missing;
+  }
+
+  #seatsOf(topic: string): number {
+    const { topics, subscribers } = this.#options;
+    return topics.includes(topic) ? Math.ceil((subscribers - topics.indexOf(topic)) / topics.length) : 0;
+  }
+}
+
+/** Whether the cluster has refused the subscriber, which says nothing about its messages. */
+function isRejection(error: unknown): boolean {
+  return ['UNAUTHENTICATED', 'REVOKED', 'FORBIDDEN', 'RATE_LIMITED'].includes(codeOf(error) ?? '');
+}

@@ -1,0 +1,92 @@
+import type { Api } from '@grapevine/client/transport/api.ts';
+import { topicPathSegment } from '@grapevine/shared/contracts/messages/topic-name.ts';
+import { z } from 'zod';
+import { type Check, notChecked, reasonOf } from './check.ts';
+import { convergenceMs, retryForMs } from './check-roots.ts';
+import { keyIn, maxRemembered, type Published } from './published.ts';
+import { waitUntil } from './wait-until.ts';
+
+/** The largest page that the API returns. */
+const pageSize = 100;
+/** Number of messages that a failed check lists. */
+const maxNamed = 3;
+
+const pageSchema = z.object({ items: z.array(z.object({ body: z.string().nullish() })), next: z.string().nullable() });
+const names = { lost: 'no acknowledged message is lost', doubled: 'no message is duplicated' };
+
+export interface ReadBack {
+  readonly api: Api;
+  readonly published: Published;
+  /** Other messages in the topics are not this run's. */
+  readonly keyPrefix: string;
+  /** The result of comparing the roots. */
+  readonly roots: Check;
+  /** How long to wait for a page, and for messages that are on their way between nodes, in milliseconds. */
+  readonly deadlineMs?: number;
+}
+
+interface Findings {
+  readonly read: number;
+  readonly lost: readonly string[];
+  readonly doubled: readonly string[];
+}
+
+/** Reads back every topic that the run wrote to, and checks that no acknowledged message is missing or duplicated. */
+export async function checkMessages(readBack: ReadBack): Promise<Check[]> {
+  const { published, roots, deadlineMs = convergenceMs } = readBack;
+  const byTopic = new Map<string, Findings>();
+  const readUnsettled = async (): Promise<boolean> => {
+    for (const [topic, keys] of published.topics()) {
+      if (!isSound(byTopic.get(topic))) byTopic.set(topic, await readTopic(readBack, topic, keys));
+    }
+    return byTopic.values().every(isSound);
+  };
+  try {
+    // Without a look at the roots, the node that responds may just be behind.
+    await waitUntil(readUnsettled, roots.isOptional ? deadlineMs : 0);
+  } catch (error) {
+    return Object.values(names).map((name) => notChecked(name, `cannot read the messages back: ${reasonOf(error)}`));
+  }
+  const all = [...byTopic.values()];
+  const read = all.reduce((sum, findings) => sum + findings.read, 0);
+  const lost = all.flatMap((findings) => findings.lost);
+  const doubled = all.flatMap((findings) => findings.doubled);
+  const unwatched = published.unwatched === 0 ? '' : `; ${published.unwatched} more were not recorded`;
+  const there = `${published.count - lost.length} of ${published.count} are there`;
+  const mayBeElsewhere = lost.length > 0 && roots.passed !== true && !roots.isOptional;
+  return [
+    mayBeElsewhere
+      ? notChecked(names.lost, `${there}; other nodes may have the rest, because the roots were not found equal`)
+      : { name: names.lost, passed: lost.length === 0, found: `${there}${named(lost, 'lost')}${unwatched}` },
+    { name: names.doubled, passed: doubled.length === 0, found: `${read} read${named(doubled, 'twice')}` },
+  ];
+}
+
+function isSound(findings: Findings | undefined): boolean {
+  return findings?.lost.length === 0 && findings.doubled.length === 0;
+}
+
+async function readTopic(readBack: ReadBack, topic: string, keys: ReadonlySet<string>): Promise<Findings> {
+  const { api, keyPrefix, deadlineMs = retryForMs } = readBack;
+  const first = `/mobile/v1/topics/${topicPathSegment(topic)}/messages?limit=${pageSize}`;
+  const present = new Set<string>();
+  const doubled: string[] = [];
+  let read = 0;
+  for (let path: string | undefined = first; path !== undefined; ) {
+    const { items, next } = pageSchema.parse(await api.call({ method: 'GET', path }, { retryForMs: deadlineMs }));
+    for (const { body } of items) {
+      if (body?.startsWith(keyPrefix) !== true) continue;
+      read++;
+      const key = keyIn(body);
+      if (present.has(key)) doubled.push(key);
+      else if (keys.has(key) || present.size < maxRemembered) present.add(key);
+    }
+    path = next === null ? undefined : `${first}&after=${encodeURIComponent(next)}`;
+  }
+  return { read, doubled, lost: [...keys.difference(present)] };
+}
+
+function named(keys: readonly string[], what: string): string {
+  if (keys.length === 0) return '';
+  return `; ${keys.length} ${what}: ${keys.slice(0, maxNamed).join(', ')}${keys.length > maxNamed ? ' …' : ''}`;
+}

@@ -1,0 +1,27 @@
+/** A condition that must hold after a run. */
+export interface Check {
+  readonly name: string;
+  /** Undefined when it could not be checked. */
+  readonly passed: boolean | undefined;
+  /** The details behind the result. */
+  readonly found: string;
+  /** Whether a run can pass without it: the token was not meant to allow this check. */
+  readonly isOptional?: true;
+}
+
+/** A check that could not run, which says nothing about the cluster's data. */
+export function notChecked(name: string, reason: string): Check {
+  return { name, passed: undefined, found: `not checked: ${reason}` };
+}
+
+/** The code of an error of the client library. */
+export function codeOf(error: unknown): string | undefined {
+  return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
+}
+
+/** An error in one line, with its code if it has one. */
+export function reasonOf(error: unknown): string {
+  const message = error instanceof Error ? error.message : String(error);
+  const code = codeOf(error);
+  return code === undefined ? message : `${code}: ${message}`;
+}

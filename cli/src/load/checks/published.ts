@@ -1,0 +1,42 @@
+/** Maximum number of recorded messages, so that a run of days fits into memory: about 100 bytes each. */
+export const maxRemembered = 500_000;
+
+/**
+ * Messages that the cluster acknowledged: after the run, each must exist exactly once. They are identified by
+ * idempotency key, not by id: when a node dies and the publish is retried at another one, both may have accepted it,
+ * and then all nodes return one of the two.
+ */
+export class Published {
+  readonly #keysByTopic = new Map<string, Set<string>>();
+  #count = 0;
+  /** Acknowledged, but not recorded, because the limit was reached. */
+  unwatched = 0;
+
+  acknowledge(topic: string, idempotencyKey: string): void {
+    if (this.#count === maxRemembered) {
+      this.unwatched++;
+      return;
+    }
+    const keys = this.#keysByTopic.get(topic) ?? new Set();
+    this.#keysByTopic.set(topic, keys);
+    if (keys.size !== keys.add(idempotencyKey).size) this.#count++;
+  }
+
+  get count(): number {
+    return this.#count;
+  }
+
+  topics(): Iterable<readonly [topic: string, idempotencyKeys: ReadonlySet<string>]> {
+    return this.#keysByTopic;
+  }
+}
+
+/** A body that begins with its message's idempotency key and has about `length` characters. */
+export function bodyOf(idempotencyKey: string, length = 0): string {
+  return `${idempotencyKey} `.padEnd(length, 'grapes ');
+}
+
+/** The idempotency key at the start of a body. */
+export function keyIn(body: string): string {
+  return body.slice(0, body.indexOf(' '));
+}

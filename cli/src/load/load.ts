@@ -1,0 +1,112 @@
+import { access, constants, writeFile } from 'node:fs/promises';
+import { constants as system } from 'node:os';
+import { join, resolve } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
+import { dataDirOf } from '../calls/target.ts';
+import { CommandError } from '../command-error.ts';
+import { type Context, type HostProcess, stopSignal } from '../context.ts';
+import { exitCodes } from '../exit-codes.ts';
+import { printableBlock } from '../terminal/printable.ts';
+import { ProgressLine } from '../terminal/progress-line.ts';
+import { codeOf } from './checks/check.ts';
+import type { LoadOptions } from './options.ts';
+import { readProfile } from './profile.ts';
+import type { LoadReport } from './report/load-report.ts';
+import { thisMachine } from './report/machine.ts';
+import { reportPage } from './report/report-page.ts';
+import { summary } from './report/summary.ts';
+import { runLoad } from './run-load.ts';
+import { remoteTarget, runningTarget } from './target/existing-target.ts';
+import type { Target } from './target/target.ts';
+import { startTemporaryCluster } from './target/temporary-cluster.ts';
+
+const interruptedCode = 130;
+/** npm forwards the signal that the terminal has sent already. A repetition within this time is no second Ctrl-C. */
+const echoMs = 1_000;
+
+/**
+ * Puts load on a cluster, reports what its clients saw and whether it kept its guarantees, and returns the exit code.
+ * The first Ctrl-C ends the load and continues with the report; the second one ends the process.
+ */
+export async function load(options: LoadOptions, context: Context): Promise<number> {
+  try {
+    const report = await measure(options, context);
+    // The checks are still under way, and would keep the process alive.
+    if (report === undefined) context.host.kill(context.host.pid, system.signals.SIGINT);
+    if (report === undefined || report.interrupted) return interruptedCode;
+    return report.passed ? exitCodes.ok : exitCodes.failed;
+  } catch (cause) {
+    if (!(cause instanceof CommandError || cause instanceof GrapevineError)) throw cause;
+    // Exit code 1 says that a run took place.
+    throw new CommandError(cause.message, exitCodes.unreachable, { cause });
+  }
+}
+
+/** Returns undefined after a second Ctrl-C. */
+async function measure(options: LoadOptions, context: Context): Promise<LoadReport | undefined> {
+  const { host, stdout, stderr } = context;
+  const { columns } = stderr;
+  const terminal = { write: (text: string) => stderr.write(text), ...(columns && { isTTY: true, columns }) };
+  const progress = new ProgressLine(terminal, () => performance.now());
+  const say = (line: string): void => {
+    progress.clear();
+    stderr.write(`${printableBlock(line)}\n`);
+  };
+  const profile = options.profile === undefined ? {} : await readProfile(options.profile, context);
+  const folder = await writableFolder(resolve(host.cwd(), options.out ?? '.'));
+  using stop = stopSignal(host);
+  await using resources = new AsyncDisposableStack();
+  let target = await existingTarget(options, context);
+  if (target === undefined) {
+    say('starting a cluster for this run');
+    target = resources.use(await startTemporaryCluster(options, context, stop));
+  }
+  stop.addEventListener('abort', () =>
+    say('no more requests; waiting for the last responses (press Ctrl-C again to end without a report)'),
+  );
+  const forced = secondStop(host, stop, resources);
+  say(`load on ${target.description}`);
+  const run = { options, profile, target, machine: thisMachine(host.version), random: systemRandom };
+  const report = await Promise.race([
+    runLoad({ ...run, onProgress: (line) => progress.show(line), onEvent: say }, stop),
+    forced,
+  ]);
+  progress.clear();
+  if (report === undefined) return undefined;
+  stdout.write(`${printableBlock(summary(report))}\n`);
+  await writeFile(join(folder, 'load-report.json'), `${JSON.stringify(report, undefined, 2)}\n`);
+  await writeFile(join(folder, 'load-report.html'), reportPage(report));
+  stdout.write(`Written to ${join(folder, 'load-report.html')} and .json.\n`);
+  return report;
+}
+
+/** Checked before the load: a folder that is not writable must not cost hours of measurements. */
+async function writableFolder(folder: string): Promise<string> {
+  try {
+    makeFolder(folder);
+    await access(folder, constants.W_OK);
+    return folder;
+  } catch (cause) {
+    throw new CommandError(`cannot write the report to ${folder} (${codeOf(cause)}); choose a folder with --out.`);
+  }
+}
+
+/** The cluster from the options, or the one that runs here; undefined when one has to be started. */
+async function existingTarget(options: LoadOptions, context: Context): Promise<Target | undefined> {
+  if (options.target !== undefined) return remoteTarget(options.target, context);
+  if (options.chaos.length > 0 || !options.pushes) return undefined;
+  return runningTarget(dataDirOf(context, options));
+}
+
+/** Resolves at a stop signal that follows `first`, unless `resources` have ended. */
+function secondStop(host: HostProcess, first: AbortSignal, resources: AsyncDisposableStack): Promise<undefined> {
+  const { promise, resolve: end } = Promise.withResolvers<undefined>();
+  first.addEventListener('abort', async () => {
+    await delay(echoMs, undefined, { ref: false });
+    if (!resources.disposed) resources.use(stopSignal(host)).addEventListener('abort', () => end(undefined));
+  });
+  return promise;
+}

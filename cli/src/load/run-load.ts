@@ -1,0 +1,120 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { Api } from '@grapevine/client/transport/api.ts';
+import type { Check } from './checks/check.ts';
+import { checkMessages } from './checks/check-messages.ts';
+import { checkRoots } from './checks/check-roots.ts';
+import { watchConvergence } from './checks/convergence.ts';
+import { type Generation, generate, plannedSeconds } from './generator/generate.ts';
+import { Recorder } from './generator/recorder.ts';
+import { type LoadRun, type PreparedRun, prepareRun } from './prepare-run.ts';
+import { buildReport } from './report/build-report.ts';
+import type { LoadReport } from './report/load-report.ts';
+import { printedLatencies } from './report/summary.ts';
+import { breakThings, type Fault } from './target/faults.ts';
+
+/** Interval between two reports of progress, in milliseconds. */
+const progressMs = 250;
+
+/** Puts load on the target for the whole duration or until `signal` aborts, then checks the cluster's guarantees. */
+export async function runLoad(run: LoadRun, signal: AbortSignal): Promise<LoadReport> {
+  const { options, target, random, onEvent } = run;
+  const at = new Date().toISOString();
+  await using resources = new AsyncDisposableStack();
+  const runId = `${at.replaceAll(/\D/g, '').slice(0, 14)}-${random.below(1_000_000)}`;
+  const prepared = await prepareRun(run, runId, resources);
+  const { api, nodes, traffic, published, users, next } = prepared;
+
+  const planned = plannedSeconds(options);
+  const startedMs = performance.now();
+  const now = (): number => (performance.now() - startedMs) / 1_000;
+  const recorder = new Recorder(startedMs, planned);
+  const faults: Fault[] = [];
+  const under = new Set<string>();
+  let stoppedAt = signal.aborted ? 0 : Number.POSITIVE_INFINITY;
+  signal.addEventListener('abort', () => (stoppedAt = now()), { once: true });
+  const over = new AbortController();
+  const stop = AbortSignal.any([signal, over.signal]);
+  let stage = `of ${planned} s`;
+  let seconds = planned;
+  const generation: Generation = {
+    ...{ url: target.url, options, random, next },
+    onOutcome: (outcome) => recorder.add(outcome),
+    onRate: (rate) => {
+      stage = `s, at ${rate} requests/s`;
+    },
+  };
+  const load = generate(generation, stop).finally(() => {
+    seconds = Math.min(stoppedAt, options.loop.kind === 'ramp' ? now() : planned);
+    over.abort();
+  });
+  const probe = { api, traffic, published, seconds: planned, now };
+  const [generated, convergence, unendedFaults] = await Promise.all([
+    load,
+    nodes === undefined ? [] : watchConvergence({ ...probe, nodes }, stop),
+    breakTarget(run, now, under, faults, stop),
+    showProgress(run, recorder, () => `${now().toFixed(0)} ${stage}`, under, stop),
+    // When one of them fails, it ends the others.
+  ]).finally(() => over.abort());
+  onEvent('checking the stored messages');
+  const checks = [...unendedFaults, ...(await checkEffects(prepared))];
+  const findings = { at, seconds, users, recorder, convergence, faults, checks, interrupted: signal.aborted };
+  return buildReport(run, { ...findings, ...generated });
+}
+
+async function checkEffects({ api, activities, target, traffic, published }: PreparedRun): Promise<Check[]> {
+  const roots = await checkRoots(api);
+  const own = await Promise.all(activities.map((activity) => activity.check()));
+  // Beside the tokens of users, that of the operator needs no scope for their topics.
+  const reader = new Api({ url: target.url, token: target.userTokens?.[0] ?? target.tokens.mobile });
+  const stored = await checkMessages({ api: reader, published, keyPrefix: traffic.keyPrefix, roots });
+  return [roots, ...own.flat(), ...stored];
+}
+
+/**
+ * Causes faults in the temporary cluster as the options say. `under` has the current faults, `faults` the past ones.
+ * Returns a failed check when a fault could not be ended, so that the rest of the run is still reported.
+ */
+async function breakTarget(
+  { options, target, random, onEvent }: LoadRun,
+  now: () => number,
+  under: Set<string>,
+  faults: Fault[],
+  stop: AbortSignal,
+): Promise<Check[]> {
+  if (options.chaos.length === 0 || !('cluster' in target)) return [];
+  const { cluster, network } = target;
+  const onBegin = (what: string): void => {
+    under.add(what);
+    onEvent(`${now().toFixed(1)} s: ${what}`);
+  };
+  const onEnd = (fault: Fault): void => {
+    const what = `${fault.kind} ${fault.what}`;
+    faults.push(fault);
+    under.delete(what);
+    onEvent(`${now().toFixed(1)} s: ${what} is over`);
+  };
+  try {
+    await breakThings({ cluster, network, kinds: options.chaos, random, now, onBegin, onEnd }, stop);
+    return [];
+  } catch (error) {
+    return [
+      { name: 'every fault ended', passed: false, found: `${[...under].join(', ')}: ${(error as Error).message}` },
+    ];
+  }
+}
+
+async function showProgress(
+  { onProgress }: LoadRun,
+  recorder: Recorder,
+  time: () => string,
+  under: ReadonlySet<string>,
+  signal: AbortSignal,
+): Promise<void> {
+  while (!signal.aborted) {
+    const { succeeded, failed } = recorder;
+    const { p50, p99 } = printedLatencies(recorder.latencyMs);
+    const faults = under.size === 0 ? '' : `, ${[...under].join(', ')}`;
+    onProgress(`${time()}: ${succeeded} responses, p50 ${p50}, p99 ${p99}, ${failed} failed${faults}`);
+    await delay(progressMs, undefined, { signal }).catch(() => {});
+  }
+}

@@ -1,0 +1,62 @@
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import { bodyOf } from './checks/published.ts';
+import { type Profile, runPlaceholder } from './profile.ts';
+import { weightedChoice } from './weighted-choice.ts';
+
+/** Enough that no topic has everything, few enough that each gets several messages. */
+const defaultTopicCount = 8;
+/** An order, a reading, a line of chat. */
+const defaultBodyBytes = 200;
+
+/** A message that no other of any run equals. */
+export interface LoadMessage {
+  readonly idempotencyKey: string;
+  readonly body: string;
+}
+
+/** The topics and messages of one run, drawn as its profile says. */
+export class Traffic {
+  /** Prefix of the topics that only this run uses, without a slash at the end. */
+  readonly prefix: string;
+  /** Prefix of the idempotency keys, and so of the bodies, of this run. */
+  readonly keyPrefix: string;
+  readonly topics: readonly string[];
+  /** Patterns that select all topics of the run. */
+  readonly patterns: readonly string[];
+  readonly #random: Random;
+  readonly #group: () => readonly string[];
+  readonly #bytes: () => number;
+  #number = 0;
+
+  /** `base` precedes the names that the run chooses itself, because a token may be limited to it. */
+  constructor({ topics, sizes }: Profile, runId: string, base: string, random: Random) {
+    this.keyPrefix = `load/${runId}/`;
+    this.prefix = `${base}load/${runId}`;
+    this.#random = random;
+    const groups = (topics ?? [{ name: this.prefix, count: defaultTopicCount, weight: 1 }])
+      .filter(({ weight }) => weight > 0)
+      .map(({ name: template, count, weight }) => {
+        const name = template.replaceAll(runPlaceholder, runId);
+        if (count === undefined) return { names: [name], pattern: name, weight };
+        return { names: Array.from({ length: count }, (_, i) => `${name}/${i}`), pattern: `${name}/*`, weight };
+      });
+    this.topics = [...new Set(groups.flatMap(({ names }) => names))];
+    this.patterns = [...new Set([`${this.prefix}/*`, ...groups.map(({ pattern }) => pattern)])];
+    this.#group = weightedChoice(
+      groups.map(({ names, weight }) => [names, weight]),
+      random,
+    );
+    this.#bytes = weightedChoice(sizes?.map(({ bytes, weight }) => [bytes, weight]) ?? [[defaultBodyBytes, 1]], random);
+  }
+
+  topic(): string {
+    const names = this.#group();
+    return names[this.#random.below(names.length)] ?? '';
+  }
+
+  /** The body is never shorter than the key, with which it begins. */
+  message(bytes = this.#bytes()): LoadMessage {
+    const idempotencyKey = `${this.keyPrefix}${this.#number++}`;
+    return { idempotencyKey, body: bodyOf(idempotencyKey, bytes) };
+  }
+}
