@@ -9,7 +9,7 @@ import { dataDirOf } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
 import { type Context, type HostProcess, stopSignal } from '../context.ts';
 import { exitCodes } from '../exit-codes.ts';
-import { printableBlock } from '../terminal/printable.ts';
+import { printable } from '../terminal/printable.ts';
 import { ProgressLine } from '../terminal/progress-line.ts';
 import { codeOf } from './checks/check.ts';
 import type { LoadOptions } from './options.ts';
@@ -53,7 +53,7 @@ async function measure(options: LoadOptions, context: Context): Promise<LoadRepo
   const progress = new ProgressLine(terminal, () => performance.now());
   const say = (line: string): void => {
     progress.clear();
-    stderr.write(`${printableBlock(line)}\n`);
+    stderr.write(`${printable(line)}\n`);
   };
   const profile = options.profile === undefined ? {} : await readProfile(options.profile, context);
   const folder = await writableFolder(resolve(host.cwd(), options.out ?? '.'));
@@ -76,7 +76,7 @@ async function measure(options: LoadOptions, context: Context): Promise<LoadRepo
   ]);
   progress.clear();
   if (report === undefined) return undefined;
-  stdout.write(`${printableBlock(summary(report))}\n`);
+  stdout.write(`${printable(summary(report))}\n`);
   await writeFile(join(folder, 'load-report.json'), `${JSON.stringify(report, undefined, 2)}\n`);
   await writeFile(join(folder, 'load-report.html'), reportPage(report));
   stdout.write(`Written to ${join(folder, 'load-report.html')} and .json.\n`);

@@ -7,6 +7,7 @@ import type { Activity, ActivityContext } from './activities/activity.ts';
 import { allActivities } from './activities/all-activities.ts';
 import { Audience } from './activities/audience.ts';
 import { codeOf, reasonOf } from './checks/check.ts';
+import { type ReadBack, whyUnreadable } from './checks/check-messages.ts';
 import { readRoots } from './checks/check-roots.ts';
 import { Published } from './checks/published.ts';
 import type { Exchange } from './generator/exchange.ts';
@@ -39,6 +40,7 @@ export interface PreparedRun extends ActivityContext {
   readonly api: Api;
   /** The number of nodes; undefined if the token may not see them. */
   readonly nodes: number | undefined;
+  readonly readBack: Omit<ReadBack, 'roots'>;
   readonly activities: readonly Pick<Activity, 'check'>[];
   /** Draws the next request. */
   readonly next: () => Exchange;
@@ -82,14 +84,22 @@ export async function prepareRun(run: LoadRun, runId: string, resources: AsyncDi
     requestKinds.flatMap((kind) => (own[kind] === undefined ? [] : [[own[kind], mix[kind] ?? 0] as const])),
   );
   const choose = weightedChoice(requests, random);
-  const prepared = { ...context, api, nodes, next: () => choose()() };
+  const { published } = context;
+  // Beside the tokens of users, that of the operator needs no scope for their topics.
+  const reader = new Api({ url, token: target.userTokens?.[0] ?? tokens.mobile });
+  const obstacle = await whyUnreadable(reader, published);
+  const readBack = { api: reader, published, keyPrefix: traffic.keyPrefix, obstacle };
+  const prepared = { ...context, api, nodes, readBack, next: () => choose()() };
 
   const { subscribers } = options;
+  if (obstacle !== undefined) {
+    if (subscribers !== undefined) throw new CommandError(`cannot subscribe: ${obstacle}`);
+    onEvent(`the stored messages will not be checked: ${obstacle}`);
+  }
   if (subscribers === undefined) return { ...prepared, activities: started };
   onEvent(`connecting ${subscribers} subscribers`);
   const listeners = users ?? (await sign(subscribers)) ?? [tokens.web];
   const tokenOf = async (user: number): Promise<string> => listeners[user % listeners.length] ?? '';
-  const { published } = context;
   const audience = await Audience.gather({ url, subscribers, topics: traffic.topics, tokenOf, published }).catch(
     (error: unknown) => {
       throw new CommandError(`cannot subscribe: ${reasonOf(error)}`);

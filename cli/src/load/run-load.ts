@@ -1,5 +1,4 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { Api } from '@grapevine/client/transport/api.ts';
 import type { Check } from './checks/check.ts';
 import { checkMessages } from './checks/check-messages.ts';
 import { checkRoots } from './checks/check-roots.ts';
@@ -22,7 +21,7 @@ export async function runLoad(run: LoadRun, signal: AbortSignal): Promise<LoadRe
   await using resources = new AsyncDisposableStack();
   const runId = `${at.replaceAll(/\D/g, '').slice(0, 14)}-${random.below(1_000_000)}`;
   const prepared = await prepareRun(run, runId, resources);
-  const { api, nodes, traffic, published, users, next } = prepared;
+  const { api, nodes, traffic, users, next } = prepared;
 
   const planned = plannedSeconds(options);
   const startedMs = performance.now();
@@ -47,7 +46,7 @@ export async function runLoad(run: LoadRun, signal: AbortSignal): Promise<LoadRe
     seconds = Math.min(stoppedAt, options.loop.kind === 'ramp' ? now() : planned);
     over.abort();
   });
-  const probe = { api, traffic, published, seconds: planned, now };
+  const probe = { api, traffic, seconds: planned, now };
   const [generated, convergence, unendedFaults] = await Promise.all([
     load,
     nodes === undefined ? [] : watchConvergence({ ...probe, nodes }, stop),
@@ -61,12 +60,10 @@ export async function runLoad(run: LoadRun, signal: AbortSignal): Promise<LoadRe
   return buildReport(run, { ...findings, ...generated });
 }
 
-async function checkEffects({ api, activities, target, traffic, published }: PreparedRun): Promise<Check[]> {
+async function checkEffects({ api, activities, readBack }: PreparedRun): Promise<Check[]> {
   const roots = await checkRoots(api);
   const own = await Promise.all(activities.map((activity) => activity.check()));
-  // Beside the tokens of users, that of the operator needs no scope for their topics.
-  const reader = new Api({ url: target.url, token: target.userTokens?.[0] ?? target.tokens.mobile });
-  const stored = await checkMessages({ api: reader, published, keyPrefix: traffic.keyPrefix, roots });
+  const stored = await checkMessages({ ...readBack, roots });
   return [roots, ...own.flat(), ...stored];
 }
 

@@ -171,7 +171,7 @@ test("a ramp with an end user's token, which is limited to some topics, reports 
 });
 
 test("the manual's scripts for k6 fail when their queries do", async () => {
-  const mayNotRead = await endUserToken('messages:post:load/* messages:read:other');
+  const mayNotRead = await endUserToken('messages:post:load/*');
   for (const script of ['graphql.js', 'web-sockets.js']) {
     /** Whether the threshold on the checks was crossed. Those on latencies depend on the machine. */
     const hasFailed = async (token: string) => {

@@ -8,6 +8,8 @@ import { waitUntil } from './wait-until.ts';
 
 /** The largest page that the API returns. */
 const pageSize = 100;
+/** Time for a message to reach the node that is asked for it, before the load, in milliseconds. */
+const firstReadMs = 15_000;
 /** Number of messages that a failed check lists. */
 const maxNamed = 3;
 
@@ -19,6 +21,8 @@ export interface ReadBack {
   readonly published: Published;
   /** Other messages in the topics are not this run's. */
   readonly keyPrefix: string;
+  /** What `whyUnreadable` has found before the load. */
+  readonly obstacle?: string | undefined;
   /** The result of comparing the roots. */
   readonly roots: Check;
   /** How long to wait for a page, and for messages that are on their way between nodes, in milliseconds. */
@@ -33,7 +37,8 @@ interface Findings {
 
 /** Reads back every topic that the run wrote to, and checks that no acknowledged message is missing or duplicated. */
 export async function checkMessages(readBack: ReadBack): Promise<Check[]> {
-  const { published, roots, deadlineMs = convergenceMs } = readBack;
+  const { published, roots, obstacle, deadlineMs = convergenceMs } = readBack;
+  if (obstacle !== undefined) return Object.values(names).map((name) => notChecked(name, obstacle));
   const byTopic = new Map<string, Findings>();
   const readUnsettled = async (): Promise<boolean> => {
     for (const [topic, keys] of published.topics()) {
@@ -62,18 +67,48 @@ export async function checkMessages(readBack: ReadBack): Promise<Check[]> {
   ];
 }
 
+/**
+ * Says why the topics that have their first messages cannot be read back; undefined if they can. For a token without
+ * the scope, a topic is empty, which after the load would look like the loss of all its messages.
+ */
+export async function whyUnreadable(
+  api: Api,
+  published: Published,
+  deadlineMs = firstReadMs,
+): Promise<string | undefined> {
+  for (const [topic] of published.topics()) {
+    const hasMessages = async () => (await readPage(api, pathOf(topic, 1), retryForMs)).items.length > 0;
+    try {
+      if (!(await waitUntil(hasMessages, deadlineMs))) {
+        return `${topic} was empty after its first publish; does the token have messages:read for it?`;
+      }
+    } catch (error) {
+      return `cannot read ${topic}: ${reasonOf(error)}`;
+    }
+  }
+  return undefined;
+}
+
+function pathOf(topic: string, limit: number): string {
+  return `/mobile/v1/topics/${topicPathSegment(topic)}/messages?limit=${limit}`;
+}
+
+async function readPage(api: Api, path: string, retryMs: number): Promise<z.infer<typeof pageSchema>> {
+  return pageSchema.parse(await api.call({ method: 'GET', path }, { retryForMs: retryMs }));
+}
+
 function isSound(findings: Findings | undefined): boolean {
   return findings?.lost.length === 0 && findings.doubled.length === 0;
 }
 
 async function readTopic(readBack: ReadBack, topic: string, keys: ReadonlySet<string>): Promise<Findings> {
   const { api, keyPrefix, deadlineMs = retryForMs } = readBack;
-  const first = `/mobile/v1/topics/${topicPathSegment(topic)}/messages?limit=${pageSize}`;
+  const first = pathOf(topic, pageSize);
   const present = new Set<string>();
   const doubled: string[] = [];
   let read = 0;
   for (let path: string | undefined = first; path !== undefined; ) {
-    const { items, next } = pageSchema.parse(await api.call({ method: 'GET', path }, { retryForMs: deadlineMs }));
+    const { items, next } = await readPage(api, path, deadlineMs);
     for (const { body } of items) {
       if (body?.startsWith(keyPrefix) !== true) continue;
       read++;

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Api } from '@grapevine/client/transport/api.ts';
 import { fakeGateway, sendJson, sendProblem } from '../../commands/command.fixture.ts';
 import type { Check } from './check.ts';
-import { checkMessages } from './check-messages.ts';
+import { checkMessages, whyUnreadable } from './check-messages.ts';
 import { checkRoots } from './check-roots.ts';
 import { bodyOf, Published } from './published.ts';
 
@@ -45,6 +45,21 @@ test('a message that another node may have is not lost', async () => {
   const withoutScope: Check = { ...equal, passed: undefined, isOptional: true };
   assert.deepEqual((await check([['run/1'], ['run/1', 'run/2']], withoutScope))[0], [true, '2 of 2 are there']);
   assert.equal((await check([['run/1']], withoutScope, 0))[0][0], false);
+});
+
+test('a topic that the token may not read looks empty, which is noticed before the load', async () => {
+  await using gateway = await fakeGateway(({ path }, response) =>
+    sendJson(response, 200, { items: path.includes('hidden') ? [] : [{ body: 'text' }], next: null }),
+  );
+  const api = new Api({ url: gateway.url, token: 'token' });
+  const published = new Published();
+  published.acknowledge('open', 'run/1');
+  assert.equal(await whyUnreadable(api, published, 0), undefined);
+  published.acknowledge('hidden', 'run/2');
+  const obstacle = await whyUnreadable(api, published, 0);
+  const [{ passed, found }] = await checkMessages({ api, published, keyPrefix: 'run/', roots: equal, obstacle });
+  assert.equal(passed, undefined);
+  assert.match(found, /^not checked: hidden was empty .* messages:read/);
 });
 
 test('roots fail only if they were seen to differ', async () => {

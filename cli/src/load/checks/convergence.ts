@@ -2,7 +2,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Api } from '@grapevine/client/transport/api.ts';
 import { z } from 'zod';
 import type { Traffic } from '../traffic.ts';
-import type { Published } from './published.ts';
 
 /** One message and the time that it took to reach every node. */
 export interface Convergence {
@@ -30,7 +29,6 @@ export interface ConvergenceOptions {
   readonly api: Api;
   readonly traffic: Traffic;
   readonly nodes: number;
-  readonly published: Published;
   /** The planned duration of the run. */
   readonly seconds: number;
   /** Seconds from the start of the run. */
@@ -43,7 +41,7 @@ export interface ConvergenceOptions {
  * readers find it there.
  */
 export async function watchConvergence(options: ConvergenceOptions, signal: AbortSignal): Promise<Convergence[]> {
-  const { api, traffic, nodes, published, seconds, now } = options;
+  const { api, traffic, nodes, seconds, now } = options;
   const topic = `${traffic.prefix}/probe`;
   const gapMs = Math.max(shortestGapMs, (seconds * 1_000) / maxMessages);
   const publish = async (): Promise<Convergence> => {
@@ -53,7 +51,6 @@ export async function watchConvergence(options: ConvergenceOptions, signal: Abor
     try {
       const input = { topic, body, idempotencyKey, acks: nodes, timeoutMs: waitMs };
       const { heldBy } = publishedSchema.parse(await api.graphql(mutation, { input }, once)).publish;
-      published.acknowledge(topic, idempotencyKey);
       return { at, ms: heldBy >= nodes ? performance.now() - startedMs : null };
     } catch {
       // The load itself counts failures.
