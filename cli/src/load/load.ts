@@ -49,7 +49,11 @@ export async function load(options: LoadOptions, context: Context): Promise<numb
 async function measure(options: LoadOptions, context: Context): Promise<LoadReport | undefined> {
   const { host, stdout, stderr } = context;
   const { columns } = stderr;
-  const terminal = { write: (text: string) => stderr.write(text), ...(columns && { isTTY: true, columns }) };
+  const terminal = {
+    write: (text: string) => stderr.write(text),
+    isTTY: columns !== undefined,
+    columns: columns || 80,
+  };
   const progress = new ProgressLine(terminal, () => performance.now());
   const say = (line: string): void => {
     progress.clear();

@@ -149,10 +149,10 @@ test('end users send the messages and jobs of a profile, and subscribe', async (
   const printed = await shortLoad('--data-dir', target.dataDir, '--users=5', '--profile', profile, ...live);
   assert.match(printed, /^✔ every subscriber gets every message once: /m);
   assert.match(printed, /^✔ every acknowledged job is done: ([1-9]\d*) of \1,/m);
-  const query = '{ topics(prefix: "shop/") { edges { node { name } } } }';
+  const query = '{ topics(first: 100) { edges { node { name } } } }';
   const { body } = await request(`${target.url}/web/graphql`, { token: target.tokens.operator, json: { query } });
   const sent = [];
-  for (const { node } of body.data.topics.edges) {
+  for (const { node } of body.data.topics.edges.filter((edge) => edge.node.name.startsWith('shop/'))) {
     const path = `/mobile/v1/topics/${encodeURIComponent(node.name)}/messages`;
     sent.push(...(await request(`${target.url}${path}`, { token: target.tokens.operator })).body.items);
   }

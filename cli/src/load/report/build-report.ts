@@ -58,7 +58,7 @@ function thresholdsOf({ maxErrorRate, maxP99Ms }: LoadRun['options'], { recorder
   return [
     limited(errorRateName, maxErrorRate, errorRate),
     ...(maxP99Ms === undefined || p99Ms === null ? [] : [limited('p99 in milliseconds', maxP99Ms, p99Ms)]),
-  ];
+  ].map((threshold) => (step === undefined ? threshold : { ...threshold, rate: step.rate }));
 }
 
 function limited(name: string, limit: number, found: number): Threshold {

@@ -15,6 +15,8 @@ export interface Threshold {
   readonly limit: number;
   readonly found: number;
   readonly met: boolean;
+  /** In a ramp, the rate of the step that was judged. */
+  readonly rate?: number;
 }
 
 /** All results of a run: `load-report.json`. Times in seconds from the start of the run, latencies in milliseconds. */

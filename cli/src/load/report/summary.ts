@@ -43,9 +43,9 @@ export function describeLoad({ load, users }: LoadReport): string {
   return users === 1 ? load : `${load}, from ${users} users,`;
 }
 
-export function describeThreshold({ name, limit, found }: Threshold): string {
+export function describeThreshold({ name, limit, found, rate }: Threshold): string {
   const print = name === errorRateName ? percent : String;
-  return `${name}: ${print(found)} of at most ${print(limit)}`;
+  return `${name}: ${print(found)} of at most ${print(limit)}${rate === undefined ? '' : `, at ${rate} requests/s`}`;
 }
 
 /** One paragraph for each limit that refused requests. */
