@@ -11,7 +11,7 @@ import { pauseProcess } from '../../fixtures/pause-process.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { root } from '../../runner/test-files.ts';
-import { ProxyNetwork } from '../chaos/proxy-network.ts';
+import { ProxyNetwork } from '../../../cli/src/load/target/proxy-network.ts';
 import { MixedCluster } from '../previous-release/mixed-cluster.ts';
 import { tokenOf } from '../revocation/credentials.ts';
 

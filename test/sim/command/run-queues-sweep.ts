@@ -1,6 +1,6 @@
+import { ProgressLine, type ProgressStream } from '../../../cli/src/terminal/progress-line.ts';
 import { runConditions } from '../queues/conditions/run-conditions.ts';
 import { runQueues } from '../queues/run-queues.ts';
-import { ProgressLine, type ProgressStream } from './progress.ts';
 
 /**
  * Simulates the work queues and conditional publishes for many seeds, and prints what they broke. Returns whether they
