@@ -9,6 +9,7 @@ export const requestKinds = [
   'mobile sync',
   'mobile message',
   'job',
+  'increase',
 ] as const;
 export type RequestKind = (typeof requestKinds)[number];
 
@@ -38,6 +39,7 @@ export const scenarios = {
   /** The same mix for a long time at a low rate, to expose leaks and growing queues. */
   soak: { mix: { ...web, ...mobile }, rate: 50, duration: '10m' },
   jobs: { mix: { job: 1 } },
+  counters: { mix: { increase: 1 } },
 } satisfies Readonly<Record<string, Scenario>>;
 
 export type ScenarioName = keyof typeof scenarios;

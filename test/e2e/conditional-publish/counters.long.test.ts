@@ -6,12 +6,12 @@ import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { connect } from '@grapevine/client/connect.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { ProxyNetwork } from '../../../cli/src/load/target/proxy-network.ts';
 import { withoutRateLimits } from '../../bench/publish-path/default-cluster.ts';
 import { pauseProcess } from '../../fixtures/pause-process.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { root } from '../../runner/test-files.ts';
-import { ProxyNetwork } from '../../../cli/src/load/target/proxy-network.ts';
 import { MixedCluster } from '../previous-release/mixed-cluster.ts';
 import { tokenOf } from '../revocation/credentials.ts';
 

@@ -161,6 +161,11 @@ test('end users send the messages and jobs of a profile, and subscribe', async (
   assert.ok(new Set(sent.map(({ author }) => author)).size > 1);
 });
 
+test('end users increase counters, which end at their numbers of successes', async () => {
+  const printed = await shortLoad('--data-dir', target.dataDir, '--users=3', '--scenario=counters');
+  assert.match(printed, /^✔ every counter equals its successful increases: ((\d+) of \2[,;] ){5}\d+ conflicts$/m);
+});
+
 test("a ramp with an end user's token, which is limited to some topics, reports the capacity", async () => {
   const token = await endUserToken('messages:read:rooms/* messages:post:rooms/*');
   const printed = await shortLoad('--target', target.url, '--token', token, '--ramp=30', '--max-p99=600000');
