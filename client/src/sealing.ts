@@ -3,6 +3,7 @@ import type { Draft, Message } from './message.ts';
 import type { DeadLetterPage } from './queues/dead-letters.ts';
 import type { Job } from './queues/job.ts';
 import type { JobStatusData } from './queues/job-status.ts';
+import type { Settlement } from './queues/settlements.ts';
 
 /** The content type of an encrypted body. */
 export const sealedType = 'application/vnd.grapevine.sealed';
@@ -14,6 +15,8 @@ export interface Encryption {
    * Throws `DecryptionFailed`.
    */
   open<Body = unknown>(topic: string, text: string): Promise<Pick<Message<Body>, 'body' | 'bytes' | 'contentType'>>;
+  /** Decrypts the `stack` of a failed attempt of a group's job. Throws `DecryptionFailed`. */
+  openStack(group: string, text: string): Promise<string>;
   /** What the client uses to encrypt and decrypt. Applications do not use it. */
   readonly sealing: object;
 }
@@ -36,9 +39,7 @@ export interface Sealing {
 /** Seals what a worker says about one job. */
 export interface JobSealer {
   progress(json: string): Promise<string>;
-  settlement<Settlement extends { readonly result?: string | undefined; readonly reason?: string }>(
-    settlement: Settlement,
-  ): Promise<Settlement>;
+  settlement(settlement: Settlement): Promise<Settlement>;
 }
 
 /** Throws `TypeError` for another value, such as `{ topics, keys }`, with which the client would send plain text. */

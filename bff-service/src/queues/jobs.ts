@@ -55,18 +55,20 @@ function settlementOf({
   receipt,
   outcome,
   reason: text,
+  stack,
   delayMs,
   postpone,
   result,
 }: Settlement): SettleRequestInput['settlements'][number] {
   // Workers send the texts of exceptions. An error about their length would end the worker, and repeat its other jobs.
   const reason = text.slice(0, limits.failureReason).toWellFormed();
+  const failure = { receipt, reason, ...(stack && { stack: stack.slice(0, limits.failureStack).toWellFormed() }) };
   // Otherwise the default outcome would call a job done that has only been postponed.
   if (postpone && outcome !== Outcome.RETRY) {
     throw new GrapevineError('INVALID_ARGUMENT', 'postpone: expected it only with OUTCOME_RETRY.');
   }
-  if (outcome === Outcome.REJECT) return { outcome: 'reject', receipt, reason };
-  if (outcome === Outcome.RETRY) return { outcome: 'retry', receipt, reason, delayMs, ...(postpone && { postpone }) };
+  if (outcome === Outcome.REJECT) return { outcome: 'reject', ...failure };
+  if (outcome === Outcome.RETRY) return { outcome: 'retry', ...failure, delayMs, ...(postpone && { postpone }) };
   if (outcome === Outcome.RELEASE) return { outcome: 'release', receipt };
   if (outcome === Outcome.DONE || outcome === Outcome.UNSPECIFIED) return doneWith(receipt, result);
   throw new GrapevineError('INVALID_ARGUMENT', `outcome: found ${outcome}, expected a value of Outcome.`);

@@ -1,16 +1,20 @@
 import {
+  type Clearance,
   type DeadLetter,
   type DeadLetterList,
+  discardByIds,
   discardDeadLetter,
   listDeadLetters,
   type PublicDeadLetter,
   type Redrive,
   redrive,
+  redriveByIds,
   redriveOne,
 } from '@grapevine/shared/bff/cluster-client/queues/dead-letters.ts';
 import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
 import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
+import { letterIdsSchema } from '@grapevine/shared/contracts/queues/diagnosis-api.ts';
 import { builder } from './builder.ts';
 import { readSize } from './page-arguments.ts';
 import { groupOf, inspectionRules, pageInfoOf, queueRules } from './queue-group.ts';
@@ -56,6 +60,18 @@ const RedrivePayloadType = builder.objectRef<Redrive>('RedrivePayload').implemen
       resolve: ({ refused }) => [...refused],
     }),
     remaining: t.expose('remaining', { type: 'BigInt', description: 'Number of dead letters that are left.' }),
+  }),
+});
+
+const ClearedLettersType = builder.objectRef<Clearance>('ClearedLetters').implement({
+  description: 'What became of some dead letters. Those that had left the list before are in neither field.',
+  fields: (t) => ({
+    count: t.exposeInt('count', { description: 'Number of dead letters that were redriven or discarded.' }),
+    refused: t.field({
+      type: [RefusedLetterType],
+      description: 'Those that are in use, or could not be published. They stay where they are.',
+      resolve: ({ refused }) => [...refused],
+    }),
   }),
 });
 
@@ -105,3 +121,19 @@ builder.mutationField('discardDeadLetter', (t) =>
     },
   }),
 );
+
+builder.mutationFields((t) => {
+  const clearing = (clear: typeof discardByIds, description: string) =>
+    t.field({
+      type: ClearedLettersType,
+      description,
+      args: { group: t.arg.string({ required: true }), ids: t.arg.idList({ required: true }) },
+      extensions: { ...queueRules, cost: 100 },
+      resolve: async (_root, { group, ids }, { cluster, caller }) =>
+        clear(cluster, caller, groupOf(group), parseInput(letterIdsSchema, ids, 'ids')),
+    });
+  return {
+    redriveDeadLettersById: clearing(redriveByIds, 'Like `redriveDeadLetter`, for up to 100 dead letters.'),
+    discardDeadLettersById: clearing(discardByIds, 'Like `discardDeadLetter`, for up to 100 dead letters.'),
+  };
+});

@@ -23,7 +23,10 @@ import './queue-group.ts';
 import './define-group.ts';
 import './unsettled-message.ts';
 import './dead-letter.ts';
+import './dead-letter-summary.ts';
 import './job.ts';
+import './failed-attempt.ts';
+import './finished-job.ts';
 
 /** The complete schema; each type is defined in the file with its name. */
 export const schema = builder.toSchema();

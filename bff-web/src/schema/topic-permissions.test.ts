@@ -49,6 +49,10 @@ const argumentsOf = () => ({
   'Query.queueGroup': [{ name: 'planners' }],
   'Query.unsettledMessages': [{ group: 'planners' }],
   'Query.deadLetters': [{ group: 'planners' }],
+  'Query.deadLetterSummary': [{ group: 'planners' }],
+  'Query.deadLetterIds': [{ group: 'planners', snapshot: 'none' }],
+  'Query.failedAttempts': [{ group: 'planners', id: secretId }],
+  'Query.finishedJobs': [{ group: 'planners' }],
   'Query.checkpoint': [{ node: 'node-1', origin: '0'.repeat(32) }],
   'Query.consistencyProof': [{ node: 'node-1', origin: '0'.repeat(32), from: 1, to: 1 }],
   'Query.signedHeads': [{ node: 'node-1' }],
@@ -247,6 +251,8 @@ test('a group can be changed only by callers who may read its topics', async () 
     'replayQueueGroup(name: "planners", from: "2020-01-01T00:00:00Z") { depth }',
     'redriveDeadLetters(group: "planners") { redriven }',
     `redriveDeadLetter(group: "planners", id: "${'f'.repeat(64)}")`,
+    `redriveDeadLettersById(group: "planners", ids: ["${'f'.repeat(64)}"]) { count }`,
+    `discardDeadLettersById(group: "planners", ids: ["${'f'.repeat(64)}"]) { count }`,
     `discardDeadLetter(group: "planners", id: "${'f'.repeat(64)}")`,
   ];
   for (const change of changes) {

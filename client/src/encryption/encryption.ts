@@ -12,6 +12,7 @@ import type { Encryption } from '../sealing.ts';
 import { warnOfUnknown } from '../unknown-options.ts';
 import { type EncryptionKeys, Keyring } from './keyring.ts';
 import { openBody } from './sealed-messages.ts';
+import { fromUtf8, open } from './sealed-text.ts';
 import { TopicSealing } from './topic-sealing.ts';
 
 export type { Encryption } from '../sealing.ts';
@@ -62,5 +63,6 @@ export function encryption(options: EncryptionOptions): Encryption {
       const { body, bytes, contentType } = unsentFrom<Body>(await openBody(keyring, topic, text, {}));
       return { body, ...(bytes && { bytes }), contentType };
     },
+    openStack: async (group, text) => fromUtf8(await open(keyring, [`stack ${group}`], text)),
   };
 }

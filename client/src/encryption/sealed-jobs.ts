@@ -1,24 +1,33 @@
 /** Seals and opens what a worker says about a job: progress, the result, and why an attempt failed. */
 
-import { maxReasonLength } from '../queues/job-limits.ts';
+import { maxReasonLength, maxStackLength } from '../queues/job-limits.ts';
 import type { JobStatusData } from '../queues/job-status.ts';
 import type { JobSealer } from '../sealing.ts';
 import type { Key, Keyring } from './keyring.ts';
-import { fromUtf8, keyIdOf, open, roomIn, seal, utf8 } from './sealed-text.ts';
+import { type Binding, fromUtf8, keyIdOf, open, roomIn, seal, utf8 } from './sealed-text.ts';
 
 export function jobSealer(key: Key, group: string): JobSealer {
   return {
     progress: (json) => seal(key, `progress ${group}`, utf8(json)),
     async settlement(settlement) {
-      const { result, reason } = settlement;
+      const { result, reason, stack } = settlement;
       if (result !== undefined) return { ...settlement, result: await seal(key, `result ${group}`, utf8(result)) };
       if (reason === undefined) return settlement;
-      // `encodeInto` writes only whole characters.
-      const start = new Uint8Array(roomIn(maxReasonLength, key));
-      const { written } = new TextEncoder().encodeInto(reason, start);
-      return { ...settlement, reason: await seal(key, `reason ${group}`, start.subarray(0, written)) };
+      return {
+        ...settlement,
+        reason: await sealStart(key, `reason ${group}`, reason, maxReasonLength),
+        stack: stack && (await sealStart(key, `stack ${group}`, stack, maxStackLength)),
+      };
     },
   };
+}
+
+/** Seals as much of a text as fits into this many characters. */
+function sealStart(key: Key, binding: Binding, text: string, characters: number): Promise<string> {
+  // `encodeInto` writes only whole characters.
+  const start = new Uint8Array(roomIn(characters, key));
+  const { written } = new TextEncoder().encodeInto(text, start);
+  return seal(key, binding, start.subarray(0, written));
 }
 
 /** With `mustBeSealed`, a result or progress in plain text is left out like one that cannot be opened. */

@@ -7,7 +7,7 @@ import { DecryptionFailed } from './decryption-failed.ts';
 import { type Key, type Keyring, keyIdForm } from './keyring.ts';
 
 /** What a text is, and the topic or group to which it belongs. It cannot be opened with any other. */
-export type Binding = `${'body' | 'result' | 'progress' | 'reason'} ${string}`;
+export type Binding = `${'body' | 'result' | 'progress' | 'reason' | 'stack'} ${string}`;
 
 const nonceBytes = 12;
 const tagBytes = 16;

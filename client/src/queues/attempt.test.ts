@@ -58,7 +58,7 @@ test('a job that never returns fails at its timeout, and holds up neither the ne
   assert.ok(signals[0].reason instanceof JobTimedOut);
   assert.deepEqual(errors, [['a', signals[0].reason]]);
   const reason = 'the job took longer than its timeout of 5000 ms';
-  assert.deepEqual(settled(), [{ receipt: 'a', outcome: 'OUTCOME_RETRY', reason }]);
+  assert.deepEqual(settled(), [{ receipt: 'a', outcome: 'OUTCOME_RETRY', reason, stack: signals[0].reason.stack }]);
   client.close();
   await pass(20_000);
   await working;
@@ -90,8 +90,26 @@ test('onError gets the error itself, but no postponement, and its own failure en
   assert.deepEqual(seen, ['b', true]);
   assert.deepEqual(settled(), [
     { receipt: 'a', outcome: 'OUTCOME_RETRY', reason: 'closed', delayMs: 60_000, postpone: true },
-    { receipt: 'b', outcome: 'OUTCOME_RETRY', reason: 'no price' },
+    { receipt: 'b', outcome: 'OUTCOME_RETRY', reason: 'no price', stack: thrown.b.stack },
   ]);
+});
+
+test('a stack has the cause, and its frames also after a long message', async (t) => {
+  const error = new Error('x'.repeat(10_000), { cause: new RangeError('no ink') });
+  const { pass, settled } = workOn(t, ['a'], () => Promise.reject(error));
+  await pass(500);
+  assert.match(settled()[0].stack, /^Error: x{1000}\n +at .*\nCaused by: RangeError: no ink\n +at /s);
+});
+
+test('a server that rejects stacks gets the settlements without them, and the worker continues', async (t) => {
+  const Settle = ({ settlements }) => (settlements[0].stack ? refusal(400, 'INVALID_ARGUMENT') : Response.json({}));
+  const { pass, calls } = workOn(t, ['a', 'b'], () => Promise.reject(new Error('no ink')), {}, { Settle });
+  await pass(2_000);
+  const accepted = calls.Settle.flatMap(({ settlements }) => settlements).filter(({ stack }) => stack === undefined);
+  assert.deepEqual(
+    accepted.map(({ receipt, reason }) => `${receipt}: ${reason}`),
+    ['a: no ink', 'b: no ink'],
+  );
 });
 
 test('a cancellation aborts its job only, and no later delivery of it', async (t) => {

@@ -1,6 +1,6 @@
 /** One attempt at a job: how long it may take, and what its failure means. */
 import { type Job, JobPostponed, JobRejected, JobTimedOut, RetryLater } from './job.ts';
-import { maxReasonLength } from './job-limits.ts';
+import { maxReasonLength, maxStackLength } from './job-limits.ts';
 import type { Settlement } from './settlements.ts';
 
 /**
@@ -30,22 +30,28 @@ export async function handleWithin(
 }
 
 /** Returns the settlement of a job whose function has thrown. */
-export function settlementAfter(error: unknown, receipt: string): Settlement {
-  const reason = reasonFor(error);
-  if (error instanceof JobRejected) return { receipt, outcome: 'OUTCOME_REJECT', reason };
-  if (!(error instanceof RetryLater)) return { receipt, outcome: 'OUTCOME_RETRY', reason };
-  const retry = { receipt, outcome: 'OUTCOME_RETRY', reason, delayMs: Math.round(error.delayMs) } as const;
-  return error instanceof JobPostponed ? { ...retry, postpone: true } : retry;
-}
-
-/**
- * Why a job failed. The server refuses half characters, and with them the settlements of other jobs in the same call.
- */
-function reasonFor(error: unknown): string {
+export function settlementAfter(error: unknown, receipt: string, withStack: boolean): Settlement {
   // The message of `fetch` says nothing without its cause.
   const cause = error instanceof AggregateError ? error.errors[0] : error instanceof Error ? error.cause : undefined;
-  const text = cause === undefined ? textOf(error) : `${textOf(error)}: ${textOf(cause)}`;
-  return text.slice(0, maxReasonLength).replace(/[\uD800-\uDFFF]/gu, '\uFFFD');
+  const errors = cause === undefined ? [error] : [error, cause];
+  const reason = startOf(errors.map(textOf).join(': '), maxReasonLength);
+  const outcome = error instanceof JobRejected ? 'OUTCOME_REJECT' : 'OUTCOME_RETRY';
+  const delay = error instanceof RetryLater && { delayMs: Math.round(error.delayMs) };
+  const failure = { receipt, outcome, reason, ...delay } as const;
+  if (error instanceof JobPostponed) return { ...failure, postpone: true };
+  const stack = withStack && startOf(errors.flatMap(stackOf).join('\nCaused by: '), maxStackLength);
+  return stack ? { ...failure, stack } : failure;
+}
+
+/** The server refuses half characters, and with them the settlements of other jobs in the same call. */
+function startOf(text: string, length: number): string {
+  return text.slice(0, length).replace(/[\uD800-\uDFFF]/gu, '\uFFFD');
+}
+
+/** A long message is shortened, because it would leave no room for the frames. */
+function stackOf(thrown: unknown): string[] {
+  const stack = (thrown as Error | undefined)?.stack;
+  return typeof stack === 'string' ? [stack.replace(textOf(thrown), (text) => text.slice(0, maxStackLength / 4))] : [];
 }
 
 /** Anything can be thrown, and some objects cannot be converted to a text. */

@@ -7,6 +7,7 @@ export interface Settlement {
   readonly receipt: string;
   readonly outcome: 'OUTCOME_DONE' | 'OUTCOME_RETRY' | 'OUTCOME_REJECT' | 'OUTCOME_RELEASE';
   readonly reason?: string;
+  readonly stack?: string | undefined;
   readonly delayMs?: number;
   /** JSON. */
   readonly result?: string | undefined;
@@ -33,7 +34,8 @@ const settleForMs = 60_000;
  */
 const maxGatherMs = 50;
 /**
- * Characters of results in one call. With three bytes each, they stay below the gateway's default limit for a request.
+ * Characters of results and stacks in one call. With three bytes each, they stay below the gateway's default limit for
+ * a request.
  */
 const maxResultCharacters = 256 * 1024;
 
@@ -86,7 +88,11 @@ export class Settlements {
       await callQueues(this.#api, 'Settle', { group: this.#group, settlements }, { retryForMs: settleForMs, onRetry });
     } catch (error) {
       // After a long failure, the jobs go to other workers. This one continues when the connection is back.
-      if (!isRetryable(error)) this.#worker.onError(error);
+      if (!isRetryable(error)) {
+        // Servers before release 0.5.0 reject stacks.
+        if (settlements.some(({ stack }) => stack)) await this.#send(settlements.map(({ stack, ...others }) => others));
+        else this.#worker.onError(error);
+      }
     }
     this.#isRateLimited = false;
   }
@@ -95,7 +101,7 @@ export class Settlements {
 /** Returns how many settlements, from the first, fit into one call. */
 function callSize(unsent: readonly Settlement[]): number {
   let characters = 0;
-  const end = unsent.findIndex(({ result = '' }, i) => {
+  const end = unsent.findIndex(({ stack = '', result = stack }, i) => {
     characters += result.length;
     return i === jobsPerCall || characters > maxResultCharacters;
   });

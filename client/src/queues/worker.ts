@@ -121,7 +121,8 @@ export class Worker {
         if (data.keepsResult === true) settlement = { ...settlement, result: resultText(value, sealer) };
       }
     } catch (error) {
-      settlement = settlementAfter(error, receipt);
+      // Without a key, the stack of an encrypted job would be stored as plain text.
+      settlement = settlementAfter(error, receipt, !!sealer || message.contentType !== sealedType);
       if (!(error instanceof JobPostponed || isCancelled(job))) void this.#report(() => onError?.(error, job));
     }
     this.#active--;

@@ -73,6 +73,19 @@ test('an overview has only the topics that the caller may read', async () => {
   }
 });
 
+test('why jobs fail is only for callers that may read the topics of their group', async () => {
+  const inspector = vouched(['cluster:inspect', 'messages:read:team-b/*'], 'eve');
+  const path = `/v1/queues/${encodeURIComponent(secret.topic)}`;
+  for (const response of [
+    await node.post(`${path}/failed-attempts`, { id }, inspector),
+    await node.get(`${path}/finished-jobs`, inspector),
+    await node.post(`${path}.dead/dead-letter-summary`, {}, inspector),
+    await node.post(`${path}.dead/dead-letter-search`, { snapshot: '' }, inspector),
+  ]) {
+    assert.equal(codeOf(response), 'FORBIDDEN', response.text);
+  }
+});
+
 test('only callers that may write all topics can have signals and members relayed', async () => {
   const update = { source: 'eve', copy: 1, seq: 0, added: [], removed: [], signals: [] };
   assert.equal(codeOf(await node.post('/v1/relay', update, outsider)), 'FORBIDDEN');

@@ -61,6 +61,10 @@ export const limits = {
   attempts: 1_000,
   /** Characters of the reason for which a job failed. Every node keeps it until the job is settled. */
   failureReason: 200,
+  /** Characters of the stack trace of a failed attempt: about 30 frames. Every node keeps it for as long as the job. */
+  failureStack: 4_000,
+  /** Dead letters that one summary covers. A node reads so many small ones in a few seconds. */
+  summarizedLetters: 100_000,
   /** Bytes of JSON in the result of a job. Every node keeps it for as long as the job, and 100 share one write. */
   resultBytes: 64 * 1024,
   /** Bytes of JSON in the progress of a job. The owner of its group keeps it in memory. */

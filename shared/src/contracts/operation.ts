@@ -30,6 +30,8 @@ interface Resource {
   /** The JSON of a successful response. Streams have none. */
   readonly response?: z.ZodType;
   readonly node: NodeChoice;
+  /** The first release with this operation of owners. An earlier owner then causes `NOT_FOUND` instead of a search. */
+  readonly addedIn?: string;
 }
 
 /** Reads can always be repeated. */

@@ -37,6 +37,7 @@ import { topicOfSegment } from './messages/topic-name.ts';
 import { topicPatternSchema } from './messages/topic-pattern.ts';
 import * as api from './node-api.ts';
 import type { DecodedResponse, Operation, SentRequest } from './operation.ts';
+import * as diagnosis from './queues/diagnosis-api.ts';
 import * as jobs from './queues/job-api.ts';
 import * as control from './queues/job-control-api.ts';
 import * as queues from './queues/queue-api.ts';
@@ -285,9 +286,10 @@ const groupCommand = {
   response: nothing,
   repeatable: true,
 } as const;
-/** JSON in a string takes up to twice its size. */
+/** JSON in a string takes up to twice its size. Stacks are smaller than results. */
 const settlementBytes = groupCommand.maxBytes + 2 * limits.leasedJobs * limits.resultBytes;
 const groupReaders = ['queues:work', 'cluster:inspect'] as const;
+const diagnosisRead = { ...groupCommand, scope: groupReaders, onlyReads: true, addedIn: '0.5.0' } as const;
 const partQuery = z.strictObject({ limit: limitParameter, after: textParameter.optional() });
 
 /** A node whose work queues are off responds to these with `NOT_FOUND`. */
@@ -407,6 +409,37 @@ export const queueOperations = {
     scope: groupReaders,
     query: partQuery,
     response: queues.groupReportSchema,
+  },
+  /** The failed attempts of a job that have a stack trace. Its author may read them only if it may inspect the group. */
+  readFailedAttempts: {
+    ...diagnosisRead,
+    path: '/v1/queues/:group/failed-attempts',
+    body: control.oneJobSchema,
+    response: diagnosis.failedAttemptsSchema,
+  },
+  /** The jobs whose ending is recorded: dead and cancelled ones, and those that keep their result. */
+  listFinishedJobs: {
+    ...ofGroup,
+    method: 'GET',
+    path: '/v1/queues/:group/finished-jobs',
+    scope: groupReaders,
+    query: partQuery,
+    response: diagnosis.finishedJobsSchema,
+    addedIn: '0.5.0',
+  },
+  /** Counts dead letters by their reasons. The group is their topic. */
+  summarizeDeadLetters: {
+    ...diagnosisRead,
+    path: '/v1/queues/:group/dead-letter-summary',
+    body: nothing,
+    response: diagnosis.letterSummarySchema,
+  },
+  /** Finds the dead letters that a summary has counted, as far as they are left. The group is their topic. */
+  findDeadLetters: {
+    ...diagnosisRead,
+    path: '/v1/queues/:group/dead-letter-search',
+    body: diagnosis.letterSearchSchema,
+    response: diagnosis.foundLettersSchema,
   },
   /** The groups that the caller may inspect, by name. */
   listGroups: {

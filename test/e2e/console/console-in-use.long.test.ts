@@ -3,9 +3,12 @@
  * and a bad connection.
  */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
 import { after, before, test } from 'node:test';
 import { connect } from '@grapevine/client/connect.ts';
 import { JobRejected } from '@grapevine/client/queues/job.ts';
+import { createProxyMiddleware } from 'http-proxy-middleware';
 import type { Browser } from 'playwright-core';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
@@ -98,7 +101,6 @@ test('a queue names its workers, and a redrive of all letters ends although they
     if (!route.request().postData().includes('redriveDeadLetters')) return route.continue();
     const json = await (await route.fetch()).json();
     await untilDead('labels', 1);
-    json.data.redriveDeadLetters.remaining = 1;
     return route.fulfill({ json });
   });
   await page.getByRole('button', { name: 'Redrive all…' }).click();
@@ -311,4 +313,100 @@ test('a link with a token signs in a console that is open, and a chart shows the
   await chart.getByRole('img', { name: /Now: \d/ }).hover();
   await chart.getByText(/^at \d\d:\d\d:\d\d$/).waitFor();
   await screen.picture('single-node');
+});
+
+/** Takes pictures on both screens, light and dark. */
+async function allPictures(screen, name) {
+  await screen.pictures(name);
+  await screen.page.emulateMedia({ colorScheme: 'dark' });
+  await screen.pictures(`${name}-dark`);
+  await screen.page.emulateMedia({ colorScheme: 'light' });
+}
+
+test('a failing queue shows its share, reasons, stacks and finished jobs, and is cleaned as it was shown', async (t) => {
+  const queue = operator.queue('invoices');
+  await queue.define({ maxAttempts: 1, keepResults: true });
+  const stop = new AbortController();
+  const work = queue.work(
+    function bill({ body }) {
+      if (body.order !== undefined) throw new JobRejected(`there is no order ${body.order}`);
+      return { sentTo: body.customer.address };
+    },
+    { signal: stop.signal, onError: () => {} },
+  );
+  t.after(() => stop.abort());
+  for (const body of [{ order: 17 }, { order: 4711 }, { order: 5 }, { n: 1 }, { n: 2 }, { n: 3 }, { n: 4 }]) {
+    await operator.publish('invoices', body);
+  }
+  await (await queue.add({ customer: { address: 'Ada' } })).result();
+  await untilDead('invoices', 7);
+  const screen = await open(t);
+  const { page } = screen;
+  await screen.go('#/queues');
+  await page.locator('tr', { hasText: 'invoices' }).filter({ hasText: 'failing' }).getByText('87.5 %').waitFor();
+  await screen.pictures('queues-failing');
+  await screen.go('#/queues/invoices');
+  const reason = (hasText) => page.getByRole('table', { name: 'Reasons' }).locator('tr', { hasText });
+  await reason('there is no order #').getByText('3', { exact: true }).waitFor();
+  await page.getByRole('table', { name: 'Finished jobs' }).getByText('{"sentTo":"Ada"}').waitFor();
+  for (const hasText of ['{"n":1}', '{"n":2}']) await page.locator('tr', { hasText }).getByRole('checkbox').check();
+  await allPictures(screen, 'queue-failing');
+
+  const dialog = page.getByRole('dialog');
+  await page.getByRole('button', { name: 'Discard selected…' }).click();
+  await dialog.getByRole('button', { name: 'Discard selected' }).click();
+  await page.getByText('Discarded 2 dead letters.').waitFor();
+  await page.getByText('5 dead letters counted').waitFor();
+  await reason('there is no order #').getByRole('button', { name: 'Discard' }).click();
+  await dialog.getByText('Discard 3 dead letters?').waitFor();
+  await operator.publish('invoices', { order: 99 });
+  await untilDead('invoices', 6);
+  await screen.picture('queue-discard-reason');
+  await dialog.getByRole('button', { name: 'Discard these' }).click();
+  await page.getByText('Discarded 3 dead letters.').waitFor();
+  const left = (await queue.deadLetters()).deadLetters.map(({ text }) => text);
+  assert.deepEqual(left, ['{"n":3}', '{"n":4}', '{"order":99}']);
+
+  await reason('Cannot read properties').getByRole('link').click();
+  await page.locator('.attempt pre', { hasText: /^TypeError: .*\n +at bill / }).waitFor();
+  await allPictures(screen, 'job-stack');
+  stop.abort();
+  await work;
+  assert.deepEqual(screen.complaints, []);
+});
+
+test('below the path of a proxy, a topic publishes JSON with key and headers, and shows its state', async (t) => {
+  const outside = [];
+  const forward = createProxyMiddleware({ target: cluster.gateway, pathRewrite: { '^/gv': '' } });
+  const isInside = ({ url }) => url.startsWith('/gv/') || !outside.push(url);
+  const proxy = createServer((request, response) => (isInside(request) ? forward(request, response) : response.end()));
+  proxy.on('upgrade', (request, socket, head) => {
+    t.after(() => socket.destroy());
+    if (isInside(request)) forward.upgrade(request, socket, head);
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => proxy.close().closeAllConnections());
+  const gateway = `http://127.0.0.1:${proxy.address().port}/gv`;
+  const screen = await ConsolePage.open(browser, { ...cluster, gateway });
+  const { page } = screen;
+  t.after(() => page.context().close());
+  await page.locator('.connection[data-connection="live"]').waitFor();
+  await operator.publish('seats', 'free', { key: 'A1' });
+  await operator.publish('seats', 'without a key');
+  await screen.go('#/topics/seats');
+  await page.getByRole('button', { name: 'Publish a test message…' }).click();
+  await page.getByLabel('Test message').fill('{"for": "ada"}');
+  await page.locator('.publish').getByLabel('Key').fill('A1');
+  await page.getByLabel('Headers').fill('source=console');
+  await page.getByRole('button', { name: 'Publish', exact: true }).click();
+  await page.locator('.messages pre', { hasText: 'ada' }).waitFor();
+  const { body, key, headers } = (await operator.messages('seats')).messages.at(-1);
+  assert.deepEqual({ body, key, headers }, { body: { for: 'ada' }, key: 'A1', headers: { source: 'console' } });
+
+  await page.getByRole('button', { name: 'Show current state' }).click();
+  await page.getByText('The newest message of each key').waitFor();
+  await page.locator('.messages pre').first().waitFor();
+  assert.deepEqual(await page.locator('.messages pre').allTextContents(), ['{"for": "ada"}']);
+  await allPictures(screen, 'topic-state');
+  assert.deepEqual([outside, screen.complaints], [[], []]);
 });

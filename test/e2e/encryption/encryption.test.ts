@@ -227,6 +227,10 @@ test('a dead letter and its reason are sealed, open under their other topic, and
   const letter = await until('it is a dead letter', async () => (await queue.deadLetters()).deadLetters[0]);
   assert.equal(letter.text, secret);
   assert.match(letter.reason, reason);
+  const stacks = ['queue', 'stacks', 'audit', job.id, '--json', '--url', server.url, '--token', token];
+  const { stack } = await until('its stack is stored', async () => JSON.parse((await command(...stacks)).stdout)[0]);
+  assert.match(await sealing.openStack('audit', stack), new RegExp(`${secret}.*\\n +at .*encryption\\.test`));
+  await assert.rejects(sealing.openStack('other', stack), { reason: 'wrong-key' });
   assert.equal((await ada.messages('audit.dead')).messages[0].body, secret);
   const [unreadable] = (await client(t, { keys: {}, keyId: undefined }).queue('audit').deadLetters()).deadLetters;
   assert.deepEqual([unreadable.text, unreadable.error.reason], ['', 'missing-key']);

@@ -7,7 +7,15 @@ import { after, before, test } from 'node:test';
 import { createClient } from '@connectrpc/connect';
 import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
 import { Outcome, Queues } from '@grapevine/bff-service/generated/grapevine/v1/queues_pb.ts';
-import { connect, type Grapevine, JobCancelled, JobPostponed, JobRejected } from '@grapevine/client/connect.ts';
+import {
+  connect,
+  type Grapevine,
+  JobCancelled,
+  JobPostponed,
+  JobRejected,
+  RetryLater,
+} from '@grapevine/client/connect.ts';
+import { runCommand } from '../../../cli/src/commands/command.fixture.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { request } from '../clients.ts';
@@ -219,4 +227,107 @@ test('every API defines and shows the order across authors, which implies an ord
   assert.deepEqual(orderIn((await inspect()).body), [true, true, 7]);
   await operator.queue(name).define({ orderAcrossAuthors: false });
   assert.deepEqual(orderIn((await inspect()).body), [true, false, 7]);
+});
+
+/** Like `command`, in this process. */
+const operate = (words, terminal) =>
+  runCommand(['queue', ...words, '--url', cluster.gateway, '--token', cluster.tokens.operator], terminal);
+const jsonOf = async (...words) => JSON.parse((await operate([...words, '--json'])).stdout);
+const graphql = async (query) =>
+  (await request(`${cluster.gateway}/web/graphql`, { token: cluster.tokens.operator, json: { query } })).body;
+
+/** Publishes dead letters as a node would. Returns their ids. */
+function addLetters(group, reasons) {
+  const headers = (reason) => ({ 'grapevine-dead-group': group, 'grapevine-dead-reason': reason });
+  const add = async (reason) => (await operator.publish(`${group}.dead`, reason, { headers: headers(reason) })).id;
+  return Promise.all(reasons.map(add));
+}
+
+test('a job keeps the stacks of its first ten attempts and its last, until it is erased', async (t) => {
+  const group = newGroup();
+  const queue = operator.queue(group);
+  await queue.define({ maxAttempts: 12 });
+  const job = await queue.add('jammed');
+  work(t, queue, function print({ attempt }) {
+    throw new RetryLater(`jam ${attempt}`, 0);
+  });
+  await assert.rejects(job.result(), { state: 'dead', reason: 'jam 12' });
+  const attempts = await until('the last stack is stored', async () => {
+    const found = await jsonOf('stacks', group, job.id);
+    return found[0]?.attempt === 12 && found;
+  });
+  assert.deepEqual(
+    attempts.map(({ attempt }) => attempt).sort((a, b) => a - b),
+    [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 12],
+  );
+  assert.match((await operate(['stacks', group, job.id])).stdout, /^Attempt 12 .* in operator:\n.*jam 12\n +at print /);
+  assert.match((await operate(['show', group])).stdout, /100 % of the attempts failed in the last minute \(12\)/);
+  assert.doesNotMatch(JSON.stringify([await job.status(), await operator.messages(`${group}.dead`)]), /at print/);
+  await operator.erase(job.id);
+  assert.deepEqual(await jsonOf('stacks', group, job.id), []);
+});
+
+test('finished jobs are listed newest first, page by page', async (t) => {
+  const group = newGroup();
+  const queue = operator.queue(group);
+  const cancelled = await queue.add('cancelled');
+  await cancelled.cancel();
+  work(t, queue, ({ body }) => (body === 'bad' ? Promise.reject(new JobRejected('no')) : body.repeat(100)));
+  await operator.publish(group, 'keeps no result');
+  const done = await queue.add('good');
+  await done.result();
+  const dead = await queue.add('bad');
+  await assert.rejects(dead.result());
+  assert.deepEqual(
+    (await jsonOf('finished', group)).map(({ id, state, reason, resultStart }) => [id, state, reason ?? resultStart]),
+    [
+      [dead.id, 'dead', 'no'],
+      [done.id, 'done', `"${'good'.repeat(100)}`.slice(0, 200)],
+      [cancelled.id, 'cancelled', null],
+    ],
+  );
+  const page = async (more) =>
+    (await graphql(`{ finishedJobs(group: "${group}", ${more}) { nodes { id } pageInfo { endCursor } } }`)).data
+      .finishedJobs;
+  const { endCursor } = (await page('first: 2')).pageInfo;
+  assert.deepEqual((await page(`after: "${endCursor}"`)).nodes, [{ id: cancelled.id }]);
+});
+
+test('dead letters are cleared by reason, by ids or all, but none that came after they were counted', async () => {
+  const group = newGroup();
+  const queue = operator.queue(group);
+  await queue.define({});
+  const missing = Array.from({ length: 105 }, (_, i) => `there is no order ${i}`);
+  const ids = await addLetters(group, ['status 503', 'status 503', 'status 404', 'no ink', ...missing]);
+  const { snapshot, ...summary } = await jsonOf('reasons', group);
+  const counts = ({ reasons }) => reasons.map(({ count, pattern }) => `${count} ${pattern}`);
+  assert.deepEqual(counts(summary), ['105 there is no order #', '2 status 503', '1 status 404', '1 no ink']);
+  await addLetters(group, ['there is no order 999']);
+
+  const redrive = ['redrive', group, '--reason', 'there is no order 5', '--snapshot', snapshot];
+  assert.match((await operate(redrive)).stderr, /add --yes to redrive 105 dead letters/);
+  assert.equal((await operate([...redrive, '--yes'])).stdout, 'Redrove 105 dead letters.\n');
+  assert.equal((await queue.inspect()).depth, 105);
+  const partly = await operate(['discard', group, ids[2], ids[3], ids[4]]);
+  assert.deepEqual([partly.code, partly.stdout], [1, 'Discarded 2 dead letters.\n']);
+  assert.deepEqual(counts(await jsonOf('reasons', group)), ['2 status 503', '1 there is no order #']);
+
+  assert.equal((await operate(['discard', group, '--all', '--snapshot', snapshot, '--yes'])).code, 0);
+  assert.deepEqual(counts(await jsonOf('reasons', group)), ['1 there is no order #']);
+  assert.equal((await operate(['discard', group, '--all', '--yes'])).stdout, 'Discarded one dead letter.\n');
+  assert.equal((await operate(['reasons', group])).stdout, 'There are no dead letters.\n');
+});
+
+test('a selection of dead letters that is unclear or invalid is refused', async () => {
+  const id = 'a'.repeat(64);
+  for (const words of [[], [id, '--all'], ['--all', '--reason', 'x'], [id, '--snapshot', 'x'], [id, 'b']]) {
+    assert.equal((await operate(['discard', 'jobs', ...words])).code, 64, words.join(' '));
+  }
+  for (const [query, code] of [
+    ['{ deadLetterIds(group: "jobs", snapshot: "s~a~b") { ids } }', 'INVALID_CURSOR'],
+    ['{ finishedJobs(group: "jobs", after: "x") { nodes { id } } }', 'INVALID_CURSOR'],
+    ['mutation { discardDeadLettersById(group: "jobs", ids: []) { count } }', 'INVALID_ARGUMENT'],
+  ]) {
+    assert.equal((await graphql(query)).errors[0].extensions.code, code, query);
+  }
 });

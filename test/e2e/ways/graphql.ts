@@ -46,6 +46,7 @@ const followed: ReadonlySet<string> = new Set([
   'items',
   'message',
   'messages',
+  'reasons',
   'refused',
   'last',
   'results',

@@ -1,4 +1,5 @@
 import { type CellList, cellHeader, cellListSchema, cellsPath } from '@grapevine/shared/contracts/edge/cells.ts';
+import { gatewayPath } from './gateway-path.ts';
 import { token } from './session.ts';
 
 /**
@@ -9,6 +10,6 @@ export async function fetchCells(): Promise<CellList | undefined> {
   // Only a gateway with cells has the list, and it adds this header to every response that it forwards.
   const page = await fetch(location.pathname, { method: 'HEAD', cache: 'no-store' });
   if (!page.headers.has(cellHeader)) return undefined;
-  const response = await fetch(cellsPath, { headers: { authorization: `Bearer ${token()}` } });
+  const response = await fetch(gatewayPath + cellsPath, { headers: { authorization: `Bearer ${token()}` } });
   return cellListSchema.parse(await response.json());
 }

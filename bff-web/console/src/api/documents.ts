@@ -5,7 +5,8 @@ import { nodeSpaceFields } from '@grapevine/shared/contracts/cluster/node-space.
 const headFields = 'origin size root hlc publicKey signature';
 const side = `id root path head { ${headFields} }`;
 const groupFields = `name topics filter { key author headers } ordered maxAttempts maxInFlight rateLimit { jobs perMs } maxDepth paused owner
-  orderAcrossAuthors depth oldestAt inFlight activity { waitingWorkers idleMs doneLastMinute } retrying deadLetters`;
+  orderAcrossAuthors depth oldestAt inFlight retrying deadLetters
+  activity { waitingWorkers idleMs doneLastMinute failedLastMinute failingShare failing }`;
 
 /** The console's GraphQL documents. After a change, `node test/console-types/main.ts` updates their types. */
 export const documents = {
@@ -49,9 +50,7 @@ export const documents = {
   message: library.placedMessage,
   messageAdded: placedDocuments().messageAdded,
   messageSeen: 'subscription Seen($topic: String!) { messageSeen(topic: $topic) { node id atMs } }',
-  publish: `mutation Publish($topic: String!, $body: String!) {
-    publish(input: { topic: $topic, body: $body, contentType: "text/plain" }) { heldBy message { id } }
-  }`,
+  publish: 'mutation Publish($input: PublishInput!) { publish(input: $input) { heldBy message { id } } }',
   erase: library.erase,
   schemas: 'query Schemas { messageSchemas { pattern version author createdAt schema } }',
 
@@ -71,13 +70,30 @@ export const documents = {
   removeGroup: 'mutation Remove($group: String!) { removeQueueGroup(name: $group) }',
   job: library.job,
   cancelJob: library.cancelJob,
+  failedAttempts: `query FailedAttempts($group: String!, $id: ID!) {
+    failedAttempts(group: $group, id: $id) { attempt failedAt worker reason stack }
+  }`,
+  finishedJobs: `query FinishedJobs($group: String!, $after: String) {
+    finishedJobs(group: $group, first: 10, after: $after) {
+      nodes { id state attempts finishedAt reason resultStart } pageInfo { hasNextPage endCursor }
+    }
+  }`,
   deadLetters: `query DeadLetters($group: String!, $after: String) {
     deadLetters(group: $group, first: 10, after: $after) {
       nodes { id originalId topic reason attempts failedAt body } pageInfo { hasNextPage endCursor }
     }
   }`,
-  redrive: `mutation Redrive($group: String!) {
-    redriveDeadLetters(group: $group) { redriven refused { id detail } remaining }
+  letterSummary: `query LetterSummary($group: String!) { deadLetterSummary(group: $group) {
+    count complete snapshot reasons { pattern count lastFailedAt exampleJobId }
+  } }`,
+  letterIds: `query LetterIds($group: String!, $snapshot: String!, $reason: String, $after: String) {
+    deadLetterIds(group: $group, snapshot: $snapshot, reason: $reason, after: $after) { ids next }
+  }`,
+  redriveSome: `mutation RedriveSome($group: String!, $ids: [ID!]!) {
+    cleared: redriveDeadLettersById(group: $group, ids: $ids) { count refused { id detail } }
+  }`,
+  discardSome: `mutation DiscardSome($group: String!, $ids: [ID!]!) {
+    cleared: discardDeadLettersById(group: $group, ids: $ids) { count refused { id detail } }
   }`,
   redriveOne: 'mutation RedriveOne($group: String!, $id: ID!) { redriveDeadLetter(group: $group, id: $id) }',
   discard: 'mutation Discard($group: String!, $id: ID!) { discardDeadLetter(group: $group, id: $id) }',

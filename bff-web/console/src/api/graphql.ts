@@ -6,6 +6,7 @@ import { TransportError } from '@grapevine/client/transport/json-request.ts';
 import { Streams } from '@grapevine/client/transport/streams.ts';
 import { z } from 'zod';
 import { documents } from './documents.ts';
+import { gatewayPath } from './gateway-path.ts';
 import type { Operations } from './generated/operations.ts';
 import { token } from './session.ts';
 
@@ -35,7 +36,7 @@ let client: { readonly token: string; readonly api: Api; readonly streams: Strea
 function currentClient(): { readonly api: Api; readonly streams: Streams } {
   const current = token() ?? '';
   if (client?.token !== current) {
-    const api = new Api({ url: location.origin, token: current });
+    const api = new Api({ url: location.origin + gatewayPath, token: current });
     client = { token: current, api, streams: new Streams(api) };
   }
   return client;

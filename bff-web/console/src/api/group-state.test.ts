@@ -10,6 +10,7 @@ test('a group with jobs is active only while a worker has one or has just asked 
     [{ activity: { idleMs: 60_000 } }, 'no worker', true],
     [{ activity: { idleMs: 60_000 }, inFlight: 1 }, 'active', false],
     [{ activity: { idleMs: 500 } }, 'active', false],
+    [{ activity: { idleMs: 500, failing: true } }, 'failing', true],
     [{ activity: null }, 'unknown', false],
     [{ depth: 0 }, 'idle', false],
     [{ depth: 0, deadLetters: 1 }, 'idle', true],

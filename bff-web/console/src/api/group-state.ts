@@ -1,6 +1,6 @@
 import type { QueueGroup } from './queues.ts';
 
-export type GroupState = 'not delivered' | 'no worker' | 'paused' | 'unknown' | 'active' | 'idle';
+export type GroupState = 'not delivered' | 'no worker' | 'paused' | 'failing' | 'unknown' | 'active' | 'idle';
 
 /** Milliseconds without a request after which a group has no worker. Those that poll or retry pause for less. */
 const absentAfterMs = 10_000;
@@ -9,6 +9,7 @@ const absentAfterMs = 10_000;
 export function stateOf({ owner, paused, depth, inFlight, activity }: QueueGroup): GroupState {
   if (paused) return 'paused';
   if (owner === null) return 'not delivered';
+  if (activity?.failing === true) return 'failing';
   const idleMs = activity?.idleMs ?? Number.POSITIVE_INFINITY;
   if ((inFlight ?? 0) > 0 || idleMs < absentAfterMs) return 'active';
   if (depth === 0) return 'idle';
@@ -17,5 +18,5 @@ export function stateOf({ owner, paused, depth, inFlight, activity }: QueueGroup
 
 /** Whether an operator should look at the group. */
 export function needsAttention(group: QueueGroup): boolean {
-  return group.deadLetters > 0 || ['not delivered', 'no worker', 'paused'].includes(stateOf(group));
+  return group.deadLetters > 0 || ['not delivered', 'no worker', 'paused', 'failing'].includes(stateOf(group));
 }

@@ -8,4 +8,6 @@ export type Worker = NonNullable<GroupDetails['activity']>['workers'][number];
 export type UnsettledMessage = Unsettled['nodes'][number];
 
 export type DeadLetter = DataOf<'deadLetters'>['deadLetters']['nodes'][number];
+export type LetterReason = DataOf<'letterSummary'>['deadLetterSummary']['reasons'][number];
+export type FinishedJob = DataOf<'finishedJobs'>['finishedJobs']['nodes'][number];
 export type JobStatus = DataOf<'job'>['job'];

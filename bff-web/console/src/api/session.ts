@@ -1,6 +1,9 @@
 /** Stores the operator's token for this tab only, until the tab is closed. */
 
-const key = 'grapevine-token';
+import { gatewayPath } from './gateway-path.ts';
+
+/** One host can serve several clusters below different paths, and none may get the token of another. */
+const key = `grapevine-token${gatewayPath}`;
 let refused: string | undefined;
 const listeners = new Set<() => void>();
 

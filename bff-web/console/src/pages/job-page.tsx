@@ -7,13 +7,14 @@ import type { JobStatus } from '../api/queues.ts';
 import { usePolledQuery, useQuery } from '../api/use-query.ts';
 import { count, dateAndTime, printable } from '../format.ts';
 import { ActionOutcome } from '../parts/action-outcome.tsx';
-import { Badge } from '../parts/badge.tsx';
 import { Body } from '../parts/body.tsx';
 import { ConfirmedAction } from '../parts/confirmed-action.tsx';
 import { type Fact, Facts } from '../parts/facts.tsx';
 import { IfReadable } from '../parts/if-readable.tsx';
 import { Problem } from '../parts/problem.tsx';
 import { DeadJob } from '../parts/queues/dead-job.tsx';
+import { FailedAttempts } from '../parts/queues/failed-attempts.tsx';
+import { JobBadge } from '../parts/queues/job-badge.tsx';
 import { WaitingReason } from '../parts/queues/waiting-reason.tsx';
 import { ShortHash } from '../parts/short-hash.tsx';
 import { Untrusted } from '../parts/untrusted.tsx';
@@ -24,12 +25,9 @@ interface JobPageProps {
   readonly id: string;
 }
 
-/** Other states are grey. */
-const tones: Readonly<Record<string, string>> = { running: 'behind', done: 'equal', dead: 'forked' };
-
 /**
- * Shows one job with its body, state, progress and result. Operators can cancel it, or redrive or discard it if it is
- * dead.
+ * Shows one job with its body, state, progress, result and stack traces. Operators can cancel it, or redrive or
+ * discard it if it is dead.
  */
 export function JobPage({ group, id }: JobPageProps) {
   const may = useMay();
@@ -47,8 +45,7 @@ export function JobPage({ group, id }: JobPageProps) {
     <>
       <section class="card" aria-labelledby="job-title">
         <h1 id="job-title">
-          Job <ShortHash hash={id} what="id" digits={16} />{' '}
-          {job !== undefined && <Badge tone={tones[job.state] ?? 'waiting'} words={job.state} />}
+          Job <ShortHash hash={id} what="id" digits={16} /> {job !== undefined && <JobBadge state={job.state} />}
         </h1>
         <Problem problem={problem ?? (job?.state === 'erased' ? undefined : stored.problem)} />
         <ActionOutcome text={outcome} />
@@ -88,6 +85,9 @@ export function JobPage({ group, id }: JobPageProps) {
               <Body text={text} />
             </section>
           ),
+      )}
+      {job !== undefined && (may('cluster:inspect') || may('queues:work', group)) && (
+        <FailedAttempts group={group} id={id} hasFailed={job.attempts > 0} />
       )}
     </>
   );

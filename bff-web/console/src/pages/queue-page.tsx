@@ -13,6 +13,7 @@ import { IfReadable } from '../parts/if-readable.tsx';
 import { Pager } from '../parts/pager.tsx';
 import { Problem } from '../parts/problem.tsx';
 import { DeadLetters } from '../parts/queues/dead-letters.tsx';
+import { FinishedJobs } from '../parts/queues/finished-jobs.tsx';
 import { GroupFigures, GroupSettings } from '../parts/queues/group-facts.tsx';
 import { GroupBadge } from '../parts/queues/group-table.tsx';
 import { UnsettledMessages } from '../parts/queues/unsettled-messages.tsx';
@@ -22,7 +23,7 @@ import { links } from '../route.ts';
 
 /**
  * Shows what a group has to do, who works on it and why its jobs wait. Operators can pause and remove it, and redrive
- * its dead letters.
+ * or discard its dead letters.
  */
 export function QueuePage({ name }: { readonly name: string }) {
   const may = useMay();
@@ -87,6 +88,10 @@ export function QueuePage({ name }: { readonly name: string }) {
             <IfReadable topic={deadLetterTopic(name)}>
               <DeadLetters group={group} onChange={again} />
             </IfReadable>
+          </section>
+          <section class="card" aria-labelledby="finished-title">
+            <h2 id="finished-title">Finished jobs</h2>
+            <FinishedJobs group={name} />
           </section>
           <section class="card" aria-labelledby="settings-title">
             <h2 id="settings-title">Settings</h2>

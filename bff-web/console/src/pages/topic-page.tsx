@@ -12,6 +12,7 @@ import { IfReadable } from '../parts/if-readable.tsx';
 import { FilterForm } from '../parts/messages/filter-form.tsx';
 import { MessageList } from '../parts/messages/message-list.tsx';
 import { PublishForm } from '../parts/messages/publish-form.tsx';
+import { TopicState } from '../parts/messages/topic-state.tsx';
 import { Pager } from '../parts/pager.tsx';
 import { Problem } from '../parts/problem.tsx';
 
@@ -22,6 +23,8 @@ interface TopicPageProps {
 
 interface Search {
   readonly filter?: MessageFilter | undefined;
+  /** Only the newest message of each key. */
+  readonly isState?: boolean;
 }
 
 /** Messages on a page. Also limits the memory of the tab for a topic with thousands of messages per second. */
@@ -37,7 +40,7 @@ const reloadMs = 2_000;
  */
 const drawMs = 200;
 
-/** Shows the newest messages of a topic as they arrive, and searches the older ones. */
+/** Shows the newest messages of a topic as they arrive, or its current state, and searches the older ones. */
 export function TopicPage({ name, cluster }: TopicPageProps) {
   const may = useMay();
   const mayPublish = may('messages:write', name) || may('messages:post', name);
@@ -48,6 +51,7 @@ export function TopicPage({ name, cluster }: TopicPageProps) {
     setSearch(next);
     pages.first();
   };
+  const isState = search?.isState === true;
   // The form watches the topic at every node, which a busy topic makes expensive.
   const [isPublishing, setPublishing] = useState(false);
   return (
@@ -66,20 +70,28 @@ export function TopicPage({ name, cluster }: TopicPageProps) {
       </section>
       <section class="card" aria-labelledby="messages-title">
         <h2 id="messages-title">
-          Messages, newest first{' '}
-          {search?.filter === undefined && (
+          {isState ? 'Current state' : 'Messages, newest first'}{' '}
+          {search?.filter === undefined && !isState && (
             <button type="button" class="quiet" onClick={() => find(search === undefined ? {} : undefined)}>
               {search === undefined ? 'Pause and browse' : 'Follow new messages'}
             </button>
           )}
+          <button
+            type="button"
+            class="quiet"
+            onClick={() => find(isState ? search.filter && { filter: search.filter } : { ...search, isState: true })}
+          >
+            {isState ? 'Show all messages' : 'Show current state'}
+          </button>
         </h2>
         <IfReadable topic={name}>
-          <FilterForm initial={search?.filter} onChange={(filter) => find(filter && { filter })} />
-          {search === undefined ? (
-            <NewMessages topic={name} />
-          ) : (
-            <FoundMessages topic={name} filter={search.filter} pages={pages} />
-          )}
+          <FilterForm
+            initial={search?.filter}
+            onChange={(filter) => find(isState ? { filter, isState } : filter && { filter })}
+          />
+          {search === undefined && <NewMessages topic={name} />}
+          {isState && <TopicState topic={name} filter={search.filter} pages={pages} pageSize={pageSize} />}
+          {search !== undefined && !isState && <FoundMessages topic={name} filter={search.filter} pages={pages} />}
         </IfReadable>
       </section>
     </>

@@ -7,10 +7,10 @@ import { addTargetOptions, type TargetOptions } from '../../calls/target.ts';
 import { CommandError } from '../../command-error.ts';
 import type { Context } from '../../context.ts';
 import { exitCodes } from '../../exit-codes.ts';
-import { messageId } from '../../terminal/message-id.ts';
 import { printableJson, printableLine } from '../../terminal/printable.ts';
 import { table } from '../../terminal/table.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';
+import { addSelection, clearSelection, type SelectionOptions, selectsSeveral } from './clear-letters.ts';
 import { groupHelp, groupSchema, pathOf, requireGroup } from './group.ts';
 
 interface DeadOptions extends TargetOptions {
@@ -67,20 +67,24 @@ export function addRedrive(queue: Command, context: Context): void {
     .command('redrive')
     .description('Publish the dead letters of a group to their topics once more.')
     .argument('<group>', groupHelp)
-    .argument('[id]', 'only the dead letter with this id, as `queue dead` shows it', messageId)
     .addHelpText(
       'after',
       `
 Only this group gets them as jobs. Workers get each with its first author. If the command is interrupted, run
 it again: no message is published twice. Needs a token with the scopes queues:work, messages:read and messages:write.
+With --reason or --all, it says how many it has found, asks, and leaves those that arrive later.
 Exit codes: ${exitCodes.ok} published · ${exitCodes.failed} refused · ${exitCodes.unreachable} unreachable · ${exitCodes.usage} wrong usage
 Examples:
   grapevine queue redrive invoices
+  grapevine queue redrive invoices --reason 'the response has status 503'
   grapevine queue redrive invoices 93a7be0f25ea04046c1fd66f95e7110f14824d29eaa6cfc6c6f5e3e67059e21d`,
     );
+  addSelection(command);
   addTargetOptions(command);
-  command.action(async (group: string, id: string | undefined, options: TargetOptions) => {
+  command.action(async (group: string, ids: readonly string[], options: SelectionOptions) => {
+    if (selectsSeveral(ids, options)) return await clearSelection(context, 'redrive', group, ids, options);
     const client = await gatewayFor(context, options);
+    const [id] = ids;
     if (id !== undefined) {
       const job = await client.post(redrivenSchema, `${pathOf(group)}/dead-letters/${id}/redrive`, {});
       return void context.stdout.write(`Published it once more, as ${job.id}.\n`);
@@ -115,18 +119,23 @@ Examples:
 export function addDiscard(queue: Command, context: Context): void {
   const command = queue
     .command('discard')
-    .description('Take a dead letter off the list without redriving it.')
+    .description('Take dead letters off the list without redriving them.')
     .argument('<group>', groupHelp)
-    .argument('<id>', 'the id of the dead letter, as `queue dead` shows it', messageId)
     .addHelpText(
       'after',
       `
-Its message stays in the topic GROUP.dead until retention or \`grapevine erase\` erases it.
-Example:
+Their messages stay in the topic GROUP.dead until retention or \`grapevine erase\` erases them.
+With --reason or --all, it says how many it has found, asks, and leaves those that arrive later.
+Examples:
+  grapevine queue discard invoices --reason 'there is no order #'
   grapevine queue discard invoices 93a7be0f25ea04046c1fd66f95e7110f14824d29eaa6cfc6c6f5e3e67059e21d`,
     );
+  addSelection(command);
   addTargetOptions(command);
-  command.action(async (group: string, id: string, options: TargetOptions) => {
+  command.action(async (group: string, ids: readonly string[], options: SelectionOptions) => {
+    if (selectsSeveral(ids, options)) return await clearSelection(context, 'discard', group, ids, options);
+    const [id] = ids;
+    if (id === undefined) throw new CommandError('expected ids, --reason or --all.', exitCodes.usage);
     const client = await gatewayFor(context, options);
     await client.delete(`${pathOf(group)}/dead-letters/${id}`);
     context.stdout.write('Discarded the dead letter.\n');

@@ -1,7 +1,7 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
-import { gatewayFor } from '../../calls/gateway-client.ts';
+import { type GatewayClient, gatewayFor } from '../../calls/gateway-client.ts';
 import { addTargetOptions, type TargetOptions } from '../../calls/target.ts';
 import type { Context } from '../../context.ts';
 import { printableJson } from '../../terminal/printable.ts';
@@ -29,6 +29,15 @@ const reportSchema = groupSchema.extend({
     }),
   ),
   next: z.string().nullable(),
+});
+
+const activityQuery = `query ($group: String!) {
+  queueGroup(name: $group) { activity { failedLastMinute failingShare } }
+}`;
+const activitySchema = z.object({
+  queueGroup: z.object({
+    activity: z.object({ failedLastMinute: z.int(), failingShare: z.number().nullable() }).nullable(),
+  }),
 });
 
 const noOwnerNote =
@@ -88,6 +97,7 @@ Examples:
     if (depth === 0) await requireGroup(client, group);
     const counts = `${depth} unsettled · ${inFlight ?? 0} in flight · ${retrying} retrying · ${deadLetters} dead letters`;
     context.stdout.write(`${settingsOf(report)} · delivered by ${owner ?? 'no node'}\n${counts}\n`);
+    context.stdout.write(await failuresOf(client, group));
     if (unsettled.length === 0) return;
     const rows = unsettled.map(({ id, attempts, why, until, reason }) => {
       return [id, String(attempts), why, until, reason];
@@ -95,4 +105,12 @@ Examples:
     const heading = ['message', 'failed', 'waits for', 'until', 'last reason'];
     context.stdout.write(`${table([heading, ...rows], context.stdout.columns)}\n`);
   });
+}
+
+/** Returns a line about the attempts that failed in the last minute; none if none did, or the server is older. */
+async function failuresOf(client: GatewayClient, group: string): Promise<string> {
+  const data = await client.graphql(activitySchema, activityQuery, { group }).catch(() => undefined);
+  const { failedLastMinute = 0, failingShare } = data?.queueGroup.activity ?? {};
+  if (failedLastMinute === 0) return '';
+  return `${Math.ceil((failingShare ?? 0) * 100)} % of the attempts failed in the last minute (${failedLastMinute})\n`;
 }

@@ -3,7 +3,9 @@ import type { Context } from '../../context.ts';
 import { addCancel } from './cancel.ts';
 import { addDead, addDiscard, addRedrive } from './dead-letters.ts';
 import { addList, addShow } from './inspect.ts';
+import { addFinished, addStacks } from './job-history.ts';
 import { addAdd, addJob } from './jobs.ts';
+import { addReasons } from './letter-summary.ts';
 import { addDefine, addPauseAndResume, addRemove, addReplay } from './settings.ts';
 
 export function addQueue(program: Command, context: Context): void {
@@ -25,12 +27,15 @@ Examples:
   addShow(queue, context);
   addAdd(queue, context);
   addJob(queue, context);
+  addStacks(queue, context);
+  addFinished(queue, context);
   addDefine(queue, context);
   addPauseAndResume(queue, context);
   addReplay(queue, context);
   addRemove(queue, context);
   addCancel(queue, context);
   addDead(queue, context);
+  addReasons(queue, context);
   addRedrive(queue, context);
   addDiscard(queue, context);
 }

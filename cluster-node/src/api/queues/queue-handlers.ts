@@ -32,6 +32,18 @@ export function queueHandlers(
       requireGroupAccess(exchange.identity, request.group, await queues.topicsOf(request.group));
       return handle(request, exchange);
     };
+  /** Like `inGroup`, for reads. The group may get other topics meanwhile, so they are checked afterwards too. */
+  const inspecting =
+    <Request extends { readonly group: string }, Result>(
+      handle: (request: Request, exchange: Exchange) => Promise<Result>,
+    ) =>
+    async (request: Request, exchange: Exchange): Promise<Result> => {
+      const { group } = request;
+      requireInspection(exchange.identity, group, await queues.topicsOf(group));
+      const result = await handle(request, exchange);
+      requireInspection(exchange.identity, group, await queues.topicsOf(group));
+      return result;
+    };
   return {
     workBatch: ({ works }, exchange) => workForEach(queues, batches, works, senderOf(exchange)),
     work: inGroup(({ group, settlements, count, waitMs }, exchange) =>
@@ -67,6 +79,14 @@ export function queueHandlers(
       requireInspection(identity, group, [...report.topics, ...report.unsettled.map(({ topic }) => topic)]);
       return report;
     },
+    readFailedAttempts: inspecting(async ({ group, id }, { identity }) => ({
+      attempts: await queues.diagnosis.failedAttempts(group, id, jobAccess(identity, group)),
+    })),
+    listFinishedJobs: inspecting(({ group, ...part }, { identity }) =>
+      queues.diagnosis.finishedJobs(group, part, jobAccess(identity, group)),
+    ),
+    summarizeDeadLetters: inspecting(({ group }) => queues.diagnosis.summarizeLetters(group)),
+    findDeadLetters: inspecting(({ group, ...search }) => queues.diagnosis.findLetters(group, search)),
     async defineGroup({ group, ...settings }, { identity }) {
       const current = await queues.topicsOf(group, settings.topics ?? [group]);
       requireGroupAccess(identity, group, [...(settings.topics ?? []), ...current]);

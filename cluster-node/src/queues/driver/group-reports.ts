@@ -1,5 +1,3 @@
-import { requireCursor } from '@grapevine/shared/contracts/positions/client-positions.ts';
-import { decodeCursor, encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import type {
   GroupList,
   GroupReport,
@@ -9,18 +7,19 @@ import type {
 } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { deadLetterTopic, jobKeyOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { hlcFromHex, hlcMs, hlcToHex } from '@grapevine/shared/log/hlc.ts';
+import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { DataDamage, unlessDamaged } from '../../storage/store/damage.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { idAt } from '../../storage/store/stored-log.ts';
-import type { PostedMessage, TopicPlace } from '../../storage/views/postings.ts';
+import type { PostedMessage } from '../../storage/views/postings.ts';
 import type { StoredEntry } from '../../storage/views/stored-entry.ts';
 import type { Views } from '../../storage/views/views.ts';
 import { GroupState } from '../core/groups/group-state.ts';
 import type { Place } from '../core/records/records.ts';
 import type { WaitingReason } from '../core/waiting/waiting-reason.ts';
 import { BacklogDepths } from './backlog-depths.ts';
+import { cursorOf, placeOf } from './place-cursor.ts';
 import type { QueueDriver, QueueNode } from './queue-driver.ts';
 import type { GroupFilter } from './queue-service.ts';
 import { topicAmong } from './topic-walk.ts';
@@ -180,15 +179,4 @@ export class GroupReports {
 
 function moved(group: string): GrapevineError {
   return new GrapevineError('UNAVAILABLE', `The group ${group} is moving to another node.`, { retryAfterSeconds: 1 });
-}
-
-function cursorOf({ hlc, origin, seq }: TopicPlace): string {
-  return encodeCursor({ hlc: hlcToHex(hlc), origin, seq });
-}
-
-/** Throws `INVALID_CURSOR`. */
-function placeOf(cursor: string): TopicPlace {
-  requireCursor('after', cursor);
-  const { hlc, ...place } = decodeCursor(cursor);
-  return { ...place, hlc: hlcFromHex(hlc) };
 }

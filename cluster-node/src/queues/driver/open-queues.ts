@@ -124,6 +124,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
       recent,
       closedLogs,
       store: store.log.flushed,
+      readRecord: store.readRecord,
     }),
   };
 }

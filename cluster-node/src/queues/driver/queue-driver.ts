@@ -121,6 +121,8 @@ export class QueueDriver implements Stoppable {
   readonly name = 'work queues';
   readonly counts = new QueueCounts();
   readonly jobChanges = new JobChanges();
+  /** Is called before the records of each write are appended. */
+  onWrite: ((effect: Extract<QueueEffect, { type: 'write' }>) => void) | undefined;
   readonly #parts: QueueDriverParts;
   readonly #voters: Voters;
   readonly #deadLetters: DeadLetterDrafts;
@@ -419,6 +421,7 @@ export class QueueDriver implements Stoppable {
 
   #write(effect: Extract<QueueEffect, { type: 'write' }>): void {
     const { writeId } = effect;
+    this.onWrite?.(effect);
     this.#append(effect).then(
       (size) => this.#step({ type: 'flushed', sizes: [], records: [], topics: [], written: [{ writeId, size }] }),
       (error: unknown) => {

@@ -1,3 +1,10 @@
+import type {
+  FailedAttempt,
+  FinishedJobs,
+  FoundLetters,
+  LetterSearch,
+  LetterSummary,
+} from '@grapevine/shared/contracts/queues/diagnosis-api.ts';
 import type { JobChangesResponse, JobStatus, ProgressRequest } from '@grapevine/shared/contracts/queues/job-api.ts';
 import type {
   Cancellation,
@@ -55,6 +62,16 @@ export interface JobControl {
   leaseDeadLetter(group: string, id: string, call: string | undefined): Promise<DeadLetterLease>;
 }
 
+/** Tells operators why jobs fail. The methods throw like those of `QueueService`. */
+export interface Diagnosis {
+  /** Returns the attempts of a job that have a stack trace, newest first; none if `isVisible` refuses the job. */
+  failedAttempts(group: string, id: string, isVisible: JobFilter): Promise<FailedAttempt[]>;
+  finishedJobs(group: string, part: ListPart, isVisible: JobFilter): Promise<FinishedJobs>;
+  /** Counts the unsettled messages of a dead-letter topic, which is also the name of its group. */
+  summarizeLetters(group: string): Promise<LetterSummary>;
+  findLetters(group: string, search: LetterSearch): Promise<FoundLetters>;
+}
+
 /**
  * The work queues of a node for the HTTP layer. Only the owner of a group can serve it: the methods throw `NOT_OWNER`
  * with its name, `NO_QUORUM` if this node reaches too few voters, and `UNAVAILABLE` while the group has no owner.
@@ -66,6 +83,7 @@ export interface QueueService {
    */
   readonly isAboutToVote: boolean;
   readonly control: JobControl;
+  readonly diagnosis: Diagnosis;
   /**
    * Returns the topics that a group reads, as far as this node knows; none if it was removed. If the group does not
    * exist, returns `ifNew`: the topics with which the caller is about to define it. Waits a little for a node that is

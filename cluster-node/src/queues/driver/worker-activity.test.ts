@@ -14,9 +14,16 @@ test('a worker counts as waiting until its request ends, also with an error', as
     waitingWorkers: 1,
     idleMs: 0,
     doneLastMinute: 0,
+    failedLastMinute: 0,
     workers: [{ ...ada, waiting: 1, idleMs: 0 }],
   });
-  assert.deepEqual(activity.of('other'), { waitingWorkers: 0, idleMs: null, doneLastMinute: 0, workers: [] });
+  assert.deepEqual(activity.of('other'), {
+    waitingWorkers: 0,
+    idleMs: null,
+    doneLastMinute: 0,
+    failedLastMinute: 0,
+    workers: [],
+  });
   request.reject(new Error('no quorum'));
   await assert.rejects(waiting, /no quorum/);
   clock.advance(3_000);
@@ -24,6 +31,7 @@ test('a worker counts as waiting until its request ends, also with an error', as
     waitingWorkers: 0,
     idleMs: 3_000,
     doneLastMinute: 0,
+    failedLastMinute: 0,
     workers: [{ ...ada, waiting: 0, idleMs: 3_000 }],
   });
 });
@@ -67,4 +75,14 @@ test('at the limit, the worker with the oldest request is forgotten', () => {
     [0, 1, 2].map((i) => activity.of(`group-${i}`).workers.length),
     [1, 0, 2],
   );
+});
+
+test('an ended lease is a failed attempt, and no sign of a worker', () => {
+  const clock = new ManualClock(0);
+  const activity = new WorkerActivity(clock);
+  activity.noteSettlement('mail', 'ada', { done: 0, failed: 2 });
+  clock.advance(30_000);
+  activity.noteEndedLease('mail');
+  const { failedLastMinute, idleMs, workers } = activity.of('mail');
+  assert.deepEqual([failedLastMinute, idleMs, workers.length], [3, 30_000, 1]);
 });

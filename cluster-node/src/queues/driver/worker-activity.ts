@@ -27,6 +27,8 @@ const maxWorkers = 10_000;
  */
 const maxReported = 20;
 const keptSeconds = 60;
+/** Ended leases are counted under this name, which no principal has. Their workers are not known. */
+const unknownWorker = '';
 
 /** Observes the requests of workers at this node, so that operators see who works on a group, and how fast. */
 export class WorkerActivity {
@@ -65,15 +67,20 @@ export class WorkerActivity {
     } else if (seconds.push({ second, done, failed }) > keptSeconds) seconds.shift();
   }
 
+  /** Counts an attempt as failed whose worker has not reported in time. */
+  noteEndedLease(group: string): void {
+    this.noteSettlement(group, unknownWorker, { done: 0, failed: 1 });
+  }
+
   of(group: string): GroupActivity {
     const nowMs = this.#clock.monotonicMs();
-    const workers = [...(this.#groups.get(group)?.values() ?? [])]
-      .map((worker) => reportOf(worker, nowMs))
-      .sort((a, b) => a.idleMs - b.idleMs);
+    const all = [...(this.#groups.get(group)?.values() ?? [])].map((worker) => reportOf(worker, nowMs));
+    const workers = all.filter(({ principal }) => principal !== unknownWorker).sort((a, b) => a.idleMs - b.idleMs);
     return {
       waitingWorkers: sum(workers, 'waiting'),
       idleMs: workers[0]?.idleMs ?? null,
       doneLastMinute: sum(workers, 'doneLastMinute'),
+      failedLastMinute: sum(all, 'failedLastMinute'),
       workers: workers.slice(0, maxReported),
     };
   }

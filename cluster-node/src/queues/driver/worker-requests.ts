@@ -31,15 +31,27 @@ import type { Delivery, DeliveryOutcome } from '../core/events.ts';
 import { keyInGroup } from '../core/groups/key-in-group.ts';
 import type { JobQuery, JobState } from '../core/jobs/job-states.ts';
 import type { GroupRules } from '../core/records/records.ts';
+import type { DiagnosisParts } from '../diagnosis/diagnosis-parts.ts';
+import { DiagnosisRequests } from '../diagnosis/diagnosis-requests.ts';
+import { stackDrafts } from '../diagnosis/stored-stacks.ts';
+import { endedLeasesIn } from './ended-leases.ts';
 import { addedSettingsIn, givenRules } from './given-rules.ts';
 import { isGone } from './gone-messages.ts';
 import { GroupReports } from './group-reports.ts';
 import { JobControlRequests } from './job-control-requests.ts';
 import { type Found, JobMessages, type JobMessagesParts } from './job-messages.ts';
-import { findJob, type JobViews, statusOf } from './job-statuses.ts';
+import { findJob, statusOf } from './job-statuses.ts';
 import { noQuorum, OwnerRequests } from './owner-requests.ts';
 import type { QueueDriver, QueueNode, QueueRequest } from './queue-driver.ts';
-import type { GroupFilter, JobControl, JobFilter, LeaseWait, QueueService, TopicFilter } from './queue-service.ts';
+import type {
+  Diagnosis,
+  GroupFilter,
+  JobControl,
+  JobFilter,
+  LeaseWait,
+  QueueService,
+  TopicFilter,
+} from './queue-service.ts';
 import { fencingToken, parseReceipt, receiptText } from './receipts.ts';
 import { SettlementBatches } from './settlement-batches.ts';
 import type { Vote, VoteQuestion } from './voters.ts';
@@ -47,8 +59,9 @@ import { type Attempts, WorkerActivity } from './worker-activity.ts';
 
 export interface WorkerRequestsParts extends JobMessagesParts {
   readonly driver: QueueDriver;
-  readonly node: Pick<QueueNode, 'bodies' | 'members' | 'suspect'>;
-  readonly views: JobMessagesParts['views'] & JobViews;
+  readonly node: Pick<QueueNode, 'append' | 'bodies' | 'members' | 'suspect'>;
+  readonly views: JobMessagesParts['views'] & DiagnosisParts['views'];
+  readonly readRecord: DiagnosisParts['readRecord'];
   readonly closedLogs: Pick<ClosedLogs, 'summarise'>;
   /** Everything that is flushed. */
   readonly store: KeyValueReader;
@@ -57,6 +70,7 @@ export interface WorkerRequestsParts extends JobMessagesParts {
 /** Serves the requests of workers at this node. */
 export class WorkerRequests implements QueueService {
   readonly control: JobControl;
+  readonly diagnosis: Diagnosis;
   readonly #parts: WorkerRequestsParts;
   readonly #owner: OwnerRequests;
   readonly #reports: GroupReports;
@@ -73,6 +87,10 @@ export class WorkerRequests implements QueueService {
     this.#owner = new OwnerRequests(parts);
     this.#reports = new GroupReports(parts, this.#activity);
     this.#messages = new JobMessages(parts);
+    this.diagnosis = new DiagnosisRequests({ ...parts, owner: this.#owner });
+    parts.driver.onWrite = (write) => {
+      for (const group of endedLeasesIn(write, parts.driver.queues)) this.#activity.noteEndedLease(group);
+    };
     this.control = new JobControlRequests({
       ...parts,
       stopping: this.#stop.signal,
@@ -126,6 +144,8 @@ export class WorkerRequests implements QueueService {
     const parsed = settlements.map((one) => ({ receipt: parseReceipt(one.receipt), outcome: outcomeOf(one) }));
     const results = await this.#settlements.settle(group, parsed);
     this.#activity.noteSettlement(group, principal, attemptsIn(settlements, results));
+    const withStacks = settlements.filter((one, i) => 'stack' in one && results[i] === 'settled');
+    if (withStacks.length > 0) await this.#storeStacks(group, principal, withStacks);
     return { results };
   }
 
@@ -219,6 +239,14 @@ export class WorkerRequests implements QueueService {
     // Another node may own the group by now.
     if (!driver.isWorthWaiting(group)) throw noQuorum(driver);
     return response.type === 'jobs' ? response.states : [];
+  }
+
+  /** The attempts are settled already, so a disk that refuses their stacks must not fail the request. */
+  async #storeStacks(group: string, worker: string, settlements: SettleRequest['settlements']): Promise<void> {
+    const { driver, node } = this.#parts;
+    const maxAttempts = driver.queues.state(group)?.rules.maxAttempts ?? 1;
+    const drafts = stackDrafts(this.#parts, { group, maxAttempts, worker, nodeName: driver.nodeName }, settlements);
+    if (drafts.length > 0) await node.append(drafts, 'new').catch(() => undefined);
   }
 
   /** Any voter can become the owner of a group, and one of an earlier release would not follow this setting. */

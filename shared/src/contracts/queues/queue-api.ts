@@ -61,6 +61,8 @@ export const leaseResponseSchema = z.object({ jobs: z.array(jobSchema) });
 export type LeaseResponse = z.infer<typeof leaseResponseSchema>;
 
 const reason = z.string().max(limits.failureReason).default('');
+/** Nodes of release 0.4.0 reject it. */
+const stack = z.string().max(limits.failureStack).optional();
 
 /** What a worker says about a job. */
 const outcomeSchema = z.discriminatedUnion('outcome', [
@@ -73,13 +75,14 @@ const outcomeSchema = z.discriminatedUnion('outcome', [
     outcome: z.literal('retry'),
     receipt: receiptSchema,
     reason,
+    stack,
     /** Replaces the usual delay, which grows with each attempt. */
     delayMs: z.int().min(0).max(limits.retryDelayMs).optional(),
     /** The job has not failed, so this attempt does not count. */
     postpone: z.literal(true).optional(),
   }),
   /** Further attempts would be useless. */
-  z.strictObject({ outcome: z.literal('reject'), receipt: receiptSchema, reason }),
+  z.strictObject({ outcome: z.literal('reject'), receipt: receiptSchema, reason, stack }),
   /** The worker has not started the job. Another one gets it immediately, and no attempt is counted. */
   z.strictObject({ outcome: z.literal('release'), receipt: receiptSchema }),
 ]);
@@ -158,6 +161,8 @@ const groupActivitySchema = z.object({
   /** Time since the last request of a worker; null if the owner has seen none. */
   idleMs: z.number().nullable(),
   doneLastMinute: count,
+  /** Attempts that workers reported as failed, and leases that ended. Nodes of release 0.4.0 do not send it. */
+  failedLastMinute: count.optional(),
   /** Those with the newest requests, newest first. */
   workers: z.array(workerReportSchema),
 });

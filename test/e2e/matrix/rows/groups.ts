@@ -1,7 +1,7 @@
 /** Groups and their dead letters: docs/queues.md, "Permissions". */
 import { allowedIf, type Rights, shownIf } from '../rights.ts';
 import type { Row, Scene, Stage } from '../row.ts';
-import { addJob, deadLetter, finishedJob, stateOfGroup } from './job-scenes.ts';
+import { addJob, deadLetter, finishedJob, rejectedJob, stateOfGroup } from './job-scenes.ts';
 
 const workers = (may: Rights, group: string) => allowedIf(may.work(group));
 const defining = {
@@ -122,6 +122,48 @@ export const groupRows: readonly Row[] = [
     },
   },
   {
+    name: 'read the stack traces of an own job',
+    operations: ['readFailedAttempts'],
+    entries: { GraphQL: 'failedAttempts', command: 'queue stacks' },
+    expected: (may, group) => allowedIf(may.inspect(group)),
+    prepare: async (stage) => ({
+      values: { ...namesOf(stage), id: await rejectedJob(stage, stage.subject) },
+      shows: stage.secret,
+    }),
+  },
+  {
+    name: 'list finished jobs',
+    operations: ['listFinishedJobs'],
+    entries: { GraphQL: 'finishedJobs', command: 'queue finished' },
+    expected: (may, group) => allowedIf(may.inspect(group)),
+    async prepare(stage) {
+      await finishedJob(stage, stage.subject);
+      return { values: namesOf(stage), shows: stage.secret };
+    },
+  },
+  {
+    name: 'count dead letters by reason',
+    operations: ['summarizeDeadLetters'],
+    entries: { GraphQL: 'deadLetterSummary', command: 'queue reasons' },
+    expected: (may, group) => allowedIf(may.inspect(`${group}.dead`)),
+    async prepare(stage) {
+      await deadLetter(stage);
+      return { values: namesOf(stage), shows: stage.secret };
+    },
+  },
+  {
+    name: 'find counted dead letters',
+    operations: ['findDeadLetters'],
+    entries: { GraphQL: 'deadLetterIds' },
+    expected: (may, group) => allowedIf(may.inspect(`${group}.dead`)),
+    async prepare(stage) {
+      const shows = await deadLetter(stage);
+      type Data = { readonly deadLetterSummary: { readonly snapshot: string } };
+      const { snapshot } = (await stage.call<Data>('GraphQL deadLetterSummary', namesOf(stage))).deadLetterSummary;
+      return { values: { ...namesOf(stage), snapshot }, shows };
+    },
+  },
+  {
     name: 'list dead letters',
     operations: ['inspectGroup', 'readMessages'],
     entries: {
@@ -159,6 +201,23 @@ export const groupRows: readonly Row[] = [
       await deadLetter(stage);
       return redrive(stage);
     },
+  },
+  {
+    name: 'redrive selected dead letters',
+    operations: ['leaseDeadLetter', 'publish', 'settle'],
+    entries: { GraphQL: 'redriveDeadLettersById', command: 'queue redrive' },
+    expected: redrivers,
+    prepare: async (stage) => redrive(stage, { ids: [await deadLetter(stage)], reason: stage.secret }),
+  },
+  {
+    name: 'discard selected dead letters',
+    operations: ['leaseDeadLetter', 'settle'],
+    entries: { GraphQL: 'discardDeadLettersById', command: 'queue discard' },
+    expected: (may, group) => allowedIf(may.work(`${group}.dead`)),
+    prepare: async (stage) => ({
+      values: { ...namesOf(stage), ids: [await deadLetter(stage)], reason: stage.secret },
+      isDone: async () => (await stateOfGroup(stage)).deadLetters === undefined,
+    }),
   },
   {
     name: 'discard a dead letter',

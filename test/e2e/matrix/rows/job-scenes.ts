@@ -33,11 +33,19 @@ export async function finishedJob(stage: Stage, author?: string, topic?: string)
   return id;
 }
 
+/** Adds a job and rejects it, with the secret as reason and stack. Returns its id. */
+export async function rejectedJob(stage: Stage, author?: string): Promise<string> {
+  const { call, name: group, secret } = stage;
+  const id = await addJob(stage, author);
+  const failure = { receipt: await leaseJob(stage), outcome: 3, reason: secret, stack: secret };
+  await call('RPC Queues/Settle', { group, settlements: [failure] });
+  return id;
+}
+
 /** Adds a job and rejects it. Returns the id of its dead letter. */
 export async function deadLetter(stage: Stage): Promise<string> {
-  const { call, operator, name: group } = stage;
-  await addJob(stage);
-  await call('RPC Queues/Settle', { group, settlements: [{ receipt: await leaseJob(stage), outcome: 3 }] });
+  const { operator, name: group } = stage;
+  await rejectedJob(stage);
   const { messages } = await operator.messages(`${group}.dead`);
   return String(messages[0]?.id);
 }

@@ -38,6 +38,27 @@ export type PairState =
   /** One of them did not respond. */
   | 'unreachable';
 
+export type PublishInput = {
+  /** Number of nodes that must have the message on disk before the response is sent. Default: 1. */
+  readonly acks?: number | null | undefined;
+  /** At most 262144 bytes of UTF-8. */
+  readonly body: string;
+  /** A media type. Default: text/plain; charset=utf-8. */
+  readonly contentType?: string | null | undefined;
+  /** An object of lower-case names and text values; at most 32. */
+  readonly headers?: Readonly<Record<string, string>> | null | undefined;
+  /** Makes retries safe: publishing again with the same key returns the first message, at any node. */
+  readonly idempotencyKey?: string | null | undefined;
+  /** Subject of the message; at most 256 bytes of UTF-8. */
+  readonly key?: string | null | undefined;
+  /** Whether it is an error (`TOO_FEW_COPIES`) if fewer than `acks` nodes have the message in time. Needs an idempotency key. Default: false. */
+  readonly requireAcks?: boolean | null | undefined;
+  /** Longest time to wait for these nodes, in milliseconds. Default: 5000. */
+  readonly timeoutMs?: number | null | undefined;
+  /** 1 to 200 characters of A-Z a-z 0-9 . _ : / - */
+  readonly topic: string;
+};
+
 export type RepairState =
   /** Another history has replaced the node’s own. */
   | 'adopted'
@@ -498,8 +519,7 @@ export type MessageSeenOperation = {
 };
 
 export type PublishOperationVariables = Exact<{
-  topic: string;
-  body: string;
+  input: PublishInput;
 }>;
 
 export type PublishOperation = {
@@ -556,6 +576,9 @@ export type GroupsOperation = {
         readonly waitingWorkers: number;
         readonly idleMs: number | null;
         readonly doneLastMinute: number;
+        readonly failedLastMinute: number;
+        readonly failingShare: number | null;
+        readonly failing: boolean;
       } | null;
     }>;
     readonly pageInfo: { readonly hasNextPage: boolean; readonly endCursor: string | null };
@@ -594,6 +617,9 @@ export type GroupStateOperation = {
         readonly waitingWorkers: number;
         readonly idleMs: number | null;
         readonly doneLastMinute: number;
+        readonly failedLastMinute: number;
+        readonly failingShare: number | null;
+        readonly failing: boolean;
         readonly workers: ReadonlyArray<{
           readonly principal: string;
           readonly waiting: number;
@@ -657,6 +683,40 @@ export type CancelJobOperationVariables = Exact<{
 
 export type CancelJobOperation = { readonly cancelJob: { readonly state: string } };
 
+export type FailedAttemptsOperationVariables = Exact<{
+  group: string;
+  id: string | number;
+}>;
+
+export type FailedAttemptsOperation = {
+  readonly failedAttempts: ReadonlyArray<{
+    readonly attempt: number;
+    readonly failedAt: string;
+    readonly worker: string;
+    readonly reason: string;
+    readonly stack: string;
+  }>;
+};
+
+export type FinishedJobsOperationVariables = Exact<{
+  group: string;
+  after?: string | null | undefined;
+}>;
+
+export type FinishedJobsOperation = {
+  readonly finishedJobs: {
+    readonly nodes: ReadonlyArray<{
+      readonly id: string;
+      readonly state: string;
+      readonly attempts: number;
+      readonly finishedAt: string;
+      readonly reason: string | null;
+      readonly resultStart: string | null;
+    }>;
+    readonly pageInfo: { readonly hasNextPage: boolean; readonly endCursor: string | null };
+  };
+};
+
 export type DeadLettersOperationVariables = Exact<{
   group: string;
   after?: string | null | undefined;
@@ -677,14 +737,55 @@ export type DeadLettersOperation = {
   };
 };
 
-export type RedriveOperationVariables = Exact<{
+export type LetterSummaryOperationVariables = Exact<{
   group: string;
 }>;
 
-export type RedriveOperation = {
-  readonly redriveDeadLetters: {
-    readonly redriven: number;
-    readonly remaining: number;
+export type LetterSummaryOperation = {
+  readonly deadLetterSummary: {
+    readonly count: number;
+    readonly complete: boolean;
+    readonly snapshot: string | null;
+    readonly reasons: ReadonlyArray<{
+      readonly pattern: string;
+      readonly count: number;
+      readonly lastFailedAt: string;
+      readonly exampleJobId: string | null;
+    }>;
+  };
+};
+
+export type LetterIdsOperationVariables = Exact<{
+  group: string;
+  snapshot: string;
+  reason?: string | null | undefined;
+  after?: string | null | undefined;
+}>;
+
+export type LetterIdsOperation = {
+  readonly deadLetterIds: { readonly ids: ReadonlyArray<string>; readonly next: string | null };
+};
+
+export type RedriveSomeOperationVariables = Exact<{
+  group: string;
+  ids: ReadonlyArray<string | number> | string | number;
+}>;
+
+export type RedriveSomeOperation = {
+  readonly cleared: {
+    readonly count: number;
+    readonly refused: ReadonlyArray<{ readonly id: string; readonly detail: string }>;
+  };
+};
+
+export type DiscardSomeOperationVariables = Exact<{
+  group: string;
+  ids: ReadonlyArray<string | number> | string | number;
+}>;
+
+export type DiscardSomeOperation = {
+  readonly cleared: {
+    readonly count: number;
     readonly refused: ReadonlyArray<{ readonly id: string; readonly detail: string }>;
   };
 };
@@ -777,8 +878,13 @@ export interface Operations {
   removeGroup: { variables: RemoveGroupOperationVariables; data: RemoveGroupOperation };
   job: { variables: JobOperationVariables; data: JobOperation };
   cancelJob: { variables: CancelJobOperationVariables; data: CancelJobOperation };
+  failedAttempts: { variables: FailedAttemptsOperationVariables; data: FailedAttemptsOperation };
+  finishedJobs: { variables: FinishedJobsOperationVariables; data: FinishedJobsOperation };
   deadLetters: { variables: DeadLettersOperationVariables; data: DeadLettersOperation };
-  redrive: { variables: RedriveOperationVariables; data: RedriveOperation };
+  letterSummary: { variables: LetterSummaryOperationVariables; data: LetterSummaryOperation };
+  letterIds: { variables: LetterIdsOperationVariables; data: LetterIdsOperation };
+  redriveSome: { variables: RedriveSomeOperationVariables; data: RedriveSomeOperation };
+  discardSome: { variables: DiscardSomeOperationVariables; data: DiscardSomeOperation };
   redriveOne: { variables: RedriveOneOperationVariables; data: RedriveOneOperation };
   discard: { variables: DiscardOperationVariables; data: DiscardOperation };
   limited: { variables: LimitedOperationVariables; data: LimitedOperation };

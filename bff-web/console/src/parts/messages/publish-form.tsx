@@ -5,6 +5,7 @@ import { counted, shortId } from '../../format.ts';
 import { links } from '../../route.ts';
 import { Problem } from '../problem.tsx';
 import { Arrivals } from './arrivals.tsx';
+import { detectedType, messageOf, type TypedMessage } from './typed-message.ts';
 
 interface PublishFormProps {
   readonly topic: string;
@@ -16,12 +17,21 @@ export function PublishForm({ topic, nodes }: PublishFormProps) {
   const body = useRef<HTMLTextAreaElement>(null);
   const [sent, setSent] = useState<{ readonly id: string; readonly tookMs: number } | undefined>();
   const [problem, setProblem] = useState<ApiError | undefined>();
+  const [typed, setTyped] = useState<TypedMessage>({ body: '', contentType: '', key: '', headers: '' });
+  const field = (name: keyof TypedMessage) => ({
+    value: typed[name],
+    spellcheck: false,
+    onInput: ({ currentTarget: { value } }: { readonly currentTarget: { readonly value: string } }) =>
+      setTyped((before) => ({ ...before, [name]: value })),
+  });
   const [busy, setBusy] = useState(false);
   const { watched, arrivals, follow } = useArrivals(topic);
   useEffect(() => body.current?.focus(), []);
   const publish = async (): Promise<void> => {
+    const message = messageOf(typed);
+    if (typeof message === 'string') return setProblem({ message, code: '', retryable: false });
     const startedMs = performance.now();
-    const { publish: result } = await ask('publish', { topic, body: body.current?.value ?? '' });
+    const { publish: result } = await ask('publish', { input: { topic, ...message } });
     follow(result.message.id);
     setSent({ id: result.message.id, tookMs: performance.now() - startedMs });
   };
@@ -39,7 +49,19 @@ export function PublishForm({ topic, nodes }: PublishFormProps) {
       <form class="publish" onSubmit={submit}>
         <label>
           Test message
-          <textarea ref={body} rows={2} required />
+          <textarea ref={body} rows={3} {...field('body')} />
+        </label>
+        <label>
+          Headers
+          <textarea rows={3} placeholder="name=value, one in each line" {...field('headers')} />
+        </label>
+        <label>
+          Content type
+          <input placeholder={`${detectedType(typed.body)} (detected)`} {...field('contentType')} />
+        </label>
+        <label>
+          Key
+          <input placeholder="none" {...field('key')} />
         </label>
         <button type="submit" class="primary" disabled={busy}>
           Publish

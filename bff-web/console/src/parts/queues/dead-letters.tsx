@@ -1,19 +1,19 @@
-import { useRef, useState } from 'preact/hooks';
-import { ask } from '../../api/graphql.ts';
+import { useState } from 'preact/hooks';
 import { nextCursor } from '../../api/page-info.ts';
 import { useMay } from '../../api/permissions.ts';
 import type { DeadLetter, QueueGroup } from '../../api/queues.ts';
 import { usePages } from '../../api/use-pages.ts';
-import { usePolledQuery } from '../../api/use-query.ts';
-import { count, counted, dateAndTime, excerpt, printable, shortId } from '../../format.ts';
+import { usePolledQuery, useQuery } from '../../api/use-query.ts';
+import { count, dateAndTime, excerpt, shortId } from '../../format.ts';
 import { links } from '../../route.ts';
 import { ActionOutcome } from '../action-outcome.tsx';
-import { ConfirmDialog } from '../confirm-dialog.tsx';
 import { type Column, DataTable } from '../data-table.tsx';
 import { Pager } from '../pager.tsx';
 import { Problem } from '../problem.tsx';
+import { BulkActions } from './bulk-actions.tsx';
 import { JobLink } from './job-link.tsx';
-import { LetterActions, mayDiscard, mayRedrive } from './letter-actions.tsx';
+import { LetterActions, mayDiscard } from './letter-actions.tsx';
+import { LetterReasons } from './letter-reasons.tsx';
 import { shownCharacters } from './shown-characters.ts';
 
 interface DeadLettersProps {
@@ -22,41 +22,85 @@ interface DeadLettersProps {
 }
 
 /** Lists jobs that failed for good with their reasons, and redrives or discards them on request. */
-export function DeadLetters({ group: { name: group, topics, deadLetters: total }, onChange }: DeadLettersProps) {
+export function DeadLetters({ group, onChange }: DeadLettersProps) {
+  const { name, deadLetters: total } = group;
   const may = useMay();
   const pages = usePages('dead letters');
-  const { data, problem, again } = usePolledQuery('deadLetters', { group, after: pages.cursor });
+  const { data, problem, again } = usePolledQuery('deadLetters', { group: name, after: pages.cursor });
+  const summary = useQuery('letterSummary', { group: name });
   const [outcome, setOutcome] = useState('');
-  const [isAsking, setAsking] = useState(false);
-  const redriven = useRef('');
+  const [ticked, setTicked] = useState<readonly string[]>([]);
   const letters = data?.deadLetters.nodes ?? [];
+  // Only letters that the operator sees.
+  const selected = letters.map(({ id }) => id).filter((id) => ticked.includes(id));
   const show = (text: string): void => {
     setOutcome(text);
     again();
+    summary.again();
     onChange();
+  };
+  const isActor = mayDiscard(may, name);
+  const job: Column<DeadLetter> = {
+    name: 'Job',
+    cell: ({ id, originalId }) => (
+      <span class="selectable">
+        {isActor && (
+          <input
+            type="checkbox"
+            aria-label={`Select ${shortId(originalId ?? id)}`}
+            checked={selected.includes(id)}
+            onChange={() => setTicked(selected.includes(id) ? selected.filter((one) => one !== id) : [...selected, id])}
+          />
+        )}
+        {originalId === null ? (
+          <a href={links.message(id)}>
+            <code>{shortId(id)}…</code>
+          </a>
+        ) : (
+          <JobLink group={name} id={originalId} />
+        )}
+      </span>
+    ),
   };
   const actions: Column<DeadLetter> = {
     name: 'Actions',
     class: 'wide buttons',
     cell: ({ id, originalId, topic }) => (
-      <LetterActions group={group} id={id} jobId={originalId ?? id} topic={topic} onDone={show} />
+      <LetterActions group={name} id={id} jobId={originalId ?? id} topic={topic} onDone={show} />
     ),
   };
   return (
     <>
       <Problem problem={problem} />
       <ActionOutcome text={outcome} />
+      {problem === undefined && <LetterReasons group={group} summary={summary} onDone={show} />}
       {data !== undefined && total === 0 && letters.length === 0 && <p class="note">No job has failed for good.</p>}
       {total > 0 && data !== undefined && letters.length === 0 && (
         <p class="note">This page has no dead letters left.</p>
       )}
       {letters.length > 0 && (
-        <DataTable
-          caption="Dead letters, oldest first"
-          columns={mayDiscard(may, group) ? [...columnsOf(group), actions] : columnsOf(group)}
-          rows={letters}
-          keyOf={({ id }) => id}
-        />
+        <>
+          <h3>Oldest first</h3>
+          <DataTable
+            caption="Dead letters, oldest first"
+            columns={isActor ? [job, ...columns, actions] : [job, ...columns]}
+            rows={letters}
+            keyOf={({ id }) => id}
+          />
+        </>
+      )}
+      {selected.length > 0 && (
+        <div class="actions">
+          <BulkActions
+            group={group}
+            total={selected.length}
+            find={async () => ({ ids: selected, next: null })}
+            which="selected"
+            onDone={show}
+          >
+            These are the ones that you have selected.
+          </BulkActions>
+        </div>
       )}
       <Pager
         pages={pages}
@@ -64,71 +108,13 @@ export function DeadLetters({ group: { name: group, topics, deadLetters: total }
         back="Previous letters"
         forward="Next letters"
       />
-      {letters.length > 0 && mayRedrive(may, group, topics) && (
-        <div class="actions">
-          <button type="button" onClick={() => setAsking(true)}>
-            Redrive all…
-          </button>
-        </div>
-      )}
-      {isAsking && (
-        <ConfirmDialog
-          title={`Redrive ${counted(total, 'dead letter')}?`}
-          action="Redrive all"
-          busy="Redriving…"
-          canStop
-          run={async (stop) => {
-            redriven.current = await redriveAll(group, total, stop);
-          }}
-          onClose={(done) => {
-            setAsking(false);
-            if (done) show(redriven.current);
-          }}
-        >
-          <p>
-            They are published to their topics once more, with you as the author. Subscriptions show them again, but
-            other groups skip them.
-          </p>
-        </ConfirmDialog>
-      )}
     </>
   );
 }
 
-const columnsOf = (group: string): readonly Column<DeadLetter>[] => [
-  {
-    name: 'Job',
-    cell: ({ id, originalId }) =>
-      originalId === null ? (
-        <a href={links.message(id)}>
-          <code>{shortId(id)}…</code>
-        </a>
-      ) : (
-        <JobLink group={group} id={originalId} />
-      ),
-  },
+const columns: readonly Column<DeadLetter>[] = [
   { name: 'Body', class: 'stranger wide', cell: ({ body }) => <code>{excerpt(body, shownCharacters.body)}</code> },
   { name: 'Reason', class: 'stranger reason', cell: ({ reason }) => excerpt(reason, shownCharacters.reason) },
   { name: 'Attempts', class: 'number', cell: ({ attempts }) => count(attempts) },
   { name: 'Failed', class: 'number', cell: ({ failedAt }) => dateAndTime(failedAt) },
 ];
-
-/**
- * Returns what became of the dead letters. Jobs that fail again return to the list, so it ends after `total`.
- * `stop` ends it after the request in progress.
- */
-async function redriveAll(group: string, total: number, stop: AbortSignal): Promise<string> {
-  const refused = new Map<string, string>();
-  let redriven = 0;
-  for (;;) {
-    const { redriveDeadLetters: step } = await ask('redrive', { group });
-    redriven += step.redriven;
-    const news = step.refused.filter(({ id }) => !refused.has(id));
-    for (const { id, detail } of news) refused.set(id, detail);
-    const hasMore = step.remaining > 0 && redriven < total && (step.redriven > 0 || news.length > 0);
-    if (hasMore && !stop.aborted) continue;
-    const [reason] = refused.values();
-    const done = `${hasMore ? 'Stopped. ' : ''}Redrove ${counted(redriven, 'dead letter')}.`;
-    return reason === undefined ? done : `${done} ${count(refused.size)} stayed: ${printable(reason)}`;
-  }
-}

@@ -3,6 +3,7 @@ import { age, count, duration, milliseconds, orDash, printable } from '../../for
 import { links } from '../../route.ts';
 import { Facts } from '../facts.tsx';
 import { Untrusted } from '../untrusted.tsx';
+import { FailingShare } from './failing-share.tsx';
 
 interface GroupProps {
   readonly group: QueueGroup;
@@ -19,6 +20,8 @@ export function GroupFigures({ group }: GroupProps) {
         ['Oldest', orDash(oldestAt, age)],
         ['In flight', `${count(inFlight ?? 0)} of ${count(maxInFlight)}`],
         ['Done per minute', orDash(activity?.doneLastMinute, count)],
+        ['Failed per minute', orDash(activity?.failedLastMinute, count)],
+        ['Failing attempts', <FailingShare key="share" group={group} />],
         ['Retrying', count(retrying)],
         ['Dead letters', count(deadLetters)],
         ['Delivered by', owner === null ? '–' : <a href={links.node(owner)}>{owner}</a>],

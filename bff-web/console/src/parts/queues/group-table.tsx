@@ -4,6 +4,7 @@ import { age, count, orDash, printable } from '../../format.ts';
 import { links } from '../../route.ts';
 import { Badge } from '../badge.tsx';
 import { type Column, DataTable } from '../data-table.tsx';
+import { FailingShare } from './failing-share.tsx';
 
 /** Lists groups with their state, their backlog and their workers. */
 export function GroupTable({ groups }: { readonly groups: readonly QueueGroup[] }) {
@@ -25,6 +26,7 @@ const columns: readonly Column<QueueGroup>[] = [
   { name: 'In flight', class: 'number', cell: ({ inFlight }) => orDash(inFlight, count) },
   { name: 'Idle workers', class: 'number', cell: ({ activity }) => orDash(activity?.waitingWorkers, count) },
   { name: 'Done per minute', class: 'number', cell: ({ activity }) => orDash(activity?.doneLastMinute, count) },
+  { name: 'Failing', class: 'number', cell: (group) => <FailingShare group={group} /> },
   { name: 'Retrying', class: 'number', cell: ({ retrying }) => count(retrying) },
   {
     name: 'Dead letters',
@@ -35,6 +37,7 @@ const columns: readonly Column<QueueGroup>[] = [
 
 const tones: Readonly<Record<GroupState, string>> = {
   'not delivered': 'forked',
+  failing: 'forked',
   'no worker': 'unreachable',
   paused: 'unreachable',
   unknown: 'waiting',

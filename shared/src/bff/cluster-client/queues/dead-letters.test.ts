@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import { ada } from '../cluster-client.fixture.ts';
-import { redrive } from './dead-letters.ts';
+import { discardByIds, redrive } from './dead-letters.ts';
 
 const callOn = (handlers) => (_caller, operation, request) => handlers[operation](request);
 
@@ -58,4 +58,22 @@ test('a letter that was often refused can be repeated some seconds later', async
   const publish = () => Promise.reject(new GrapevineError('FORBIDDEN', 'No.'));
   await redrive({ call: callOn(queues), publish }, ada, 'jobs');
   assert.deepEqual(settled, [{ outcome: 'retry', receipt: 'a', reason: 'No.', delayMs: 10_000 }]);
+});
+
+test('a selection skips letters that are gone or in use, and releases its leases after an error', async () => {
+  const settled = [];
+  const queues = {
+    inspectGroup: async () => ({ depth: 1, maxAttempts: 1_000 }),
+    async leaseDeadLetter({ id }) {
+      if (id === 'busy') throw new GrapevineError('DEAD_LETTER_IN_USE', 'In use.');
+      if (id === 'broken') throw new GrapevineError('UNAVAILABLE', 'No.');
+      return id === 'gone' ? {} : { job: { receipt: id, message: { id } } };
+    },
+    settle: async ({ settlements }) => settled.push(...settlements.map((one) => `${one.outcome} ${one.receipt}`)),
+  };
+  const discard = (...ids) => discardByIds({ call: callOn(queues) }, ada, 'jobs', ids);
+  const refused = [{ id: 'busy', code: 'DEAD_LETTER_IN_USE', detail: 'In use.' }];
+  assert.deepEqual(await discard('a', 'gone', 'busy', 'a'), { count: 1, refused });
+  await assert.rejects(discard('broken', 'b'), { code: 'UNAVAILABLE' });
+  assert.deepEqual(settled, ['done a', 'release b']);
 });

@@ -1,5 +1,6 @@
 import { limits } from '../../../contracts/limits.ts';
 import type { DraftInput, Message } from '../../../contracts/messages/message.ts';
+import type { DeadLetterLease } from '../../../contracts/queues/job-control-api.ts';
 import type { GroupReport, Job, ListPart, SettleRequestInput } from '../../../contracts/queues/queue-api.ts';
 import {
   deadLetterHeaders,
@@ -53,6 +54,17 @@ export interface Redrive {
   readonly remaining: number;
 }
 
+/** What became of dead letters that were named by their ids. Those that had left the list before are not counted. */
+export interface Clearance {
+  /** How many were redriven or discarded. */
+  readonly count: number;
+  /** Those that stay, because they are in use or could not be published. */
+  readonly refused: Redrive['refused'];
+}
+
+/** Dead letters that are leased at the same time, each by a request of its own. */
+const parallelLeases = 20;
+
 /**
  * Longest delay of a dead letter whose redrive was refused, in milliseconds. The delay lets later letters be redriven
  * first. It is short, because an operator who has corrected the cause has to wait for it too.
@@ -60,6 +72,8 @@ export interface Redrive {
 const maxRefusedMs = 10_000;
 
 type Cluster = Pick<ClusterClient, 'call' | 'messagesByIds' | 'publish'>;
+/** For each of some dead letters, why it could not be published. */
+type Refusals = readonly (GrapevineError | undefined)[];
 type Reader = Pick<GroupReport, 'group' | 'topics'>;
 
 /** Returns the dead letters of a group that were not redriven or discarded, oldest first. */
@@ -101,10 +115,7 @@ export async function redrive(cluster: Cluster, caller: Caller, group: string): 
     return { outcome: 'retry', receipt, reason, delayMs: Math.min(attempt * 1_000, maxRefusedMs) };
   });
   await cluster.call(caller, 'settle', { group: dead, settlements });
-  const refused = jobs.flatMap(({ message: { id } }, i) => {
-    const refusal = refusals[i];
-    return refusal === undefined ? [] : [{ id, code: refusal.code, detail: refusal.message }];
-  });
+  const refused = refusedAmong(jobs, refusals);
   const redriven = jobs.length - refused.length;
   // More may have arrived meanwhile.
   const { depth: remaining } = await cluster.call(caller, 'inspectGroup', { group: dead, limit: 1 });
@@ -139,14 +150,92 @@ export async function discardDeadLetter(cluster: Cluster, caller: Caller, group:
   await cluster.call(caller, 'settle', { group: deadLetterTopic(group), settlements: [{ outcome: 'done', receipt }] });
 }
 
+/** Like `redrive`, for the dead letters with these ids, in their order. */
+export async function redriveByIds(
+  cluster: Cluster,
+  caller: Caller,
+  group: string,
+  ids: readonly string[],
+): Promise<Clearance> {
+  requireScope(caller.identity, 'messages:write');
+  const report = await cluster.call(caller, 'inspectGroup', { group, limit: 1 });
+  return await clear(cluster, caller, group, ids, (jobs) => publishAll(cluster, caller, report, jobs));
+}
+
+/** Like `discardDeadLetter`, for several. */
+export function discardByIds(
+  cluster: Cluster,
+  caller: Caller,
+  group: string,
+  ids: readonly string[],
+): Promise<Clearance> {
+  return clear(cluster, caller, group, ids, async () => []);
+}
+
+/**
+ * Leases dead letters, and takes those off the list for which `handle` returns no refusal. All others are released,
+ * also after an error.
+ */
+async function clear(
+  cluster: Cluster,
+  caller: Caller,
+  group: string,
+  ids: readonly string[],
+  handle: (jobs: readonly Job[]) => Promise<Refusals>,
+): Promise<Clearance> {
+  const dead = await prepareLeases(cluster, caller, group);
+  const jobs: Job[] = [];
+  const inUse: Clearance['refused'][number][] = [];
+  const lease = async (id: string): Promise<DeadLetterLease> => {
+    try {
+      return await cluster.call(caller, 'leaseDeadLetter', { group: dead, id });
+    } catch (error) {
+      if (!(error instanceof GrapevineError) || error.code !== 'DEAD_LETTER_IN_USE') throw error;
+      inUse.push({ id, code: error.code, detail: error.message });
+      return {};
+    }
+  };
+  let refusals: Refusals | undefined;
+  try {
+    for (const waiting = [...new Set(ids)]; waiting.length > 0; ) {
+      const leases = await Promise.allSettled(waiting.splice(0, parallelLeases).map(lease));
+      jobs.push(...leases.flatMap((one) => (one.status === 'fulfilled' ? (one.value.job ?? []) : [])));
+      const failed = leases.find((one) => one.status === 'rejected');
+      if (failed !== undefined) throw failed.reason;
+    }
+    refusals = jobs.length === 0 ? [] : await handle(jobs);
+  } finally {
+    const settlements = jobs.map(({ receipt }, i) => {
+      const isCleared = refusals !== undefined && refusals[i] === undefined;
+      return { outcome: isCleared ? 'done' : 'release', receipt } as const;
+    });
+    if (jobs.length > 0) await cluster.call(caller, 'settle', { group: dead, settlements });
+  }
+  const refused = refusedAmong(jobs, refusals);
+  return { count: jobs.length - refused.length, refused: [...inUse, ...refused] };
+}
+
+function refusedAmong(jobs: readonly Job[], refusals: Refusals): Redrive['refused'] {
+  return jobs.flatMap(({ message: { id } }, i) => {
+    const refusal = refusals[i];
+    return refusal === undefined ? [] : [{ id, code: refusal.code, detail: refusal.message }];
+  });
+}
+
+/** Call this before dead letters are leased by their ids. Returns the name of the group that reads them. */
+async function prepareLeases(cluster: Cluster, caller: Caller, group: string): Promise<string> {
+  const dead = deadLetterTopic(group);
+  const { maxAttempts, depth } = await cluster.call(caller, 'inspectGroup', { group: dead, limit: 1 });
+  if (depth > 0) await allowAllAttempts(cluster, caller, { group: dead, maxAttempts });
+  return dead;
+}
+
 /**
  * Leases a dead letter, so that no other request redrives it meanwhile. Throws `NOT_FOUND` if it is not on the list,
  * and `DEAD_LETTER_IN_USE`.
  */
 async function takeDeadLetter(cluster: Cluster, caller: Caller, group: string, id: string): Promise<Job> {
-  const dead = deadLetterTopic(group);
-  const { maxAttempts, depth } = await cluster.call(caller, 'inspectGroup', { group: dead, limit: 1 });
-  if (depth > 0) await allowAllAttempts(cluster, caller, { group: dead, maxAttempts });
+  const dead = await prepareLeases(cluster, caller, group);
   const { job } = await cluster.call(caller, 'leaseDeadLetter', { group: dead, id });
   if (job !== undefined) return job;
   throw new GrapevineError(
@@ -168,12 +257,7 @@ async function allowAllAttempts(
 }
 
 /** Publishes the messages in their order. Returns for each why it was refused, or undefined. */
-async function publishAll(
-  cluster: Cluster,
-  caller: Caller,
-  reader: Reader,
-  jobs: readonly Job[],
-): Promise<readonly (GrapevineError | undefined)[]> {
+async function publishAll(cluster: Cluster, caller: Caller, reader: Reader, jobs: readonly Job[]): Promise<Refusals> {
   const publish = async (messages: readonly DraftInput[]): Promise<GrapevineError | undefined> => {
     try {
       await publishFor(cluster, caller, reader, messages);

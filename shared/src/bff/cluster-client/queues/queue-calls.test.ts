@@ -126,3 +126,22 @@ test('an owner that cannot be reached is no reason for a gateway to reject other
   assert.ok(error.status >= 500, error.code);
   assert.deepEqual([error.extensions.group, errorHeaders(error)[partialFailureHeader]], ['jobs', '1']);
 });
+
+test('an owner of release 0.4.0 gets settlements without their stacks, and is not searched for what it lacks', async (t) => {
+  const settled = [];
+  await using node = await startScriptedNode(async (request, response) => {
+    if (request.url === '/healthz') return response.end('{}');
+    if (!request.url.endsWith('/settle')) return sendProblem(request, response, new GrapevineError('NOT_FOUND', 'No.'));
+    const { settlements } = await json(request);
+    if ('stack' in settlements[0]) return sendProblem(request, response, new GrapevineError('INVALID_ARGUMENT', 'No.'));
+    settled.push(...settlements);
+    return response.end('{"results":["settled"]}');
+  });
+  const client = clientFor([node.url]);
+  t.after(() => client.stop());
+  const failure = { outcome: 'retry', receipt: `${'0'.repeat(32)}.1.1.1.1`, reason: 'no ink' };
+  await client.call(ada, 'settle', { group: 'jobs', settlements: [{ ...failure, stack: 'at print' }] });
+  assert.deepEqual(settled, [failure]);
+  const summary = client.call(ada, 'summarizeDeadLetters', { group: 'jobs.dead' });
+  await assert.rejects(summary, { code: 'NOT_FOUND', message: /needs release 0\.5\.0/ });
+});

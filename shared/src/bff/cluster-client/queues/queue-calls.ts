@@ -29,7 +29,7 @@ interface GroupRequest {
   readonly group: string;
   readonly count?: number | undefined;
   readonly waitMs?: number | undefined;
-  readonly settlements?: readonly { readonly result?: string | undefined }[];
+  readonly settlements?: readonly { readonly result?: string | undefined; readonly stack?: string | undefined }[];
 }
 
 /**
@@ -85,13 +85,18 @@ export class QueueCalls {
       return { headers: { [leaseCallHeader]: call }, failed };
     };
     const leases = operation.method === 'POST' && operation.waits === 'forJobs';
-    // Results can be too large for a shared request.
-    const hasResults = settlements.some(({ result }) => result !== undefined);
-    const workGroup = name === 'work' && count === 1 && waitMs === 0 && !hasResults ? group : undefined;
+    const hasStacks = settlements.some(({ stack }) => stack !== undefined);
+    // Results and stacks can be too large for a shared request.
+    const isLarge = hasStacks || settlements.some(({ result }) => result !== undefined);
+    const workGroup = name === 'work' && count === 1 && waitMs === 0 && !isLarge ? group : undefined;
     try {
       return await this.#search(caller, name, request, leases ? { beginAttempt, workGroup } : {});
     } catch (error) {
-      throw namingGroup(error, group);
+      const isRejected = error instanceof GrapevineError && error.code === 'INVALID_ARGUMENT';
+      if (!hasStacks || !isRejected) throw namingGroup(error, group);
+      // Nodes of release 0.4.0 reject stacks.
+      const plain = { ...(request as object), settlements: settlements.map(({ stack: _stack, ...others }) => others) };
+      return await this.callOwner(caller, name, plain as RequestOf<Name>);
     } finally {
       if (reported !== undefined && caller.signal?.aborted === true) {
         await Promise.race([reported, pause(reportMs, undefined)]);
@@ -108,11 +113,13 @@ export class QueueCalls {
   ): Promise<ResponseOf<Name>> {
     const { clock, requestTimeoutMs } = this.#calls;
     const { group, waitMs = 0 } = request as unknown as GroupRequest;
+    const { addedIn }: Operation = operations[name];
     const waitEndMs = clock.monotonicMs() + waitMs;
     const deadlineMs = Math.min(waitEndMs + requestTimeoutMs, caller.deadlineMs ?? Number.POSITIVE_INFINITY);
     /** Nodes whose work queues are off. */
     const avoid = new Set<string>();
     let lastAsked: string | undefined;
+    let tooOld: GrapevineError;
     for (;;) {
       const owner = this.#owners.get(group);
       const leftMs = Math.max(0, Math.round(waitEndMs - clock.monotonicMs()));
@@ -121,6 +128,11 @@ export class QueueCalls {
         const target = { ...options, ...(owner === undefined ? { avoid } : { node: owner }) };
         const { node, body } = await this.#calls.call({ ...caller, deadlineMs }, name, sent as RequestOf<Name>, target);
         if (!(body instanceof GrapevineError)) return body;
+        const isLastChoice = node === owner || !this.#calls.hasOthers(new Set([...avoid, node]));
+        if (addedIn !== undefined && isLastChoice) {
+          tooOld = new GrapevineError('NOT_FOUND', `This needs release ${addedIn} on the node ${node}.`);
+          break;
+        }
         this.#owners.delete(group);
         this.#avoid(avoid, node);
       } catch (error) {
@@ -135,6 +147,7 @@ export class QueueCalls {
         lastAsked = next ?? owner;
       }
     }
+    throw tooOld;
   }
 
   /** Adds a node without work queues to `avoid`. Throws `NO_QUORUM` if no other node is left. */

@@ -1,0 +1,67 @@
+import type {
+  FailedAttempt,
+  FinishedJobs,
+  FoundLetters,
+  LetterSearch,
+  LetterSummary,
+} from '@grapevine/shared/contracts/queues/diagnosis-api.ts';
+import type { ListPart } from '@grapevine/shared/contracts/queues/queue-api.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { unlessDamaged } from '../../storage/store/damage.ts';
+import { GroupState } from '../core/groups/group-state.ts';
+import { findJob } from '../driver/job-statuses.ts';
+import type { OwnerRequests } from '../driver/owner-requests.ts';
+import type { QueueDriver } from '../driver/queue-driver.ts';
+import type { Diagnosis, JobFilter } from '../driver/queue-service.ts';
+import type { DiagnosisParts } from './diagnosis-parts.ts';
+import { finishedJobs } from './finished-jobs.ts';
+import { findLetters, summarizeLetters } from './letter-reasons.ts';
+import { PacedReads } from './paced-reads.ts';
+import { stacksOf } from './stored-stacks.ts';
+
+interface Parts extends DiagnosisParts {
+  readonly driver: Pick<QueueDriver, 'queues'>;
+  readonly owner: OwnerRequests;
+}
+
+/** Serves the reads of operators at the owner of a group, which has all that was confirmed before. */
+export class DiagnosisRequests implements Diagnosis {
+  readonly #parts: Parts;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  async failedAttempts(group: string, id: string, isVisible: JobFilter): Promise<FailedAttempt[]> {
+    if (!this.#isJob(await this.#stateOf(group), id, isVisible)) return [];
+    return stacksOf(this.#parts, group, id).map(({ group: _group, token: _token, ...attempt }) => attempt);
+  }
+
+  async finishedJobs(group: string, part: ListPart, isVisible: JobFilter): Promise<FinishedJobs> {
+    const reads = this.#reads();
+    const state = await this.#stateOf(group);
+    return finishedJobs(this.#parts, reads, { ...part, group }, (id) => this.#isJob(state, id, isVisible));
+  }
+
+  async summarizeLetters(group: string): Promise<LetterSummary> {
+    return summarizeLetters(this.#parts, this.#reads(), await this.#stateOf(group));
+  }
+
+  async findLetters(group: string, search: LetterSearch): Promise<FoundLetters> {
+    return findLetters(this.#parts, this.#reads(), await this.#stateOf(group), search);
+  }
+
+  #reads(): PacedReads {
+    return new PacedReads(this.#parts.store, systemClock);
+  }
+
+  async #stateOf(group: string): Promise<GroupState> {
+    await this.#parts.owner.requireOwnership(group);
+    return this.#parts.driver.queues.state(group) ?? new GroupState(group);
+  }
+
+  /** A group that was removed and defined again may have results of topics that it does not read any more. */
+  #isJob({ group, rules }: GroupState, id: string, isVisible: JobFilter): boolean {
+    return typeof unlessDamaged(() => findJob(this.#parts, group, rules, id, isVisible)) === 'object';
+  }
+}

@@ -1,0 +1,60 @@
+import type { FinishedJob, FinishedJobs } from '@grapevine/shared/contracts/queues/diagnosis-api.ts';
+import type { ListPart } from '@grapevine/shared/contracts/queues/queue-api.ts';
+import { hlcMs } from '@grapevine/shared/log/hlc.ts';
+import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
+import { unlessDamaged } from '../../storage/store/damage.ts';
+import { resultPlaces } from '../../storage/views/job-results.ts';
+import { compareMessages, type TopicPlace, walkBackward } from '../../storage/views/postings.ts';
+import type { JobResult } from '../core/jobs/job-result.ts';
+import { decodeResult } from '../core/records/result-bytes.ts';
+import { cursorOf, placeOf } from '../driver/place-cursor.ts';
+import type { DiagnosisParts } from './diagnosis-parts.ts';
+import type { PacedReads } from './paced-reads.ts';
+
+/** Entries that one page searches, in about a tenth of a second. All groups have their results in one topic. */
+const maxSearched = 5_000;
+/** Characters of a result in a list. A whole one can have 64 KiB. */
+const shownResult = 200;
+
+/**
+ * Returns the jobs of a group whose ending is recorded, newest first. `isVisible` gets the id of each. Throws
+ * `INVALID_CURSOR`.
+ */
+export async function finishedJobs(
+  parts: DiagnosisParts,
+  reads: PacedReads,
+  { group, limit, after }: ListPart & { readonly group: string },
+  isVisible: (id: string) => boolean,
+): Promise<FinishedJobs> {
+  const before = after === undefined ? undefined : placeOf(after);
+  const places = walkBackward(parts.store, resultsTopic, before).take(maxSearched).toArray();
+  const jobs: FinishedJob[] = [];
+  for (const [i, place] of places.entries()) {
+    const { key: id, body } = (await reads.read(place)) ?? {};
+    const result = body && decodeResult(place, body);
+    if (id !== undefined && result?.group === group && isVisible(id) && !isRestated(parts, id, place, result)) {
+      const { state, attempts, reason, value } = result;
+      const resultStart = value?.slice(0, shownResult).toWellFormed();
+      jobs.push({ id, state, attempts, finishedMs: hlcMs(place.hlc), reason, resultStart });
+    }
+    const mayHaveMore = i < places.length - 1 || places.length === maxSearched;
+    const isLast = jobs.length === limit || i === maxSearched - 1 || reads.isLate;
+    if (mayHaveMore && isLast) return { jobs, next: cursorOf(place) };
+  }
+  return { jobs, next: null };
+}
+
+/** A new owner writes a result again when it is read. That is no further ending. */
+function isRestated({ store, readRecord }: DiagnosisParts, id: string, place: TopicPlace, result: JobResult): boolean {
+  const previous = unlessDamaged(() => {
+    for (const other of resultPlaces(store, id)) {
+      if (compareMessages(other, place) >= 0) continue;
+      const body = readRecord(other.origin, other.firstSeq, other.seq)?.body;
+      const earlier = body && decodeResult(other, body);
+      if (earlier?.group === result.group) return earlier;
+    }
+    return undefined;
+  });
+  if (previous === undefined || previous.token.epoch === result.token.epoch) return false;
+  return (['state', 'attempts', 'reason', 'value'] as const).every((field) => previous[field] === result[field]);
+}

@@ -1,0 +1,102 @@
+/** Counts the dead letters of a group by their reasons, and finds the counted ones again. */
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import type {
+  FoundLetters,
+  LetterReason,
+  LetterSearch,
+  LetterSummary,
+} from '@grapevine/shared/contracts/queues/diagnosis-api.ts';
+import { deadLetterHeaders } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { hlcMs } from '@grapevine/shared/log/hlc.ts';
+import { unlessDamaged } from '../../storage/store/damage.ts';
+import { idAt } from '../../storage/store/stored-log.ts';
+import { compareMessages, type PostedMessage, type TopicPlace } from '../../storage/views/postings.ts';
+import type { GroupState } from '../core/groups/group-state.ts';
+import { cursorOf, placeOf } from '../driver/place-cursor.ts';
+import { unsettledMessages } from '../driver/unsettled-messages.ts';
+import type { DiagnosisParts } from './diagnosis-parts.ts';
+import { decodeSnapshot, encodeSnapshot } from './letter-snapshot.ts';
+import type { PacedReads } from './paced-reads.ts';
+import { reasonPattern } from './reason-pattern.ts';
+
+/** Patterns that one summary counts, about 1 kB each. Letters with further ones count only for the total. */
+const maxCounted = 10_000;
+/** Patterns in a response: as many as an operator reads. */
+const maxReported = 20;
+
+interface Range {
+  readonly vector: Vector;
+  readonly after?: TopicPlace | undefined;
+  readonly last?: TopicPlace;
+}
+
+/** `state` is that of the group that reads the dead letters. Damaged letters are left out. */
+export async function summarizeLetters(
+  parts: DiagnosisParts,
+  reads: PacedReads,
+  state: GroupState,
+): Promise<LetterSummary> {
+  const vector = parts.views.vector();
+  const reasons = new Map<string, LetterReason>();
+  let [count, isComplete] = [0, true];
+  let last: TopicPlace | undefined;
+  for await (const place of lettersIn(parts, state, { vector })) {
+    isComplete = count < limits.summarizedLetters && (count === 0 || !reads.isLate);
+    if (!isComplete) break;
+    const headers = (await reads.read(place))?.headers;
+    if (headers === undefined) continue;
+    count++;
+    last = place;
+    const example = (headers[deadLetterHeaders.reason] ?? '').slice(0, limits.failureReason).toWellFormed();
+    const pattern = reasonPattern(example);
+    const known = reasons.get(pattern);
+    if (known === undefined && reasons.size === maxCounted) continue;
+    const lastMs = hlcMs(place.hlc);
+    const newest = { lastMs, example, exampleJobId: headers[deadLetterHeaders.id] ?? null };
+    reasons.set(pattern, { pattern, count: (known?.count ?? 0) + 1, firstMs: known?.firstMs ?? lastMs, ...newest });
+  }
+  return {
+    count,
+    isComplete,
+    snapshot: last === undefined ? null : encodeSnapshot({ vector, last }),
+    reasons: [...reasons.values()].sort((a, b) => b.count - a.count).slice(0, maxReported),
+  };
+}
+
+/** Returns as many ids as one request can redrive. Throws `INVALID_CURSOR`. */
+export async function findLetters(
+  parts: DiagnosisParts,
+  reads: PacedReads,
+  state: GroupState,
+  { snapshot, reason, after }: LetterSearch,
+): Promise<FoundLetters> {
+  const range = { ...decodeSnapshot(snapshot), after: after === undefined ? undefined : placeOf(after) };
+  const pattern = reason === undefined ? undefined : reasonPattern(reason);
+  const ids: string[] = [];
+  let previous: TopicPlace | undefined;
+  for await (const place of lettersIn(parts, state, range)) {
+    if (previous !== undefined && (ids.length === limits.leasedJobs || reads.isLate)) {
+      return { ids, next: cursorOf(previous) };
+    }
+    previous = place;
+    const headers = (await reads.read(place))?.headers;
+    if (headers === undefined) continue;
+    if (pattern !== undefined && reasonPattern(headers[deadLetterHeaders.reason] ?? '') !== pattern) continue;
+    const id = unlessDamaged(() => idAt(parts.store, place.origin, place.seq)?.toHex());
+    if (id !== undefined) ids.push(id);
+  }
+  return { ids, next: null };
+}
+
+async function* lettersIn(
+  { store, views }: DiagnosisParts,
+  state: GroupState,
+  { vector, after, last }: Range,
+): AsyncGenerator<PostedMessage> {
+  const sizes = views.expand(vector);
+  for await (const place of unsettledMessages(store, state, after)) {
+    if (last !== undefined && compareMessages(place, last) > 0) return;
+    if (place.isSkipped !== true && place.seq < (sizes.get(place.origin) ?? 0)) yield place;
+  }
+}

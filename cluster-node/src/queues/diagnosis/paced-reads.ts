@@ -1,0 +1,50 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { LocalEntry } from '../../replication/wire/archived-record.ts';
+import type { Segment } from '../../replication/wire/segment.ts';
+import { unlessDamaged } from '../../storage/store/damage.ts';
+import type { KeyValueReader } from '../../storage/store/key-value.ts';
+import { entryIn, segmentFrom } from '../../storage/store/stored-log.ts';
+import type { PostedMessage } from '../../storage/views/postings.ts';
+
+/** Milliseconds of reading after which other work of the node continues. */
+const sliceMs = 10;
+/** Milliseconds after which a request responds with what it has found. BFFs wait for 10 s. */
+const requestMs = 5_000;
+
+/** Reads many entries of any size for one request, without holding up the node. */
+export class PacedReads {
+  readonly #store: KeyValueReader;
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #endMs: number;
+  #sliceEndMs: number;
+  /** Most neighbours in a topic are from the same segment. */
+  #segment: Segment | undefined;
+
+  constructor(store: KeyValueReader, clock: Pick<Clock, 'monotonicMs'>) {
+    this.#store = store;
+    this.#clock = clock;
+    this.#endMs = clock.monotonicMs() + requestMs;
+    this.#sliceEndMs = clock.monotonicMs() + sliceMs;
+  }
+
+  /** Whether the request has used up its time. */
+  get isLate(): boolean {
+    return this.#clock.monotonicMs() >= this.#endMs;
+  }
+
+  /** Returns undefined for an entry that is erased or damaged. Use its body before the next `await`. */
+  async read({ origin, firstSeq, seq }: PostedMessage): Promise<LocalEntry | undefined> {
+    if (this.#clock.monotonicMs() >= this.#sliceEndMs) {
+      this.#segment = undefined;
+      await nextTurn();
+      this.#sliceEndMs = this.#clock.monotonicMs() + sliceMs;
+    }
+    return unlessDamaged(() => {
+      if (this.#segment?.origin !== origin || this.#segment.firstSeq !== firstSeq) {
+        this.#segment = segmentFrom(this.#store, origin, firstSeq);
+      }
+      return entryIn(this.#segment, seq);
+    });
+  }
+}

@@ -1,0 +1,29 @@
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+
+/** Long reasons are cut off at places that depend on the length of their ids, so only their start is compared. */
+const comparedCharacters = 120;
+
+const sealed = /^"gv1:[^"]+"$/;
+const mailAddress = /[\w.+-]{1,64}@[\w-]+(?:\.[\w-]+)+/g;
+/** An HTTP status, which tells causes apart and is kept, or else any word. */
+const statusOrWord = /(\b(?:status|code|http)\W{1,3}(?:code\W{1,3})?[1-5]\d\d\b)|[\p{L}\p{N}_-]+/giu;
+const idOrNumber = /\d|^[a-f-]{8,}$/i;
+
+/**
+ * Returns a reason with `#` in place of ids, numbers and mail addresses, so that failures with one cause have one
+ * pattern. The pattern of a pattern is itself. Encrypted reasons cannot be compared, and all have the same.
+ */
+export function reasonPattern(reason: string): string {
+  if (sealed.test(reason)) return '(encrypted)';
+  const pattern = reason
+    .slice(0, limits.failureReason)
+    .replace(mailAddress, '#')
+    .replace(statusOrWord, (word, status) => (status === undefined && idOrNumber.test(word) ? '#' : word))
+    .replace(/#(?:[.:,+/]? ?#)+/g, '#')
+    .replace(/\s+/g, ' ')
+    .trim();
+  if (pattern.length <= comparedCharacters) return pattern.toWellFormed();
+  // Half of a word could look like an id.
+  const end = pattern.lastIndexOf(' ', comparedCharacters);
+  return pattern.slice(0, end === -1 ? comparedCharacters : end).toWellFormed();
+}
