@@ -3,7 +3,6 @@ import type { Draft, Message } from './message.ts';
 import type { DeadLetterPage } from './queues/dead-letters.ts';
 import type { Job } from './queues/job.ts';
 import type { JobStatusData } from './queues/job-status.ts';
-import type { Settlement } from './queues/settlements.ts';
 
 /** The content type of an encrypted body. */
 export const sealedType = 'application/vnd.grapevine.sealed';
@@ -39,7 +38,9 @@ export interface Sealing {
 /** Seals what a worker says about one job. */
 export interface JobSealer {
   progress(json: string): Promise<string>;
-  settlement(settlement: Settlement): Promise<Settlement>;
+  settlement<Settlement extends Partial<Record<'result' | 'reason' | 'stack', string | undefined>>>(
+    settlement: Settlement,
+  ): Promise<Settlement>;
 }
 
 /** Throws `TypeError` for another value, such as `{ topics, keys }`, with which the client would send plain text. */

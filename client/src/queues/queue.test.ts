@@ -92,9 +92,9 @@ test('reports what became of each job, with the delay that it asks for', async (
   const byReceipt = settled.toSorted((a, b) => Number(a['receipt']) - Number(b['receipt']));
   assert.deepEqual(byReceipt, [
     { receipt: '1', outcome: 'OUTCOME_DONE' },
-    { receipt: '2', outcome: 'OUTCOME_RETRY', reason: 'busy' },
-    { receipt: '3', outcome: 'OUTCOME_RETRY', reason: 'no paper', delayMs: 60_000 },
-    { receipt: '4', outcome: 'OUTCOME_REJECT', reason: 'no such order' },
+    { receipt: '2', outcome: 'OUTCOME_RETRY', reason: 'busy', stack: errors[1].stack },
+    { receipt: '3', outcome: 'OUTCOME_RETRY', reason: 'no paper', delayMs: 60_000, stack: errors[2].stack },
+    { receipt: '4', outcome: 'OUTCOME_REJECT', reason: 'no such order', stack: errors[3].stack },
   ]);
 });
 

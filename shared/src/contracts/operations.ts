@@ -410,7 +410,7 @@ export const queueOperations = {
     query: partQuery,
     response: queues.groupReportSchema,
   },
-  /** The failed attempts of a job that have a stack trace. Its author may read them only if it may inspect the group. */
+  /** The failed attempts of a job that have a stack trace. Being its author is not enough to read them. */
   readFailedAttempts: {
     ...diagnosisRead,
     path: '/v1/queues/:group/failed-attempts',

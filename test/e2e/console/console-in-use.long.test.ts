@@ -315,17 +315,22 @@ test('a link with a token signs in a console that is open, and a chart shows the
   await screen.picture('single-node');
 });
 
-/** Takes pictures on both screens, light and dark. */
+/** Takes pictures on both screens, and a dark one. */
 async function allPictures(screen, name) {
   await screen.pictures(name);
   await screen.page.emulateMedia({ colorScheme: 'dark' });
-  await screen.pictures(`${name}-dark`);
+  await screen.picture(`${name}-dark`);
   await screen.page.emulateMedia({ colorScheme: 'light' });
 }
 
 test('a failing queue shows its share, reasons, stacks and finished jobs, and is cleaned as it was shown', async (t) => {
   const queue = operator.queue('invoices');
   await queue.define({ maxAttempts: 1, keepResults: true });
+  // The page is open before the jobs fail, because attempts count for only a minute.
+  const screen = await open(t);
+  const { page } = screen;
+  await screen.go('#/queues');
+  await page.getByRole('link', { name: 'invoices' }).waitFor();
   const stop = new AbortController();
   const work = queue.work(
     function bill({ body }) {
@@ -340,9 +345,6 @@ test('a failing queue shows its share, reasons, stacks and finished jobs, and is
   }
   await (await queue.add({ customer: { address: 'Ada' } })).result();
   await untilDead('invoices', 7);
-  const screen = await open(t);
-  const { page } = screen;
-  await screen.go('#/queues');
   await page.locator('tr', { hasText: 'invoices' }).filter({ hasText: 'failing' }).getByText('87.5 %').waitFor();
   await screen.pictures('queues-failing');
   await screen.go('#/queues/invoices');
@@ -387,7 +389,7 @@ test('below the path of a proxy, a topic publishes JSON with key and headers, an
   await once(proxy.listen(0, '127.0.0.1'), 'listening');
   t.after(() => proxy.close().closeAllConnections());
   const gateway = `http://127.0.0.1:${proxy.address().port}/gv`;
-  const screen = await ConsolePage.open(browser, { ...cluster, gateway });
+  const screen = await ConsolePage.open(browser, { gateway }, cluster.tokens.operator);
   const { page } = screen;
   t.after(() => page.context().close());
   await page.locator('.connection[data-connection="live"]').waitFor();

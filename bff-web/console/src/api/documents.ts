@@ -6,7 +6,7 @@ const headFields = 'origin size root hlc publicKey signature';
 const side = `id root path head { ${headFields} }`;
 const groupFields = `name topics filter { key author headers } ordered maxAttempts maxInFlight rateLimit { jobs perMs } maxDepth paused owner
   orderAcrossAuthors depth oldestAt inFlight retrying deadLetters
-  activity { waitingWorkers idleMs doneLastMinute failedLastMinute failingShare failing }`;
+  activity { waitingWorkers idleMs doneLastMinute failingShare failing }`;
 
 /** The console's GraphQL documents. After a change, `node test/console-types/main.ts` updates their types. */
 export const documents = {

@@ -9,5 +9,6 @@ export type UnsettledMessage = Unsettled['nodes'][number];
 
 export type DeadLetter = DataOf<'deadLetters'>['deadLetters']['nodes'][number];
 export type LetterReason = DataOf<'letterSummary'>['deadLetterSummary']['reasons'][number];
+export type FoundLetters = DataOf<'letterIds'>['deadLetterIds'];
 export type FinishedJob = DataOf<'finishedJobs'>['finishedJobs']['nodes'][number];
 export type JobStatus = DataOf<'job'>['job'];

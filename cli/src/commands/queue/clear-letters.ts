@@ -103,7 +103,7 @@ async function findIds(
 ): Promise<string[]> {
   const { snapshot, complete } = given === undefined ? await readSummary(client, group) : { snapshot: given };
   if (snapshot === null) return [];
-  if (complete === false) context.stderr.write('Only the oldest dead letters were counted. Repeat the command.\n');
+  if (complete === false) context.stderr.write('Only the oldest dead letters were counted. Newer ones stay.\n');
   const ids: string[] = [];
   let after: string | null = null;
   do {

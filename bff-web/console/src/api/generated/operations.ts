@@ -576,7 +576,6 @@ export type GroupsOperation = {
         readonly waitingWorkers: number;
         readonly idleMs: number | null;
         readonly doneLastMinute: number;
-        readonly failedLastMinute: number;
         readonly failingShare: number | null;
         readonly failing: boolean;
       } | null;
@@ -617,7 +616,6 @@ export type GroupStateOperation = {
         readonly waitingWorkers: number;
         readonly idleMs: number | null;
         readonly doneLastMinute: number;
-        readonly failedLastMinute: number;
         readonly failingShare: number | null;
         readonly failing: boolean;
         readonly workers: ReadonlyArray<{

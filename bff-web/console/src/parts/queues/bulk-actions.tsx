@@ -1,9 +1,8 @@
-import type { FoundLetters } from '@grapevine/shared/contracts/queues/diagnosis-api.ts';
 import type { ComponentChildren } from 'preact';
 import { useRef } from 'preact/hooks';
 import { ask } from '../../api/graphql.ts';
 import { useMay } from '../../api/permissions.ts';
-import type { QueueGroup } from '../../api/queues.ts';
+import type { FoundLetters, QueueGroup } from '../../api/queues.ts';
 import { count, counted, printable } from '../../format.ts';
 import { ConfirmedAction } from '../confirmed-action.tsx';
 import { mayDiscard, mayRedrive } from './letter-actions.tsx';

@@ -4,5 +4,5 @@ import { orDash, percent } from '../../format.ts';
 /** The share of a group's attempts that failed in the last minute. */
 export function FailingShare({ group: { activity } }: { readonly group: QueueGroup }) {
   const share = orDash(activity?.failingShare, percent);
-  return activity?.failing === true ? <strong data-tone="forked">{share}</strong> : <>{share}</>;
+  return activity?.failing === true ? <strong data-tone="forked">{share}</strong> : <span>{share}</span>;
 }

@@ -20,7 +20,6 @@ export function GroupFigures({ group }: GroupProps) {
         ['Oldest', orDash(oldestAt, age)],
         ['In flight', `${count(inFlight ?? 0)} of ${count(maxInFlight)}`],
         ['Done per minute', orDash(activity?.doneLastMinute, count)],
-        ['Failed per minute', orDash(activity?.failedLastMinute, count)],
         ['Failing attempts', <FailingShare key="share" group={group} />],
         ['Retrying', count(retrying)],
         ['Dead letters', count(deadLetters)],

@@ -8,7 +8,11 @@ import { FailingShare } from './failing-share.tsx';
 
 /** Lists groups with their state, their backlog and their workers. */
 export function GroupTable({ groups }: { readonly groups: readonly QueueGroup[] }) {
-  return <DataTable caption="Groups" columns={columns} rows={groups} keyOf={({ name }) => name} />;
+  return (
+    <div class="scroll">
+      <DataTable caption="Groups" columns={columns} rows={groups} keyOf={({ name }) => name} />
+    </div>
+  );
 }
 
 const columns: readonly Column<QueueGroup>[] = [

@@ -7,8 +7,8 @@
  *      · reason u16 length + UTF-8 · value in UTF-8, to the end
  * ```
  *
- * An empty reason or value stands for none. The key of the entry names the job. Stack traces are in the same topic, with
- * 0x81 in place of the version.
+ * An empty reason or value stands for none. The key of the entry names the job. Stack traces are in the same topic,
+ * with 0x81 in place of the version.
  */
 import { ByteReader, ByteWriter } from '@grapevine/shared/encoding/bytes.ts';
 import { entryLimits } from '@grapevine/shared/log/entry.ts';

@@ -96,7 +96,7 @@ export class QueueCalls {
       if (!hasStacks || !isRejected) throw namingGroup(error, group);
       // Nodes of release 0.4.0 reject stacks.
       const plain = { ...(request as object), settlements: settlements.map(({ stack: _stack, ...others }) => others) };
-      return await this.callOwner(caller, name, plain as RequestOf<Name>);
+      return await this.callOwner(caller, name, plain as unknown as RequestOf<Name>);
     } finally {
       if (reported !== undefined && caller.signal?.aborted === true) {
         await Promise.race([reported, pause(reportMs, undefined)]);

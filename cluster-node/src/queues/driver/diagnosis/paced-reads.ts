@@ -1,11 +1,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { LocalEntry } from '../../replication/wire/archived-record.ts';
-import type { Segment } from '../../replication/wire/segment.ts';
-import { unlessDamaged } from '../../storage/store/damage.ts';
-import type { KeyValueReader } from '../../storage/store/key-value.ts';
-import { entryIn, segmentFrom } from '../../storage/store/stored-log.ts';
-import type { PostedMessage } from '../../storage/views/postings.ts';
+import type { LocalEntry } from '../../../replication/wire/archived-record.ts';
+import type { Segment } from '../../../replication/wire/segment.ts';
+import { unlessDamaged } from '../../../storage/store/damage.ts';
+import type { KeyValueReader } from '../../../storage/store/key-value.ts';
+import { entryIn, segmentFrom } from '../../../storage/store/stored-log.ts';
+import type { PostedMessage } from '../../../storage/views/postings.ts';
 
 /** Milliseconds of reading after which other work of the node continues. */
 const sliceMs = 10;

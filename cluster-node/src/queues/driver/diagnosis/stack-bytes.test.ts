@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeResult } from '../core/records/result-bytes.ts';
+import { decodeResult } from '../../core/records/result-bytes.ts';
 import { decodeStack, encodeStack } from './stack-bytes.ts';
 
 const record = { group: 'g', token: { epoch: 1, counter: 2 }, attempt: 3, worker: 'w', reason: 'r', stack: 'st' };

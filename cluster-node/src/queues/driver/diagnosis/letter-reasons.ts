@@ -9,12 +9,12 @@ import type {
 } from '@grapevine/shared/contracts/queues/diagnosis-api.ts';
 import { deadLetterHeaders } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
-import { unlessDamaged } from '../../storage/store/damage.ts';
-import { idAt } from '../../storage/store/stored-log.ts';
-import { compareMessages, type PostedMessage, type TopicPlace } from '../../storage/views/postings.ts';
-import type { GroupState } from '../core/groups/group-state.ts';
-import { cursorOf, placeOf } from '../driver/place-cursor.ts';
-import { unsettledMessages } from '../driver/unsettled-messages.ts';
+import { unlessDamaged } from '../../../storage/store/damage.ts';
+import { idAt } from '../../../storage/store/stored-log.ts';
+import { compareMessages, type PostedMessage, type TopicPlace } from '../../../storage/views/postings.ts';
+import type { GroupState } from '../../core/groups/group-state.ts';
+import { cursorOf, placeOf } from '../place-cursor.ts';
+import { unsettledMessages } from '../unsettled-messages.ts';
 import type { DiagnosisParts } from './diagnosis-parts.ts';
 import { decodeSnapshot, encodeSnapshot } from './letter-snapshot.ts';
 import type { PacedReads } from './paced-reads.ts';

@@ -10,7 +10,7 @@
  */
 import { ByteReader, ByteWriter } from '@grapevine/shared/encoding/bytes.ts';
 import { recordMark } from '@grapevine/shared/log/internal-topics.ts';
-import type { Token } from '../core/records/records.ts';
+import type { Token } from '../../core/records/records.ts';
 
 export interface StackRecord {
   readonly group: string;

@@ -7,12 +7,12 @@ import type {
 } from '@grapevine/shared/contracts/queues/diagnosis-api.ts';
 import type { ListPart } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import { unlessDamaged } from '../../storage/store/damage.ts';
-import { GroupState } from '../core/groups/group-state.ts';
-import { findJob } from '../driver/job-statuses.ts';
-import type { OwnerRequests } from '../driver/owner-requests.ts';
-import type { QueueDriver } from '../driver/queue-driver.ts';
-import type { Diagnosis, JobFilter } from '../driver/queue-service.ts';
+import { unlessDamaged } from '../../../storage/store/damage.ts';
+import { GroupState } from '../../core/groups/group-state.ts';
+import { findJob } from '../job-statuses.ts';
+import type { OwnerRequests } from '../owner-requests.ts';
+import type { QueueDriver } from '../queue-driver.ts';
+import type { Diagnosis, JobFilter } from '../queue-service.ts';
 import type { DiagnosisParts } from './diagnosis-parts.ts';
 import { finishedJobs } from './finished-jobs.ts';
 import { findLetters, summarizeLetters } from './letter-reasons.ts';

@@ -1,0 +1,12 @@
+import type { KeyValueReader } from '../../../storage/store/key-value.ts';
+import type { EntryReader } from '../../../storage/views/stored-entry.ts';
+import type { Views } from '../../../storage/views/views.ts';
+import type { JobViews } from '../job-statuses.ts';
+
+/** What the files of this folder read. */
+export interface DiagnosisParts {
+  /** Everything that is flushed. */
+  readonly store: KeyValueReader;
+  readonly readRecord: EntryReader;
+  readonly views: JobViews & Pick<Views, 'vector' | 'expand'>;
+}
