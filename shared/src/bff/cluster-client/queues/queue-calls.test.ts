@@ -145,3 +145,15 @@ test('an owner of release 0.4.0 gets settlements without their stacks, and is no
   const summary = client.call(ada, 'summarizeDeadLetters', { group: 'jobs.dead' });
   await assert.rejects(summary, { code: 'NOT_FOUND', message: /needs release 0\.5\.0/ });
 });
+
+test('a new node that names an owner of release 0.4.0 causes no search for what that lacks', async (t) => {
+  const refusing = (error) => (request, response) =>
+    request.url === '/healthz' ? response.end('{}') : sendProblem(request, response, error);
+  const notOwner = new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner: 'node-1' } });
+  await using old = await startScriptedNode(refusing(new GrapevineError('NOT_FOUND', 'No such path.')));
+  await using other = await startScriptedNode(refusing(notOwner), [old.url]);
+  const client = clientFor([other.url]);
+  t.after(() => client.stop());
+  const summary = client.call(ada, 'summarizeDeadLetters', { group: 'jobs.dead' });
+  await assert.rejects(summary, { code: 'NOT_FOUND', message: /needs release 0\.5\.0/ });
+});

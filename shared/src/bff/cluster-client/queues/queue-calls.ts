@@ -119,7 +119,6 @@ export class QueueCalls {
     /** Nodes whose work queues are off. */
     const avoid = new Set<string>();
     let lastAsked: string | undefined;
-    let tooOld: GrapevineError;
     for (;;) {
       const owner = this.#owners.get(group);
       const leftMs = Math.max(0, Math.round(waitEndMs - clock.monotonicMs()));
@@ -128,12 +127,9 @@ export class QueueCalls {
         const target = { ...options, ...(owner === undefined ? { avoid } : { node: owner }) };
         const { node, body } = await this.#calls.call({ ...caller, deadlineMs }, name, sent as RequestOf<Name>, target);
         if (!(body instanceof GrapevineError)) return body;
-        const isLastChoice = node === owner || !this.#calls.hasOthers(new Set([...avoid, node]));
-        if (addedIn !== undefined && isLastChoice) {
-          tooOld = new GrapevineError('NOT_FOUND', `This needs release ${addedIn} on the node ${node}.`);
-          break;
-        }
         this.#owners.delete(group);
+        const isLastChoice = owner !== undefined || !this.#calls.hasOthers(new Set([...avoid, node]));
+        if (addedIn !== undefined && isLastChoice) break;
         this.#avoid(avoid, node);
       } catch (error) {
         const next = ownerIn(error);
@@ -147,7 +143,7 @@ export class QueueCalls {
         lastAsked = next ?? owner;
       }
     }
-    throw tooOld;
+    throw new GrapevineError('NOT_FOUND', `This needs release ${addedIn} on the node that owns the group ${group}.`);
   }
 
   /** Adds a node without work queues to `avoid`. Throws `NO_QUORUM` if no other node is left. */
