@@ -14,6 +14,8 @@ export interface Encryption {
    * Throws `DecryptionFailed`.
    */
   open<Body = unknown>(topic: string, text: string): Promise<Pick<Message<Body>, 'body' | 'bytes' | 'contentType'>>;
+  /** Decrypts the `stack` of a failed attempt of a group's job. Throws `DecryptionFailed`. */
+  openStack(group: string, text: string): Promise<string>;
   /** What the client uses to encrypt and decrypt. Applications do not use it. */
   readonly sealing: object;
 }
@@ -36,7 +38,7 @@ export interface Sealing {
 /** Seals what a worker says about one job. */
 export interface JobSealer {
   progress(json: string): Promise<string>;
-  settlement<Settlement extends { readonly result?: string | undefined; readonly reason?: string }>(
+  settlement<Settlement extends Partial<Record<'result' | 'reason' | 'stack', string | undefined>>>(
     settlement: Settlement,
   ): Promise<Settlement>;
 }

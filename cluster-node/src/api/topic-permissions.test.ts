@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';
+import { MemoryNode } from '@grapevine/test/fixtures/memory-node.ts';
+import { MemoryQueues } from '@grapevine/test/fixtures/memory-queues.ts';
+import { clusterKeys, codeOf, peerAccess, serveNode, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';
 
 const secret = { topic: 'team-a/plans', body: 'launch at dawn', key: 'apollo' };
 const outsider = vouched(['messages:read:team-b/*', 'messages:write:team-b/*', 'cluster:read'], 'eve');
@@ -70,6 +72,25 @@ test('an overview has only the topics that the caller may read', async () => {
     const request = { topics: [topic], positions: [] };
     assert.equal((await node.post('/v1/overview', request, colleague)).body.items.length, 1);
     assert.deepEqual((await node.post('/v1/overview', request, outsider)).body.items, []);
+  }
+});
+
+test('why jobs fail is only for callers that may read the topics of their group', async (t) => {
+  const service = new MemoryNode('with-queues');
+  service.queues = new MemoryQueues(service, new Map());
+  const options = { keys: clusterKeys, access: peerAccess, logged: [] };
+  const { url, stop } = await serveNode(service, options);
+  t.after(stop);
+  const node = new TestNode(service, url, [], stop);
+  const inspector = vouched(['cluster:inspect', 'messages:read:team-b/*'], 'eve');
+  const path = `/v1/queues/${encodeURIComponent(secret.topic)}`;
+  for (const response of [
+    await node.post(`${path}/failed-attempts`, { id }, inspector),
+    await node.get(`${path}/finished-jobs`, inspector),
+    await node.post(`${path}.dead/dead-letter-summary`, {}, inspector),
+    await node.post(`${path}.dead/dead-letter-search`, { snapshot: '' }, inspector),
+  ]) {
+    assert.equal(codeOf(response), 'FORBIDDEN', response.text);
   }
 });
 

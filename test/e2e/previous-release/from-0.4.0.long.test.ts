@@ -59,11 +59,11 @@ test('old servers refuse a conditional publish, and store nothing', async () => 
   await cluster.run('bff-mobile', root, settings);
   const url = (topic) => `${target.gateway}/mobile/v1/topics/${topic}/state`;
   const json = { key: 'a1', body: 'ada', newest: null, idempotencyKey: randomUUID() };
-  const isRefused = async (topic, cause) => {
+  const isRefused = async (topic) => {
     const error = errorOf(await request(url(topic), { token: target.token, json }));
-    return error.code === 'UNAVAILABLE' && cause.test(error.message);
+    return error.code === 'UNAVAILABLE' && /release 0\.5\.0 on the node that owns/.test(error.message);
   };
-  await until('a new BFF names the old nodes', () => isRefused('seats', /No node knows conditional publishes/));
+  await until('a new BFF names the cause', () => isRefused('seats'));
 
   // Old nodes count as voters for a new owner, but cannot be owners themselves.
   await cluster.run('node-1', root, settings);
@@ -72,7 +72,7 @@ test('old servers refuse a conditional publish, and store nothing', async () => 
     topics.find((one) => preferredOwner(slotOf(one), nodes) === name),
   );
   const { id } = await libraries.new.publishIf(ofNew, 'ada', { key: 'a1', newest: null });
-  await until('it names an old owner', () => isRefused(ofOld, /node-2 owns seats-\d+, but does not know conditional/));
+  await until('it names the cause for an old owner', () => isRefused(ofOld));
   assert.deepEqual((await libraries.old.messages(ofOld)).messages, []);
   assert.deepEqual((await libraries.old.messages('seats')).messages, []);
   seat = { topic: ofNew, id };

@@ -142,6 +142,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
       recent,
       closedLogs,
       store: store.log.flushed,
+      readRecord: store.readRecord,
     }),
   };
 }

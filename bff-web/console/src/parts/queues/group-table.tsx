@@ -4,10 +4,15 @@ import { age, count, orDash, printable } from '../../format.ts';
 import { links } from '../../route.ts';
 import { Badge } from '../badge.tsx';
 import { type Column, DataTable } from '../data-table.tsx';
+import { FailingShare } from './failing-share.tsx';
 
 /** Lists groups with their state, their backlog and their workers. */
 export function GroupTable({ groups }: { readonly groups: readonly QueueGroup[] }) {
-  return <DataTable caption="Groups" columns={columns} rows={groups} keyOf={({ name }) => name} />;
+  return (
+    <div class="scroll">
+      <DataTable caption="Groups" columns={columns} rows={groups} keyOf={({ name }) => name} />
+    </div>
+  );
 }
 
 const columns: readonly Column<QueueGroup>[] = [
@@ -25,6 +30,7 @@ const columns: readonly Column<QueueGroup>[] = [
   { name: 'In flight', class: 'number', cell: ({ inFlight }) => orDash(inFlight, count) },
   { name: 'Idle workers', class: 'number', cell: ({ activity }) => orDash(activity?.waitingWorkers, count) },
   { name: 'Done per minute', class: 'number', cell: ({ activity }) => orDash(activity?.doneLastMinute, count) },
+  { name: 'Failing', class: 'number', cell: (group) => <FailingShare group={group} /> },
   { name: 'Retrying', class: 'number', cell: ({ retrying }) => count(retrying) },
   {
     name: 'Dead letters',
@@ -35,6 +41,7 @@ const columns: readonly Column<QueueGroup>[] = [
 
 const tones: Readonly<Record<GroupState, string>> = {
   'not delivered': 'forked',
+  failing: 'forked',
   'no worker': 'unreachable',
   paused: 'unreachable',
   unknown: 'waiting',

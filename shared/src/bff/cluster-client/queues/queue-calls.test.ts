@@ -126,3 +126,34 @@ test('an owner that cannot be reached is no reason for a gateway to reject other
   assert.ok(error.status >= 500, error.code);
   assert.deepEqual([error.extensions.group, errorHeaders(error)[partialFailureHeader]], ['jobs', '1']);
 });
+
+test('an owner of release 0.4.0 gets settlements without their stacks, and is not searched for what it lacks', async (t) => {
+  const settled = [];
+  await using node = await startScriptedNode(async (request, response) => {
+    if (request.url === '/healthz') return response.end('{}');
+    if (!request.url.endsWith('/settle')) return sendProblem(request, response, new GrapevineError('NOT_FOUND', 'No.'));
+    const { settlements } = await json(request);
+    if ('stack' in settlements[0]) return sendProblem(request, response, new GrapevineError('INVALID_ARGUMENT', 'No.'));
+    settled.push(...settlements);
+    return response.end('{"results":["settled"]}');
+  });
+  const client = clientFor([node.url]);
+  t.after(() => client.stop());
+  const failure = { outcome: 'retry', receipt: `${'0'.repeat(32)}.1.1.1.1`, reason: 'no ink' };
+  await client.call(ada, 'settle', { group: 'jobs', settlements: [{ ...failure, stack: 'at print' }] });
+  assert.deepEqual(settled, [failure]);
+  const summary = client.call(ada, 'summarizeDeadLetters', { group: 'jobs.dead' });
+  await assert.rejects(summary, { code: 'NOT_FOUND', message: /needs release 0\.5\.0/ });
+});
+
+test('a new node that names an owner of release 0.4.0 causes no search for what that lacks', async (t) => {
+  const refusing = (error) => (request, response) =>
+    request.url === '/healthz' ? response.end('{}') : sendProblem(request, response, error);
+  const notOwner = new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner: 'node-1' } });
+  await using old = await startScriptedNode(refusing(new GrapevineError('NOT_FOUND', 'No such path.')));
+  await using other = await startScriptedNode(refusing(notOwner), [old.url]);
+  const client = clientFor([other.url]);
+  t.after(() => client.stop());
+  const summary = client.call(ada, 'summarizeDeadLetters', { group: 'jobs.dead' });
+  await assert.rejects(summary, { code: 'NOT_FOUND', message: /needs release 0\.5\.0/ });
+});

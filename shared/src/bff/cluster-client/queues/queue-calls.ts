@@ -30,7 +30,7 @@ interface GroupRequest {
   readonly group: string;
   readonly count?: number | undefined;
   readonly waitMs?: number | undefined;
-  readonly settlements?: readonly { readonly result?: string | undefined }[];
+  readonly settlements?: readonly { readonly result?: string | undefined; readonly stack?: string | undefined }[];
 }
 
 /**
@@ -70,7 +70,8 @@ export class QueueCalls {
     try {
       return await this.#search(caller, topic, 'publishIf', request);
     } catch (error) {
-      throw namingGroup(error, topic);
+      const isUnknown = error instanceof GrapevineError && error.code === 'NOT_FOUND';
+      throw namingGroup(isUnknown ? noConditions(topic) : error, topic);
     }
   }
 
@@ -96,13 +97,18 @@ export class QueueCalls {
       return { headers: { [leaseCallHeader]: call }, failed };
     };
     const leases = operation.method === 'POST' && operation.waits === 'forJobs';
-    // Results can be too large for a shared request.
-    const hasResults = settlements.some(({ result }) => result !== undefined);
-    const workGroup = name === 'work' && count === 1 && waitMs === 0 && !hasResults ? group : undefined;
+    const hasStacks = settlements.some(({ stack }) => stack !== undefined);
+    // Results and stacks can be too large for a shared request.
+    const isLarge = hasStacks || settlements.some(({ result }) => result !== undefined);
+    const workGroup = name === 'work' && count === 1 && waitMs === 0 && !isLarge ? group : undefined;
     try {
       return (await this.#search(caller, group, name, request, leases ? { beginAttempt, workGroup } : {})).body;
     } catch (error) {
-      throw namingGroup(error, group);
+      const isRejected = error instanceof GrapevineError && error.code === 'INVALID_ARGUMENT';
+      if (!hasStacks || !isRejected) throw namingGroup(error, group);
+      // Nodes of release 0.4.0 reject stacks.
+      const plain = { ...(request as object), settlements: settlements.map(({ stack: _stack, ...others }) => others) };
+      return await this.callOwner(caller, name, plain as unknown as RequestOf<Name>);
     } finally {
       if (reported !== undefined && caller.signal?.aborted === true) {
         await Promise.race([reported, pause(reportMs, undefined)]);
@@ -120,6 +126,7 @@ export class QueueCalls {
   ): Promise<CallResponse<ResponseOf<Name>>> {
     const { clock, requestTimeoutMs } = this.#calls;
     const { waitMs = 0 } = request as unknown as GroupRequest;
+    const { addedIn }: Operation = operations[name];
     const waitEndMs = clock.monotonicMs() + waitMs;
     const deadlineMs = Math.min(waitEndMs + requestTimeoutMs, caller.deadlineMs ?? Number.POSITIVE_INFINITY);
     /** Nodes that do not know the operation: their work queues are off, or they run an earlier release. */
@@ -135,8 +142,8 @@ export class QueueCalls {
         const { node, status, body } = response;
         if (!(body instanceof GrapevineError)) return { node, status, body };
         this.#owners.delete(group);
-        const isLast = owner !== undefined || !this.#calls.hasOthers(avoid.add(node));
-        if (name === 'publishIf' && isLast) throw noConditions(group, owner);
+        const isLastChoice = owner !== undefined || !this.#calls.hasOthers(new Set([...avoid, node]));
+        if (addedIn !== undefined && isLastChoice) break;
         this.#avoid(avoid, node);
       } catch (error) {
         const next = ownerIn(error);
@@ -150,6 +157,7 @@ export class QueueCalls {
         lastAsked = next ?? owner;
       }
     }
+    throw new GrapevineError('NOT_FOUND', `This needs release ${addedIn} on the node that owns the group ${group}.`);
   }
 
   /** Adds a node without work queues to `avoid`. Throws `NO_QUORUM` if no other node is left. */
@@ -159,10 +167,10 @@ export class QueueCalls {
   }
 }
 
-function noConditions(topic: string, owner: string | undefined): GrapevineError {
-  const found = owner === undefined ? 'No node knows' : `The node ${owner} owns ${topic}, but does not know`;
-  const detail = `${found} conditional publishes. They need node.queues.voters, and release 0.5.0 or later.`;
-  return new GrapevineError('UNAVAILABLE', detail, { retryAfterSeconds: 1, extensions: { topic } });
+/** A write can wait for the upgrade of its owner, and `NOT_FOUND` would seem to be about its key. */
+function noConditions(topic: string): GrapevineError {
+  const detail = `Conditional publishes need node.queues.voters, and release 0.5.0 on the node that owns ${topic}.`;
+  return new GrapevineError('UNAVAILABLE', detail, { retryAfterSeconds: 1 });
 }
 
 /** Adds the group to an error with a 5xx status. That also tells gateways that the failure affects only this group. */
