@@ -4,6 +4,9 @@
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
+  external_labels:
+    # Alerts link to this page. A copy of docs/runbooks.md elsewhere also opens while the gateway is down.
+    runbooks: http://127.0.0.1:8080/console/runbooks.html
 rule_files:
   - alerts.yml
 scrape_configs:

@@ -9,6 +9,8 @@ const consoleFolder = join(root, 'bff-web/console');
 const consoleStampFile = join(root, 'node_modules/.grapevine-console');
 /** Sources of the console: its own files, the client library, and the verifier that it shares with the services. */
 const consoleSources = [consoleFolder, join(root, 'client/src'), join(root, 'shared/src')];
+/** The build converts it to a page. */
+const runbooksFile = join(root, 'docs/runbooks.md');
 
 /**
  * Builds the console with vite if its sources have changed. Compares their content, because file times change with
@@ -31,7 +33,7 @@ export function buildConsole() {
 
 function sourcesStamp() {
   const hash = createHash('sha256').update(expectedStamp());
-  for (const path of consoleSources.flatMap(filesBelow))
+  for (const path of [...consoleSources.flatMap(filesBelow), runbooksFile])
     hash.update(`${relative(root, path)}\n`).update(readFileSync(path));
   return hash.digest('hex');
 }

@@ -106,6 +106,6 @@ export async function openGeneration(
     forwarder,
     readiness,
   });
-  const parts = { upstreams, clusters, rates, readiness, load, cache, credentials };
+  const parts = { routes: routes.routes, upstreams, clusters, rates, readiness, load, cache, credentials };
   return new Generation(parts, app, resources.move());
 }

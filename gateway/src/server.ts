@@ -14,7 +14,7 @@ import { problemSender } from './listen/steps/send-problem.ts';
 import { openCertificates } from './listen/tls/gateway-certificates.ts';
 import { handleUpgrades } from './listen/upgrades.ts';
 import { exposeCredentials } from './observe/credential-metrics.ts';
-import { exposeCache, exposeLimits, exposeLoad, exposeUpstreams } from './observe/gateway-metrics.ts';
+import { exposeCache, exposeLimits, exposeLoad, exposeRoutes, exposeUpstreams } from './observe/gateway-metrics.ts';
 import type { Readiness } from './observe/readiness.ts';
 import { openGeneration } from './open-generation.ts';
 import type { PreparedChange } from './reload/generation.ts';
@@ -59,6 +59,7 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   opened.defer(() => current.retire());
   opened.defer(() => revocations.stop());
   exposeUpstreams(metrics, () => current.parts.upstreams.status());
+  exposeRoutes(metrics, () => current.parts.routes);
   exposeLimits(metrics, () => current.parts.rates());
   exposeCredentials(metrics, () => current.parts.credentials.staleSources(), revocations);
   exposeCache(metrics, () => current.parts.cache.status());

@@ -12,7 +12,10 @@ test('every alert has a runbook, and names it', () => {
   const alerts = readAlerts();
   assert.deepEqual(headings.toSorted(), alerts.map(({ alert }) => alert).toSorted());
   for (const { alert, annotations } of alerts) {
-    assert.equal(annotations['runbook_url'], `docs/runbooks.md#${alert.toLowerCase()}`);
+    assert.equal(
+      annotations['runbook_url'],
+      `{{ or $externalLabels.runbooks "docs/runbooks.md" }}#${alert.toLowerCase()}`,
+    );
   }
 });
 

@@ -11,7 +11,7 @@ const shared: Layers = [
   ['log'],
   ['contracts'],
   ['http', 'shares', 'verifier'],
-  ['audit', 'identity', 'node-calls'],
+  ['audit', 'health', 'identity', 'node-calls'],
   ['config', 'server'],
   ['service'],
   ['bff', 'redis'],

@@ -4,6 +4,7 @@ import { useEffect, useState } from 'preact/hooks';
 export type Route =
   | { readonly page: 'overview' }
   | { readonly page: 'node'; readonly name: string }
+  | { readonly page: 'gateway' }
   | { readonly page: 'topics' }
   | { readonly page: 'topic'; readonly name: string }
   | { readonly page: 'message'; readonly id: string }
@@ -17,6 +18,7 @@ export type Route =
 
 export const links = {
   overview: '#/',
+  gateway: '#/gateway',
   topics: '#/topics',
   queues: '#/queues',
   schemas: '#/schemas',
@@ -29,6 +31,8 @@ export const links = {
   job: (group: string, id: string) => `#/jobs/${encodeURIComponent(group)}/${encodeURIComponent(id)}`,
   message: (id: string) => `#/messages/${encodeURIComponent(id)}`,
   pair: (a: string, b: string) => `#/compare/${encodeURIComponent(a)}/${encodeURIComponent(b)}`,
+  /** The build converts the manual's page to one beside the console. */
+  runbook: (inManual: string) => `runbooks.html${inManual.slice(inManual.indexOf('#'))}`,
 };
 
 export function routeOf(hash: string): Route {
@@ -37,6 +41,7 @@ export function routeOf(hash: string): Route {
   // The slashes of a name that was typed are not encoded.
   const name = parts.join('/');
   if (kind === 'nodes' && first !== undefined) return { page: 'node', name: first };
+  if (kind === 'gateway') return { page: 'gateway' };
   if (kind === 'topics') return name === '' ? { page: 'topics' } : { page: 'topic', name };
   if (kind === 'messages' && first !== undefined) return { page: 'message', id: first };
   if (kind === 'queues') return name === '' ? { page: 'queues' } : { page: 'queue', name };

@@ -5,6 +5,7 @@ import { useCluster } from './api/use-cluster.ts';
 import { useFigures } from './api/use-figures.ts';
 import { printable, shortId } from './format.ts';
 import { ComparePage } from './pages/compare-page.tsx';
+import { GatewayPage } from './pages/gateway-page.tsx';
 import { JobPage } from './pages/job-page.tsx';
 import { LimitsPage } from './pages/limits-page.tsx';
 import { MessagePage } from './pages/message-page.tsx';
@@ -22,6 +23,7 @@ import { links, type Route, useRoute } from './route.ts';
 
 const tabs = [
   { name: 'Overview', href: links.overview, pages: ['overview', 'node'] },
+  { name: 'Gateway', href: links.gateway, pages: ['gateway'] },
   { name: 'Topics', href: links.topics, pages: ['topics', 'topic', 'message'] },
   { name: 'Queues', href: links.queues, pages: ['queues', 'queue', 'job'] },
   { name: 'Schemas', href: links.schemas, pages: ['schemas'] },
@@ -101,6 +103,8 @@ function Page({ route, news, sampled }: PageProps) {
       return <OverviewPage news={news} {...sampled} />;
     case 'node':
       return <NodePage key={route.name} name={route.name} cluster={news.cluster} figures={sampled.figures} />;
+    case 'gateway':
+      return <GatewayPage {...sampled} />;
     case 'topics':
       return <TopicsPage />;
     case 'topic':

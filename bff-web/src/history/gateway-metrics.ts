@@ -1,6 +1,7 @@
 import { directFetch } from '@grapevine/shared/http/direct-fetch.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { Exposition, type ProcessScrape } from './exposition.ts';
+import { type GatewayReport, gatewayIn } from './gateway-list.ts';
 import { type ServiceReport, servicesIn } from './service-list.ts';
 
 /** Timeout for the metrics of one gateway in milliseconds. Slower ones count as unavailable. */
@@ -13,13 +14,19 @@ const maxExpositionBytes = 4 * 1024 * 1024;
  */
 const reuseMs = 1_000;
 
+interface RecentScrape {
+  readonly atMs: number;
+  readonly scrapes: Promise<readonly ProcessScrape[]>;
+  readonly services: Promise<readonly ServiceReport[]>;
+}
+
 /** Reads the metrics of all gateways, and of the BFFs that they know. */
 export class GatewayMetrics {
   readonly #urls: () => readonly string[];
   readonly #clock: Clock;
   readonly #cell: string | undefined;
   readonly #subscribers = new WeakMap<ServiceReport, Promise<number | null>>();
-  #last: { readonly atMs: number; readonly services: Promise<readonly ServiceReport[]> } | undefined;
+  #last: RecentScrape | undefined;
 
   /** `urls` returns the metrics endpoints. With `cell`, the requests and BFFs of other cells are left out. */
   constructor(urls: () => readonly string[], clock: Clock, cell?: string) {
@@ -44,13 +51,23 @@ export class GatewayMetrics {
 
   /** Returns all gateways, and the BFFs that they know, as they are now. */
   services(): Promise<readonly ServiceReport[]> {
+    return this.#recent().services;
+  }
+
+  /** Returns the routes and instances of the gateways that respond. */
+  async reports(): Promise<GatewayReport[]> {
+    return (await this.#recent().scrapes).map(gatewayIn);
+  }
+
+  #recent(): RecentScrape {
     const nowMs = this.#clock.monotonicMs();
     if (this.#last === undefined || nowMs - this.#last.atMs > reuseMs) {
       const urls = this.#urls();
-      const services = this.scrape().then((scrapes) => servicesIn(urls, scrapes, this.#clock.wallMs()));
-      this.#last = { atMs: nowMs, services };
+      const scrapes = this.scrape();
+      const services = scrapes.then((all) => servicesIn(urls, all, this.#clock.wallMs()));
+      this.#last = { atMs: nowMs, scrapes, services };
     }
-    return this.#last.services;
+    return this.#last;
   }
 
   /** Returns the metrics of the gateways, and of the BFFs that they know, as far as they respond. */

@@ -12,6 +12,7 @@ import { builder } from './builder.ts';
 import { ComparisonType } from './comparison.ts';
 import { ClusterNodeType, ConsistencyReportType } from './consistency.ts';
 import { FiguresType } from './figures.ts';
+import { GatewayType } from './gateway.ts';
 import { ServiceType } from './service.ts';
 
 /** Cost of a request to every node for its heads. */
@@ -61,6 +62,12 @@ const ClusterType = builder.objectRef<ClusterSnapshot>('Cluster').implement({
       type: [ServiceType],
       description: 'All gateways and BFFs. Empty if `bffWeb.gatewayMetrics` is not set.',
       resolve: async (_look, _args, { gateways }) => [...(await gateways.services())],
+    }),
+    gateways: t.field({
+      type: [GatewayType],
+      description:
+        'The routes and instances of each gateway that responds. Empty if `bffWeb.gatewayMetrics` is not set.',
+      resolve: (_look, _args, { gateways }) => gateways.reports(),
     }),
     callerScopes: t.stringList({
       description: 'The scopes of the caller, so that a console can offer only the actions that they allow.',

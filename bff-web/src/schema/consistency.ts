@@ -4,7 +4,7 @@ import type {
   PairReport,
 } from '@grapevine/shared/bff/cluster-client/operators/consistency-report.ts';
 import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
-import { type CatchUp, memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { type CatchUp, type DamageHistory, memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { AgreementType } from './agreement.ts';
 import { builder } from './builder.ts';
 import { PairStateType } from './comparison.ts';
@@ -27,6 +27,14 @@ const CatchUpType = builder.objectRef<CatchUp>('CatchUp').implement({
     entries: t.expose('entries', { type: 'BigInt', description: 'Messages received so far.' }),
     of: t.expose('of', { type: 'BigInt', description: 'Messages that the node lacked when the stream began.' }),
     bytesPerSecond: t.expose('bytesPerSecond', { type: 'BigInt' }),
+  }),
+});
+
+const DamageHistoryType = builder.objectRef<DamageHistory>('DamageHistory').implement({
+  description: 'All damage that a node has found in its data, also before restarts, whether repaired or not.',
+  fields: (t) => ({
+    records: t.expose('records', { type: 'BigInt', description: 'Segments, tree nodes and records of views.' }),
+    lastFoundAt: t.expose('lastFoundMs', { type: 'DateTime', nullable: true }),
   }),
 });
 
@@ -98,6 +106,11 @@ export const ClusterNodeType = builder.objectRef<NodeReport>('ClusterNode').impl
     }),
     agreement: t.expose('agreement', {
       type: AgreementType,
+      nullable: true,
+      description: 'Null if the node does not respond or does not report it.',
+    }),
+    damage: t.expose('damage', {
+      type: DamageHistoryType,
       nullable: true,
       description: 'Null if the node does not respond or does not report it.',
     }),

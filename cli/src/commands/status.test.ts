@@ -1,21 +1,103 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SigningNodes } from '@grapevine/shared/verifier/agreement/signing-nodes.fixture.ts';
 import { sampleSpace } from '@grapevine/test/fixtures/sample-space.ts';
 import { fakeGateway, runCommand, sendJson, sendProblem } from './command.fixture.ts';
 
 const root = '0123456789abcdef'.repeat(4);
 
+const signers = () => new SigningNodes(['node-1', 'node-2']);
+
 function report(verdict: string, pairs: object[]) {
-  const node = { origin: 'cd'.repeat(16), state: 'alive', reachable: true, root, messages: 12 };
+  const node = { state: 'alive', reachable: true, root, messages: 12 };
   const away = { ...node, name: 'node-2', state: 'suspect', reachable: false, root: null, messages: null };
   const second = verdict === 'unreachable' ? away : { ...node, name: 'node-2' };
-  return { data: { cluster: { nodes: [{ ...node, name: 'node-1' }, second], consistency: { verdict, pairs } } } };
+  const nodes = [node, second].map((one, i) => ({ ...signers().shown[i], ...one }));
+  return { data: { cluster: { nodes, consistency: { verdict, pairs } } } };
 }
 
-async function status(answer: object, ...options: string[]) {
-  await using gateway = await fakeGateway((_request, response) => sendJson(response, 200, answer));
+/** A gateway whose `respond` gets only the query of the report. Without `nodes`, it has no statements. */
+function gatewayOf(respond, nodes?, groups = []) {
+  return fakeGateway(async (request, response) => {
+    const { query, variables } = request.body;
+    const send = (data) => sendJson(response, 200, { data });
+    if (query.includes('queueGroups')) {
+      return send({ queueGroups: { nodes: groups, pageInfo: { hasNextPage: false, endCursor: null } } });
+    }
+    if (query.includes('nodeStatement'))
+      return send({ nodeStatement: (await nodes?.statement(variables, true)) ?? null });
+    if (!query.includes('consistencyProof')) return respond(request, response);
+    const proofs = [0, 1]
+      .filter((i) => `node${i}` in variables)
+      .map((i) => ({ node: variables[`node${i}`], from: variables[`from${i}`], to: variables[`to${i}`] }));
+    return send(Object.fromEntries((await nodes.proofs(proofs)).map((proof, i) => [`proof${i}`, proof])));
+  });
+}
+
+async function statusWith(nodes, groups, answer: object, ...options: string[]) {
+  await using gateway = await gatewayOf((_request, response) => sendJson(response, 200, answer), nodes, groups);
   return await runCommand(['status', ...options, ...gateway.target]);
 }
+
+/** The nodes sign if their roots are reported to be equal. The links to runbooks are left out. */
+async function status(answer, ...options: string[]) {
+  const isEqual = answer.data?.cluster?.consistency.verdict === 'equal';
+  const result = await statusWith(isEqual ? signers() : undefined, [], answer, ...options);
+  return { ...result, stdout: result.stdout.replaceAll(/^ {2}see docs.*\n/gm, '') };
+}
+
+test('under load, agreement is proven up to a moment ago, and the verdict keeps its meaning', async () => {
+  const growing = () => {
+    const nodes = signers();
+    const nonces = new Set();
+    const statement = (request) => {
+      nonces.add(request.nonce);
+      nodes.sizes = [2 * nonces.size + 1, 2 * nonces.size];
+      return nodes.statement(request, true);
+    };
+    return { statement, proofs: (requests) => nodes.proofs(requests) };
+  };
+  const answer = report('behind', [{ a: 'node-1', b: 'node-2', state: 'ahead', by: 1 }]);
+  const { code, stdout } = await statusWith(growing(), [], answer);
+  assert.equal(code, 0);
+  assert.match(stdout, /^in step: all 2 replicas agree, up to \d\.\d s ago\n/);
+  assert.doesNotMatch(stdout, /lacks/);
+  const json = JSON.parse((await statusWith(growing(), [], answer, '--json')).stdout);
+  assert.partialDeepStrictEqual(json, { verdict: 'behind', proof: { kind: 'proven' } });
+});
+
+test('a gateway that reports equal roots is not believed', async () => {
+  const forked = Object.assign(signers(), { forked: ['node-2'] });
+  const changed = { statement: async (request) => ({ ...(await signers().statement(request, true)), heads: [] }) };
+  for (const [nodes, code, words] of [
+    [undefined, 0, /^equal: .* not proven \(node-1 returned no statement/],
+    [forked, 1, /^forked: /],
+    [changed, 1, /^invalid: /],
+    [new SigningNodes(['node-1', 'node-2', 'node-3']), 0, /^incomplete: node-3 /],
+  ]) {
+    const result = await statusWith(nodes, [], report('equal', []));
+    assert.match(result.stdout, words);
+    assert.equal(result.code, code);
+  }
+});
+
+test('problems are counted in the first line and have a runbook; old damage is only noted', async () => {
+  const answer = report('equal', []);
+  Object.assign(answer.data.cluster.nodes[0], { damage: { records: 11, lastFoundAt: '2020-01-01T00:00:00.000Z' } });
+  const unknown = { oldestAt: null, inFlight: null, retrying: null, activity: null };
+  const groups = [{ name: 'mails', owner: 'node-1', paused: false, depth: 0, deadLetters: 2, ...unknown }];
+  const { code, stdout } = await statusWith(signers(), groups, answer);
+  const [first, , ...rest] = stdout.split('\n\n');
+  assert.deepEqual(
+    [code, first, ...rest],
+    [
+      0,
+      'equal: all 2 replicas agree; there is 1 problem',
+      'the queue mails has 2 dead letters\n  see docs/runbooks.md#grapevinedeadletters',
+      'damaged records at node-1: 11 found, 11 repaired, last at 2020-01-01T00:00:00.000Z\n',
+    ],
+  );
+});
 
 test('prints the verdict first, and the exit code matches it', async () => {
   const pair = { a: 'node-1', b: 'node-2', state: 'equal', by: 0 };
@@ -108,7 +190,7 @@ node-1 prunes after 7d (entries pruned: 5000000000)
 
 test('works with a BFF that does not know broken objects yet', async () => {
   const errors = [{ message: 'Cannot query field "brokenObjects".', extensions: { code: 'INVALID_ARGUMENT' } }];
-  await using gateway = await fakeGateway(({ body }, response) =>
+  await using gateway = await gatewayOf(({ body }, response) =>
     body?.query.includes('brokenObjects')
       ? sendJson(response, 400, { errors })
       : sendJson(response, 200, report('equal', [])),
@@ -118,7 +200,7 @@ test('works with a BFF that does not know broken objects yet', async () => {
 
 test('keeps the figures of disks with a BFF that does not know agreement yet', async () => {
   const errors = [{ message: 'Cannot query field "agreement".', extensions: { code: 'INVALID_ARGUMENT' } }];
-  await using gateway = await fakeGateway(({ body }, response) => {
+  await using gateway = await gatewayOf(({ body }, response) => {
     if (body?.query.includes('agreement')) return sendJson(response, 400, { errors });
     const answer = report('equal', []);
     if (body?.query.includes('pruning')) Object.assign(answer.data.cluster.nodes[0], sampleSpace);
@@ -220,7 +302,7 @@ test('--json prints complete roots and ends with the same exit code', async () =
   const { code, stdout } = await status(report('forked', []), '--json');
   assert.equal(code, 1);
   const parsed = JSON.parse(stdout);
-  assert.deepEqual(Object.keys(parsed), ['verdict', 'nodes', 'pairs', 'services']);
+  assert.deepEqual(Object.keys(parsed), ['verdict', 'nodes', 'pairs', 'services', 'proof', 'problems']);
   assert.equal(parsed.nodes[0].root, root);
 });
 
@@ -251,7 +333,7 @@ test('a response with an unexpected shape is an error', async () => {
 test('--watch prints changes of the verdict, continues while the cluster is unreachable, and ends at Ctrl-C with the last verdict', async () => {
   const verdicts = ['equal', 'equal', 'behind', undefined, 'forked'];
   let requests = 0;
-  await using gateway = await fakeGateway((_request, response) => {
+  await using gateway = await gatewayOf((_request, response) => {
     const verdict = verdicts[Math.min(requests++, verdicts.length - 1)];
     if (verdict === undefined) sendProblem(response, 503, 'UNAVAILABLE', 'No node responds.');
     else sendJson(response, 200, report(verdict, []));

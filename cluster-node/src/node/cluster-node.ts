@@ -274,8 +274,8 @@ export class ClusterNode implements NodeFacade, Stoppable {
     if (refusal !== undefined) throw new GrapevineError(refusal.code, refusal.message, { retryAfterSeconds: 1 });
   }
 
-  #ownReport(): OwnReport & Pick<Member, 'disk' | 'pruning' | 'agreement'> {
-    const { quarantined, viewRecords: mendedViews } = this.integrity.scrubber.counts;
+  #ownReport(): OwnReport & Pick<Member, 'damage' | 'disk' | 'pruning' | 'agreement'> {
+    const { quarantined, viewRecords: mendedViews, history: damage } = this.integrity.scrubber.counts;
     const { open: forks } = this.integrity.forks.counts;
     const { clock } = this.#parts;
     const startedMs = Math.round(clock.wallMs() - (clock.monotonicMs() - this.#startedMs));
@@ -286,6 +286,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
       catchUp: this.catchUp(),
       quarantined,
       mendedViews,
+      damage,
       forks,
       brokenObjects: this.bodies.brokenObjects(),
       trouble: this.unready() ?? null,

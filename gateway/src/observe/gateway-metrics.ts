@@ -11,6 +11,7 @@ import type { LoadStatus } from '../limit/load-limits.ts';
 import type { CountedIn } from '../limit/point-store.ts';
 import type { RateStatus } from '../limit/rate-limiter.ts';
 import type { RequestContext } from '../request/request-context.ts';
+import type { Route } from '../routes/route.ts';
 import type { UpstreamStatus } from '../upstreams/choice/upstream-pool.ts';
 import type { InstanceStatus } from '../upstreams/health/upstream-instance.ts';
 
@@ -115,6 +116,16 @@ export function exposeUpstreams(registry: Registry, status: () => readonly Upstr
     samples: ofEach(({ healthy, ejected }) => Number(healthy && !ejected)),
   });
   exposeGauge(registry, {
+    name: 'grapevine_gateway_upstream_state',
+    help: 'Always 1; the label is a state in which a worker sees an upstream instance: sound, suspect, ejected, broken, unhealthy, distrusting or unreachable.',
+    aggregator: 'max',
+    labelNames: [...labelNames, 'state'],
+    samples: () =>
+      instances().map(([labels, { state, distrust }]) => {
+        return [{ ...labels, state: state === 'unhealthy' && distrust !== undefined ? 'distrusting' : state }, 1];
+      }),
+  });
+  exposeGauge(registry, {
     name: 'grapevine_gateway_upstream_info',
     help: 'Always 1; the labels are the version and the commit of a BFF that has passed a health check.',
     aggregator: 'max',
@@ -140,6 +151,21 @@ export function exposeUpstreams(registry: Registry, status: () => readonly Upstr
         [{ upstream, kind: 'hedge' }, attempts.hedges],
         [{ upstream, kind: 'withheld' }, attempts.withheld],
       ]),
+  });
+}
+
+/** Exposes the routes, for the console. Hosts and headers are left out: they can name other cells or contain keys. */
+export function exposeRoutes(registry: Registry, routes: () => readonly Route[]): void {
+  exposeGauge(registry, {
+    name: 'grapevine_gateway_route_info',
+    help: 'Always 1; the labels are the name, path, methods, action and upstream of a route.',
+    aggregator: 'max',
+    labelNames: ['route', 'path', 'methods', 'action', 'upstream'],
+    samples: () =>
+      routes().map(({ name, upstream = '', config: { path, methods, redirect } }) => {
+        const action = upstream !== '' ? 'forward' : redirect === undefined ? 'compose' : 'redirect';
+        return [{ route: name, path, methods: methods.join(' '), action, upstream }, 1];
+      }),
   });
 }
 

@@ -5,10 +5,12 @@ import type { LoadLimits } from '../limit/load-limits.ts';
 import type { RateStatus } from '../limit/rate-limiter.ts';
 import type { EdgeApp } from '../listen/edge-app.ts';
 import type { Readiness } from '../observe/readiness.ts';
+import type { Route } from '../routes/route.ts';
 import type { UpstreamPool } from '../upstreams/choice/upstream-pool.ts';
 
 /** The parts of one configuration that are used outside its requests. */
 export interface GenerationParts {
+  readonly routes: readonly Route[];
   readonly upstreams: UpstreamPool;
   /** Where to follow revocations. */
   readonly clusters: FollowedClusters;

@@ -200,6 +200,10 @@ export const catchUpSchema = z.object({
 });
 export type CatchUp = z.infer<typeof catchUpSchema>;
 
+/** The damaged segments, tree nodes and view records that a node has ever found in its data, repaired or not. */
+const damageHistorySchema = z.object({ records: sizeSchema, lastFoundMs: z.int().min(0).nullable() });
+export type DamageHistory = z.infer<typeof damageHistorySchema>;
+
 const memberSchema = z.object({
   name: z.string(),
   origin: originSchema,
@@ -233,6 +237,8 @@ const memberSchema = z.object({
   quarantined: z.int().min(0).optional(),
   /** Damaged records of views that were rebuilt from the logs since the node started. */
   mendedViews: z.int().min(0).optional(),
+  /** Absent up to release 0.4.0. */
+  damage: damageHistorySchema.optional(),
   /** The names of the first few objects of the archive that the node has found broken and could not repair. */
   brokenObjects: z.array(z.string()).optional(),
   /** Why the node rejects publishes, such as a full disk; null if it accepts them. */

@@ -1,5 +1,6 @@
 /** Checks what nodes have signed for a nonce. Each function returns what is wrong, or undefined. */
-import type { FullStatement, Statement, StatementRequest } from '../contracts/cluster/audit.ts';
+import type { Statement, StatementRequest } from '../contracts/cluster/audit.ts';
+import type { ComparedNode } from '../contracts/cluster/compare-heads.ts';
 import { statementBytes } from '../contracts/cluster/statement.ts';
 import { fromHex, toHex } from '../encoding/bytes.ts';
 import { isSignedBy } from '../log/head.ts';
@@ -17,7 +18,7 @@ export function flawOfStatement(statement: Statement, { node, nonce }: Statement
 }
 
 /** Checks that the heads are exactly those that the signed root covers. */
-export function flawOfHeads({ node, heads, root }: FullStatement): string | undefined {
+export function flawOfHeads({ node, heads, root }: ComparedNode & Pick<Statement, 'root'>): string | undefined {
   const tree = new Frontier(hash);
   for (const head of [...heads].sort((a, b) => (a.origin < b.origin ? -1 : 1))) {
     tree.append(nodeLeaf(hash, { ...head, root: fromHex(head.root) }));

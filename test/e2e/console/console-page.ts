@@ -13,7 +13,7 @@ const outputFolder = join(root, 'test/output/console');
 const wide = { width: 1_360, height: 900 };
 const phone = { width: 360, height: 740 };
 
-export type Tone = 'equal' | 'behind' | 'forked' | 'unreachable' | 'differing';
+export type Tone = 'equal' | 'behind' | 'forked' | 'unreachable' | 'differing' | 'damaged' | 'trouble';
 
 /** The console in a browser tab. Records all errors of the page. */
 export class ConsolePage {
@@ -84,6 +84,14 @@ export class ConsolePage {
     await this.page.setViewportSize(phone);
     await this.picture(`${name}-phone`);
     await this.page.setViewportSize(wide);
+  }
+
+  /** Like `pictures`, in light and in dark colours. */
+  async picturesInBothSchemes(name: string): Promise<void> {
+    await this.pictures(name);
+    await this.page.emulateMedia({ colorScheme: 'dark' });
+    await this.pictures(`${name}-dark`);
+    await this.page.emulateMedia({ colorScheme: 'light' });
   }
 
   /** Saves a screenshot of the whole page, and checks that it does not scroll sideways and is accessible. */

@@ -16,10 +16,12 @@ import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { WebClient } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
+import { grapevine } from '../command.ts';
 import { nodeApis, untilRootsEqual } from '../node-api.ts';
 import { NodeFamily } from '../node-process.ts';
 import { startBrowser } from './browser.ts';
 import { ConsolePage } from './console-page.ts';
+import { steadyPublishes } from './steady-publishes.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
@@ -91,6 +93,64 @@ test('seven tabs of one browser are all live, and show a message as it comes', a
   await profile.close();
 });
 
+test('at 200 publishes a second, at least 95 % of the samples say that the replicas agree, as proven', async (t) => {
+  await screen.untilVerdict('equal', 'All replicas agree');
+  await using load = steadyPublishes(nodeApis(cluster), 200);
+  await until('messages arrive', () => load.published > 200, 60_000);
+  const headlines = await screen.page.evaluate<string[]>(`new Promise((resolve) => {
+    const seen = [];
+    const timer = setInterval(() => {
+      if (seen.push(document.querySelector('main h1').textContent) < 100) return;
+      clearInterval(timer);
+      resolve(seen);
+    }, 150);
+  })`);
+  const others = headlines.filter((text) => !/^All replicas agree, up to \d\.\d\ss ago$/.test(text));
+  t.diagnostic(`${load.published} messages; headlines: ${headlines.toSorted().filter((_, i) => i % 33 === 0)}`);
+  assert.ok(others.length <= 5, others.join('\n'));
+  await until(
+    'status proves it too',
+    async () => {
+      const { stdout } = await grapevine('status', '--data-dir', dataDir);
+      return /^in step: all 3 replicas agree, up to \d\.\d s ago\n/.test(stdout);
+    },
+    60_000,
+  );
+
+  await screen.page.route('**/web/graphql', async (route) => {
+    if (!route.request().postData()?.includes('consistencyProof')) return route.fallback();
+    const json = await (await route.fetch()).json();
+    if (json.data) json.data.proof0.root = 'f'.repeat(64);
+    return route.fulfill({ json });
+  });
+  await screen.untilVerdict('damaged', 'A statement does not verify');
+  await screen.page.getByText(/A consistency proof of node-\d does not lead/).waitFor();
+  await screen.page.unrouteAll({ behavior: 'ignoreErrors' });
+});
+
+test('a frozen BFF is in the headline, with links to its reason and its runbook', async () => {
+  const { pid } = await cluster.process('bff-mobile');
+  await pauseProcess(pid);
+  try {
+    await screen.untilVerdict('trouble', '1 problem needs attention');
+    const problem = screen.page.locator('.problems li', { hasText: 'of mobile is unavailable' });
+    await problem.waitFor();
+    await screen.picturesInBothSchemes('problems');
+    const runbook = await problem.getByRole('link', { name: 'Runbook' }).getAttribute('href');
+    await problem.getByRole('link', { name: 'Gateway' }).click();
+    await screen.page.locator('tr', { hasText: 'mobile' }).getByText('it fails its health checks').waitFor();
+    await screen.page.getByText('0 of 1 in use').first().waitFor();
+    await screen.picturesInBothSchemes('gateway-unhealthy');
+    await screen.go(runbook);
+    await screen.page.locator('h2:target', { hasText: 'GrapevineUpstreamUnavailable' }).waitFor();
+    await screen.pictures('runbooks');
+  } finally {
+    process.kill(pid, 'SIGCONT');
+  }
+  await screen.go('#/');
+  await screen.untilVerdict('equal', 'All replicas agree');
+});
+
 test('the pages of queues say so when no node can deliver, however long the error takes', async () => {
   await screen.go('#/queues/labels');
   await screen.page.getByText('Delivered by').waitFor();
@@ -131,11 +191,13 @@ test('a hanging node is named, and the verdict is green again when it recovers',
   try {
     await screen.untilVerdict('unreachable', 'node-1 is unreachable');
     await screen.picture('unreachable');
-    await screen.page.setViewportSize({ width: 360, height: 740 });
-    const [content, width] = await screen.page.evaluate<[number, number]>(
-      '(({ scrollWidth, clientWidth }) => [scrollWidth, clientWidth])(document.querySelector(".scroll"))',
-    );
-    assert.ok(content <= width, `the matrix of three nodes has ${content} px in ${width} px`);
+    for (const windowWidth of [360, 1_251, 1_280]) {
+      await screen.page.setViewportSize({ width: windowWidth, height: 740 });
+      const [content, width] = await screen.page.evaluate<[number, number]>(
+        '(({ scrollWidth, clientWidth }) => [scrollWidth, clientWidth])(document.querySelector(".scroll"))',
+      );
+      assert.ok(content <= width, `the matrix of three nodes has ${content} px in ${width} px`);
+    }
     await screen.page.setViewportSize({ width: 1_360, height: 900 });
     // Nothing is written now: this is what a crash would leave, and the backup that a fork is made of below.
     await snapshotFolder(join(dataDir, 'node-1'), join(dataDir, 'backup'));

@@ -48,7 +48,6 @@ test('a cluster whose nodes agree is green, with the time since when', async () 
   assert.doesNotMatch(screen.page.url(), /token/);
   await screen.page.locator('.matrix .state[data-tone="equal"]').nth(5).waitFor();
   await screen.page.locator('.connection[data-connection="live"]').waitFor();
-  await screen.page.locator('.breakers .badge').first().waitFor();
   const { version, commit } = release();
   const services = screen.page.getByRole('table', { name: 'Gateways and BFFs' });
   for (const service of ['Gateway', 'BFF web', 'BFF mobile']) {
@@ -313,12 +312,20 @@ test('a token that may only look opens every page without errors and actions, an
     [
       '#/',
       'overview',
+      page.getByText('the queue mails has a job and no worker'),
+      page.getByText('the queue reports has a dead letter'),
       row('mails', 'no worker'),
       cell('reports', 'Dead letters', /^1$/),
       cell('BFF web', 'Subscribers', /^[1-9]/),
       cell('BFF web', 'Connections', /^[1-9]/),
     ],
     ['#/nodes/node-1', undefined, page.getByText('Compare with node-2')],
+    [
+      '#/gateway',
+      'gateway',
+      cell('mobile', 'Reason', /passes its health checks/),
+      row('console', '/console/**', 'web'),
+    ],
     ['#/topics', undefined, row('reports')],
     ['#/topics/reports', undefined, page.getByText('Smarch')],
     [`#/messages/${done}`, undefined, page.getByText('Proven in this browser'), page.getByText('May', { exact: true })],

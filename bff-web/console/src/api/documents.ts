@@ -13,7 +13,7 @@ export const documents = {
     consistency { verdict pairs { a b state by } }
     nodes {
       name origin state reachable root messages startedAt protocol version commit trouble http udp forks quarantined mendedViews
-      catchUp { from entries of bytesPerSecond } pruning { heldUpBy { node reason } } ${agreementFields}
+      catchUp { from entries of bytesPerSecond } damage { records lastFoundAt } brokenObjects ${agreementFields}
     }
   } }`,
   scopes: 'query Scopes { cluster { callerScopes } }',
@@ -21,18 +21,19 @@ export const documents = {
     at verdict publishedPerSecond convergenceMs convergenceHighMs gossipBytesPerSecond duplicateShare pullsPerSecond
     deliveredJobsPerSecond failedJobsPerSecond unsettledJobs nodes { name memoryBytes databaseBytes diskFreeBytes diskBytes }
     gateway {
-      requests { route status perSecond } p50Ms p90Ms p99Ms breakers { upstream target state }
+      requests { route status perSecond } p50Ms p90Ms p99Ms
       connections limitedPerSecond shedPerSecond cacheHitShare
     }
   } services { kind name url version commit available connections subscribers certificates { option expiresAt } } } }`,
+  gateways: `query Gateways { cluster { services { name }
+    gateways { name troubles instances { upstream url state inUse reason connections ejections } }
+  } }`,
+  routes: 'query Routes { cluster { gateways { name routes { name path methods action upstream } } } }',
   space: `query Space { cluster { nodes { name ${nodeSpaceFields} ${agreementFields} } } }`,
   heads: `query Heads { cluster { nodes { name heads { ${headFields} } } } }`,
   comparison: `query Compare($a: ID!, $b: ID!) { cluster {
     compare(a: $a, b: $b) { verdict behindBy aheadBy origins { origin state sizeA sizeB by fork { seq a b } } }
     nodes { name forkEvidence { origin seq size own { ${side} } other { ${side} } peer foundAt endedAt } }
-  } }`,
-  statement: `query Statement($node: String!, $nonce: String!) { nodeStatement(node: $node, nonce: $nonce) {
-    node origin root publicKey signature members { name origin }
   } }`,
   repair: `mutation Repair($node: ID!, $adopt: ID, $origin: ID, $dryRun: Boolean) {
     repair(node: $node, adopt: $adopt, origin: $origin, dryRun: $dryRun) {

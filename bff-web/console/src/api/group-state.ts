@@ -1,19 +1,7 @@
+import { type GroupState, stateOf } from '@grapevine/shared/health/group-state.ts';
 import type { QueueGroup } from './queues.ts';
 
-export type GroupState = 'not delivered' | 'no worker' | 'paused' | 'unknown' | 'active' | 'idle';
-
-/** Milliseconds without a request after which a group has no worker. Those that poll or retry pause for less. */
-const absentAfterMs = 10_000;
-
-/** Sums up a group. It is `unknown` if it has jobs and its owner does not report its workers. */
-export function stateOf({ owner, paused, depth, inFlight, activity }: QueueGroup): GroupState {
-  if (paused) return 'paused';
-  if (owner === null) return 'not delivered';
-  const idleMs = activity?.idleMs ?? Number.POSITIVE_INFINITY;
-  if ((inFlight ?? 0) > 0 || idleMs < absentAfterMs) return 'active';
-  if (depth === 0) return 'idle';
-  return activity === null ? 'unknown' : 'no worker';
-}
+export { type GroupState, stateOf };
 
 /** Whether an operator should look at the group. */
 export function needsAttention(group: QueueGroup): boolean {

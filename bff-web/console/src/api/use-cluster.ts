@@ -1,5 +1,5 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
-import type { Cluster, Verdict } from './cluster.ts';
+import type { Cluster } from './cluster.ts';
 import { type Subscribed, useSubscription } from './use-subscription.ts';
 
 export interface ClusterNews extends Subscribed {
@@ -20,31 +20,38 @@ interface Heard {
 }
 
 /**
- * Milliseconds without lag after which the verdict changes from behind to equal. Under load, nodes are behind several
- * times per second, and the page would flicker. Faults are shown immediately.
+ * Milliseconds for which a report is held back if a node misses it for the first time: until the next one is due. On a
+ * busy machine, a sound node sometimes responds too late, and the page would flicker.
  */
-const calmMs = 1_000;
+const secondChanceMs = 1_600;
 
 /** Returns the current state of the cluster, or the last known one while the connection is lost. */
 export function useCluster(): ClusterNews {
   const [heard, setHeard] = useState<Heard>({ cluster: undefined, since: 0, sawChange: false, heardAt: 0 });
-  const last = useRef<Verdict | undefined>(undefined);
-  const calm = useRef<ReturnType<typeof setTimeout> | undefined>(undefined);
+  const shown = useRef<Cluster | undefined>(undefined);
+  const held = useRef<{ readonly cluster: Cluster; readonly timer: ReturnType<typeof setTimeout> } | undefined>(
+    undefined,
+  );
   const show = useCallback((cluster: Cluster) => {
-    const { verdict } = cluster.consistency;
-    const [before, now] = [last.current, Date.now()];
-    last.current = verdict;
+    clearTimeout(held.current?.timer);
+    held.current = undefined;
+    const [before, now] = [shown.current?.consistency.verdict, Date.now()];
+    shown.current = cluster;
     setHeard((heardBefore) =>
-      verdict === before
+      cluster.consistency.verdict === before
         ? { ...heardBefore, cluster, heardAt: now }
         : { cluster, heardAt: now, since: now, sawChange: before !== undefined },
     );
   }, []);
   const take = useCallback(({ clusterChanged: cluster }: { readonly clusterChanged: Cluster }) => {
-    clearTimeout(calm.current);
-    if (last.current !== 'behind' || cluster.consistency.verdict !== 'equal') return show(cluster);
-    calm.current = setTimeout(() => show(cluster), calmMs);
+    const wasReachable = (name: string) => shown.current?.nodes.some((one) => one.name === name && one.reachable);
+    const isLate = cluster.nodes.some(
+      ({ name, state, reachable }) => !reachable && state === 'alive' && wasReachable(name),
+    );
+    if (!isLate) return show(cluster);
+    const timer = held.current?.timer ?? setTimeout(() => show(held.current?.cluster ?? cluster), secondChanceMs);
+    held.current = { cluster, timer };
   }, []);
-  useEffect(() => () => clearTimeout(calm.current), []);
+  useEffect(() => () => clearTimeout(held.current?.timer), []);
   return { ...heard, ...useSubscription('clusterChanged', {}, take) };
 }

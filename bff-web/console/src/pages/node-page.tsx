@@ -1,13 +1,13 @@
-import type { Cluster } from '../api/cluster.ts';
+import type { Cluster, ClusterNode } from '../api/cluster.ts';
 import { lagOf, pairOf } from '../api/cluster.ts';
 import type { Figures } from '../api/figures.ts';
 import { useQuery } from '../api/use-query.ts';
-import { age, count, dateAndTime, printable } from '../format.ts';
+import { age, count, dateAndTime, orDash, printable } from '../format.ts';
 import { NodeCharts } from '../parts/charts/node-charts.tsx';
 import { NodeState } from '../parts/cluster/node-table.tsx';
 import { Release } from '../parts/cluster/release.tsx';
 import { DataTable } from '../parts/data-table.tsx';
-import { Facts } from '../parts/facts.tsx';
+import { type Fact, Facts } from '../parts/facts.tsx';
 import { Problem } from '../parts/problem.tsx';
 import { ShortHash } from '../parts/short-hash.tsx';
 import { Untrusted } from '../parts/untrusted.tsx';
@@ -49,8 +49,8 @@ export function NodePage({ name, cluster, figures }: NodePageProps) {
     ['Version', <Release key="version" version={node.version} commit={node.commit} />],
     ['Protocol', `version ${node.protocol}`],
     ['Open forks', node.forks ?? '–'],
-    ['Damaged segments', node.quarantined ?? '–'],
-    ['Repaired view records', node.mendedViews ?? '–'],
+    ['Segments in quarantine', orDash(node.quarantined, count)],
+    ...damageFacts(node),
   ] as const;
   return (
     <>
@@ -110,4 +110,17 @@ export function NodePage({ name, cluster, figures }: NodePageProps) {
       </section>
     </>
   );
+}
+
+/** Nodes of release 0.4.0 count only the records of views, and only since their start. */
+function damageFacts({ damage, quarantined, mendedViews }: ClusterNode): Fact[] {
+  if (damage === null) return [['Repaired view records', orDash(mendedViews, count)]];
+  const { records, lastFoundAt } = damage;
+  return [
+    [
+      'Damaged records so far',
+      records === 0 ? '0' : `${count(records)} found, ${count(Math.max(0, records - (quarantined ?? 0)))} repaired`,
+    ],
+    ['Last damage', lastFoundAt === null ? 'never' : `${dateAndTime(lastFoundAt)}, ${age(lastFoundAt)} ago`],
+  ];
 }

@@ -1,20 +1,19 @@
-import { refusesByClock } from '@grapevine/shared/contracts/cluster/agreement-words.ts';
+import { isInStep } from '@grapevine/shared/verifier/agreement/finding.ts';
 import type { Cluster, Verdict } from '../api/cluster.ts';
 import type { Figures, Service } from '../api/figures.ts';
 import { useMay } from '../api/permissions.ts';
 import type { ClusterNews } from '../api/use-cluster.ts';
+import { useHealth } from '../api/use-health.ts';
 import type { Subscribed } from '../api/use-subscription.ts';
-import { counted, printable } from '../format.ts';
+import { counted } from '../format.ts';
 import { ClusterCharts } from '../parts/charts/cluster-charts.tsx';
 import { GatewayCharts } from '../parts/charts/gateway-charts.tsx';
 import { TrafficCharts } from '../parts/charts/traffic-charts.tsx';
-import { Breakers } from '../parts/cluster/breakers.tsx';
-import { Differences } from '../parts/cluster/differences.tsx';
 import { DiskSpace } from '../parts/cluster/disk-space.tsx';
 import { Matrix } from '../parts/cluster/matrix.tsx';
 import { NodeTable } from '../parts/cluster/node-table.tsx';
 import { ServiceTable } from '../parts/cluster/service-table.tsx';
-import { VerdictBanner } from '../parts/cluster/verdict-banner.tsx';
+import { type Start, VerdictBanner } from '../parts/cluster/verdict-banner.tsx';
 import { QueueSummary } from '../parts/queues/queue-summary.tsx';
 
 interface OverviewPageProps {
@@ -23,29 +22,33 @@ interface OverviewPageProps {
   readonly services: readonly Service[];
 }
 
-/** The first page: whether the replicas agree, which nodes and queues need attention, and statistics. */
-export function OverviewPage({ news, figures, services }: OverviewPageProps) {
-  const { cluster, since, sawChange, connection, problem } = news;
-  const may = useMay();
+/** The first page: the health of the cluster, its nodes and queues, and statistics. */
+export function OverviewPage(props: OverviewPageProps) {
+  const { cluster, connection, problem } = props.news;
   if (cluster === undefined) return <Waiting connection={connection} problem={problem} />;
-  const gateway = figures.at(-1)?.gateway ?? null;
+  return <Overview {...props} cluster={cluster} />;
+}
+
+function Overview({ cluster, news, figures, services }: OverviewPageProps & { readonly cluster: Cluster }) {
+  const { since, sawChange, connection } = news;
+  const may = useMay();
+  const health = useHealth(cluster, services);
+  const inStep = isInStep(health.finding);
   const hasReplicas = cluster.nodes.length > 1;
   const start = sawChange ? { since, exact: true } : startOf(cluster.consistency.verdict, figures, since);
   return (
     <>
-      <VerdictBanner cluster={cluster} since={start.since} exact={start.exact} stale={connection === 'lost'} />
-      <Differences cluster={cluster} />
+      <VerdictBanner cluster={cluster} health={health} reported={start} stale={connection === 'lost'} />
       <div class="columns">
         <section class="card" aria-labelledby="nodes-title">
           <h2 id="nodes-title">Nodes</h2>
-          <NodeTable cluster={cluster} sample={figures.at(-1)} />
-          <Troubles cluster={cluster} />
+          <NodeTable cluster={cluster} sample={figures.at(-1)} isInStep={inStep} />
           <Versions cluster={cluster} services={services} />
         </section>
         {hasReplicas && (
           <section class="card" aria-labelledby="matrix-title">
             <h2 id="matrix-title">Pairs of nodes</h2>
-            <Matrix cluster={cluster} />
+            <Matrix cluster={cluster} isInStep={inStep} />
             <p class="note">
               Reported state of the row’s node compared with the column’s node. Select a cell for details.
             </p>
@@ -53,7 +56,7 @@ export function OverviewPage({ news, figures, services }: OverviewPageProps) {
         )}
       </div>
       {(may('cluster:inspect') || may('queues:work')) && <QueueSummary />}
-      <DiskSpace />
+      <DiskSpace space={health.space} />
       <section class="card" aria-labelledby="traffic-title">
         <h2 id="traffic-title">Messages and jobs, last 15 minutes</h2>
         <TrafficCharts figures={figures} />
@@ -66,7 +69,6 @@ export function OverviewPage({ news, figures, services }: OverviewPageProps) {
       )}
       <section class="card" aria-labelledby="gateway-title">
         <h2 id="gateway-title">Gateway, last 15 minutes</h2>
-        {gateway !== null && <Breakers breakers={gateway.breakers} />}
         {services.length > 0 ? (
           <GatewayCharts figures={figures} />
         ) : (
@@ -83,22 +85,6 @@ export function OverviewPage({ news, figures, services }: OverviewPageProps) {
   );
 }
 
-/** Lists why nodes accept no messages or cannot be reached. */
-function Troubles({ cluster }: { readonly cluster: Cluster }) {
-  const nodes = cluster.nodes.filter((node) => !refusesByClock(cluster.nodes, node));
-  return (
-    <>
-      {nodes.map(({ name, reachable, trouble }) =>
-        trouble === null ? null : (
-          <p key={name} class="trouble">
-            <b>{name}</b> {reachable ? 'accepts no messages' : 'did not respond'}: {printable(trouble)}
-          </p>
-        ),
-      )}
-    </>
-  );
-}
-
 /** Says so if the processes run different versions, as during an upgrade. */
 function Versions({ cluster, services }: { readonly cluster: Cluster; readonly services: readonly Service[] }) {
   const running = [...cluster.nodes.filter(({ reachable }) => reachable), ...services.filter((one) => one.available)];
@@ -109,7 +95,7 @@ function Versions({ cluster, services }: { readonly cluster: Cluster; readonly s
 }
 
 /** Returns since when the verdict has been the same, from the statistics before the page was opened. */
-function startOf(verdict: Verdict, figures: readonly Figures[], openedAt: number): { since: number; exact: boolean } {
+function startOf(verdict: Verdict, figures: readonly Figures[], openedAt: number): Start {
   const other = figures.findLastIndex((one) => one.verdict !== verdict);
   const first = figures[other + 1];
   // The newest sample may be older than the last change.

@@ -1,37 +1,37 @@
-import { type Statement, type StatementRequest, statementSchema } from '@grapevine/shared/contracts/cluster/audit.ts';
-import { useEffect, useState } from 'preact/hooks';
-import type { Cluster } from '../api/cluster.ts';
-import { ask } from '../api/graphql.ts';
-import { type Agreement, checkAgreement } from './check-agreement.ts';
+import { elapsedMs, graphqlProver } from '@grapevine/shared/audit/graphql-prover.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
+import { type Finding, findingAt } from '@grapevine/shared/verifier/agreement/finding.ts';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { ClusterNode } from '../api/cluster.ts';
+import { send } from '../api/graphql.ts';
 
-/** Milliseconds between two checks. Each costs every node a signature. */
-const everyMs = 5_000;
+/** Milliseconds between two rounds, while messages arrive and while none do. Each costs every node a signature. */
+const pauseMs = { busy: 500, idle: 2_000 };
+/** Milliseconds between two updates of a proof's age. */
+const tickMs = 500;
 
-/** Checks the nodes' statements while the server reports that they agree. Undefined until there is a result. */
-export function useAgreement({ nodes, consistency }: Cluster): Agreement | undefined {
-  const [result, setResult] = useState<{ readonly key: string; readonly agreement: Agreement }>();
-  const isClaimed = consistency.verdict === 'equal' && nodes.length !== 1;
-  const key = isClaimed ? JSON.stringify(nodes.map(({ name, origin }) => ({ name, origin }))) : undefined;
+/** Has the nodes sign their heads while the tab is visible. Returns what that shows now: a proof expires. */
+export function useAgreement(nodes: readonly ClusterNode[]): Finding {
+  const [finding, setFinding] = useState<Finding>({ kind: 'checking' });
+  const [, setTick] = useState(0);
+  const shown = useRef(nodes);
+  shown.current = nodes;
   useEffect(() => {
-    setResult(undefined);
-    if (key === undefined) return undefined;
-    let isWanted = true;
-    const check = async (): Promise<void> => {
-      if (!isWanted) return;
-      if (document.visibilityState === 'visible') {
-        const agreement = await checkAgreement(JSON.parse(key), readStatement);
-        if (isWanted) setResult({ key, agreement });
+    const ended = new AbortController();
+    const prover = graphqlProver(send);
+    const run = async (): Promise<void> => {
+      while (!ended.signal.aborted) {
+        const found = document.visibilityState === 'visible' ? await prover.check(shown.current) : undefined;
+        if (found !== undefined) setFinding(found);
+        await pause(found?.kind === 'proven' && found.isExact ? pauseMs.idle : pauseMs.busy, ended.signal);
       }
-      setTimeout(check, everyMs);
     };
-    void check();
+    void run();
+    const timer = setInterval(() => setTick(elapsedMs()), tickMs);
     return () => {
-      isWanted = false;
+      ended.abort();
+      clearInterval(timer);
     };
-  }, [key]);
-  return result?.key === key ? result?.agreement : undefined;
-}
-
-async function readStatement(request: StatementRequest): Promise<Statement> {
-  return statementSchema.parse((await ask('statement', request)).nodeStatement);
+  }, []);
+  return findingAt(finding, elapsedMs());
 }

@@ -1,3 +1,4 @@
+import type { DamageHistory } from '@grapevine/shared/contracts/node-api.ts';
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
@@ -13,6 +14,7 @@ import { listQuarantined, type Quarantined, type Stretch } from '../../storage/s
 import type { LogChecks } from '../../storage/store/stored-log.ts';
 import { checkSegmentViews, repairSegmentViews, type ViewFinding } from '../../storage/views/segment-views.ts';
 import { applyFinding } from './apply-finding.ts';
+import { readDamageHistory, writeDamageHistory } from './damage-history.ts';
 import type { Finding } from './origin-scrub.ts';
 import type { FoundSegment } from './read-segment.ts';
 import { repairSegment } from './repair-segment.ts';
@@ -25,7 +27,7 @@ export interface RepairerParts {
   readonly logger: Logger;
 }
 
-/** Counters of damage and repairs. All but `quarantined` count since the start. */
+/** Counters of damage and repairs. All but `quarantined` and `history` count since the start. */
 export interface DamageCounts {
   /** Segments that are in quarantine now. */
   quarantined: number;
@@ -39,6 +41,7 @@ export interface DamageCounts {
   treeNodes: number;
   /** Records of topics and indexes that were corrected. */
   viewRecords: number;
+  history: DamageHistory;
   scrubbedBytes: number;
   passes: number;
 }
@@ -58,6 +61,7 @@ export class Repairer {
     refused: 0,
     treeNodes: 0,
     viewRecords: 0,
+    history: { records: 0, lastFoundMs: null },
     scrubbedBytes: 0,
     passes: 0,
   };
@@ -65,6 +69,7 @@ export class Repairer {
 
   constructor(parts: RepairerParts) {
     this.#parts = parts;
+    this.counts.history = readDamageHistory(parts.store.flushed);
   }
 
   /** Quarantined stretches that are not repaired yet, by origin and position. */
@@ -80,11 +85,13 @@ export class Repairer {
     if (finding.kind === 'tree') {
       const nodes = nodesIn(finding);
       this.counts.treeNodes += nodes;
+      this.#remember(nodes);
       logger.error({ origin: finding.origin, nodes }, 'corrected damaged tree nodes');
       return true;
     }
     const { origin, firstSeq, endSeq, reason } = finding;
     this.counts.found += 1;
+    this.#remember(1);
     this.count();
     logger.error({ origin, firstSeq, endSeq, reason }, 'put a damaged segment into quarantine');
     return true;
@@ -120,6 +127,7 @@ export class Repairer {
   /** Counts and logs view records that were corrected. */
   countRepairedViews(records: number, where: object): void {
     this.counts.viewRecords += records;
+    this.#remember(records);
     this.#parts.logger.error({ ...where, records }, 'corrected damaged view records');
   }
 
@@ -151,6 +159,16 @@ export class Repairer {
   /** Updates the number of quarantined segments. */
   count(): void {
     this.counts.quarantined = this.open().length;
+  }
+
+  /** Each write stores the total, so the next one makes up for one that fails. */
+  #remember(found: number): void {
+    const { store, clock, logger } = this.#parts;
+    const [records, lastFoundMs] = [this.counts.history.records + found, Math.floor(clock.wallMs())];
+    this.counts.history = { records, lastFoundMs };
+    store
+      .maintain((batch) => writeDamageHistory(batch, records, lastFoundMs))
+      .catch((error: unknown) => logger.debug({ err: error }, 'the count of damaged records was not saved'));
   }
 
   /** Returns why the copy cannot be used, or undefined if it was stored or nothing is damaged any more. */

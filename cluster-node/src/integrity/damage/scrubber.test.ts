@@ -83,6 +83,18 @@ describe('the scrub', () => {
     await until(() => counts.passes >= before + 2);
   }
 
+  it('remembers repaired damage across a restart', async () => {
+    const key = seqKey(precious.origin, precious.seq);
+    const value = store.disk.get('segments', key);
+    await store.disk.write([{ table: 'segments', key, value: flipped(value, 8 * value.length - 1) }]);
+    scrubber = createScrubber(store.log, segmentsOf(peer.log));
+    assert.deepEqual(scrubber.counts.history, { records: 0, lastFoundMs: null });
+    scrubber.start();
+    await until(() => scrubber.counts.repaired === 1);
+    const { history, found } = createScrubber(store.log).counts;
+    assert.deepEqual([history.records, history.lastFoundMs > 0, found], [1, true, 0]);
+  });
+
   it('reads a quarter as much per second while the node commits', async () => {
     const pausesWith = async (commits: () => number): Promise<number> => {
       let pausedMs = 0;

@@ -42,6 +42,7 @@ import { allRecords, decodeRecord } from '../../storage/views/state-records.ts';
 import { addPosting, Posting } from '../../storage/views/topic-postings.ts';
 import { addKeyed } from '../../storage/views/topic-state.ts';
 import { applyFinding } from '../damage/apply-finding.ts';
+import { damageHistoryKey } from '../damage/damage-history.ts';
 import { OriginScrub } from '../damage/origin-scrub.ts';
 import type { FoundSegment } from '../damage/read-segment.ts';
 import { recoverLogs } from '../damage/recover.ts';
@@ -75,7 +76,8 @@ export async function rebuild(source: KeyValueReader, target: KeyValueStore, opt
   for (const table of ['quarantine', 'forks', 'retention'] as const) {
     await copy(target, table, everything, (range) => source.range(table, range));
   }
-  for (const notes of [archiveNotes, pruningNotes, { from: unsignedPlace.key, to: successor(unsignedPlace.key) }]) {
+  const records = [unsignedPlace.key, damageHistoryKey].map((key) => ({ from: key, to: successor(key) }));
+  for (const notes of [archiveNotes, pruningNotes, ...records]) {
     await copy(target, 'meta', notes, (range) => source.range('meta', range));
   }
   const origins = [...new Set([...originsIn(source, 'heads'), ...originsIn(source, 'segments')])].sort();

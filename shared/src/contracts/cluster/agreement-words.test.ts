@@ -13,7 +13,7 @@ function node(name, findings = {}, heldUpBy = undefined) {
   };
 }
 
-const warnings = (...nodes) => [...agreementWarnings(nodes), ...spaceWarnings(nodes)];
+const warnings = (...nodes) => [...agreementWarnings(nodes).map(({ sentence }) => sentence), ...spaceWarnings(nodes)];
 const clock = (node, aheadSeconds) => ({ wrongClocks: [{ node, aheadSeconds }] });
 const leftovers = (more) => ({ leftovers: { messages: 0, erasedAt: [], waitsFor: [], needsDecision: false, ...more } });
 const holes = (more) => ({ holes: { messages: 0, pruned: 0, keptAt: [], waitsFor: [], ...more } });

@@ -24,10 +24,10 @@ interface Problem {
 /**
  * Returns one sentence for each problem, however many nodes report it. The sentences contain names of nodes unescaped.
  */
-export function agreementWarnings(nodes: readonly NodeFindings[]): string[] {
-  return problemsOf(nodes).map(({ sentence, causes }) => {
+export function agreementWarnings(nodes: readonly NodeFindings[]): Omit<Problem, 'causes'>[] {
+  return problemsOf(nodes).map(({ sentence, difference, causes }) => {
     const holdsUp = nodes.some(({ name, pruning }) => pruning?.heldUpBy.some((holdUp) => causes?.(holdUp, name)));
-    return holdsUp ? `${sentence} (meanwhile, pruning is held up)` : sentence;
+    return { sentence: holdsUp ? `${sentence} (meanwhile, pruning is held up)` : sentence, difference };
   });
 }
 

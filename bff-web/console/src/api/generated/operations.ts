@@ -98,13 +98,14 @@ export type ClusterChangedOperation = {
       readonly forks: number | null;
       readonly quarantined: number | null;
       readonly mendedViews: number | null;
+      readonly brokenObjects: ReadonlyArray<string> | null;
       readonly catchUp: {
         readonly from: string;
         readonly entries: number;
         readonly of: number;
         readonly bytesPerSecond: number;
       } | null;
-      readonly pruning: { readonly heldUpBy: ReadonlyArray<{ readonly node: string; readonly reason: string }> } | null;
+      readonly damage: { readonly records: number; readonly lastFoundAt: string | null } | null;
       readonly agreement: {
         readonly otherRules: ReadonlyArray<string>;
         readonly wrongClocks: ReadonlyArray<{ readonly node: string; readonly aheadSeconds: number }>;
@@ -167,11 +168,6 @@ export type FiguresOperation = {
           readonly status: string;
           readonly perSecond: number;
         }>;
-        readonly breakers: ReadonlyArray<{
-          readonly upstream: string;
-          readonly target: string;
-          readonly state: string;
-        }>;
       } | null;
     }>;
     readonly services: ReadonlyArray<{
@@ -184,6 +180,44 @@ export type FiguresOperation = {
       readonly connections: number | null;
       readonly subscribers: number | null;
       readonly certificates: ReadonlyArray<{ readonly option: string; readonly expiresAt: string }>;
+    }>;
+  };
+};
+
+export type GatewaysOperationVariables = Exact<{ [key: string]: never }>;
+
+export type GatewaysOperation = {
+  readonly cluster: {
+    readonly services: ReadonlyArray<{ readonly name: string }>;
+    readonly gateways: ReadonlyArray<{
+      readonly name: string;
+      readonly troubles: ReadonlyArray<string>;
+      readonly instances: ReadonlyArray<{
+        readonly upstream: string;
+        readonly url: string;
+        readonly state: string;
+        readonly inUse: boolean;
+        readonly reason: string;
+        readonly connections: number;
+        readonly ejections: number;
+      }>;
+    }>;
+  };
+};
+
+export type RoutesOperationVariables = Exact<{ [key: string]: never }>;
+
+export type RoutesOperation = {
+  readonly cluster: {
+    readonly gateways: ReadonlyArray<{
+      readonly name: string;
+      readonly routes: ReadonlyArray<{
+        readonly name: string;
+        readonly path: string;
+        readonly methods: ReadonlyArray<string>;
+        readonly action: string;
+        readonly upstream: string | null;
+      }>;
     }>;
   };
 };
@@ -304,22 +338,6 @@ export type ComparisonOperation = {
         };
       }> | null;
     }>;
-  };
-};
-
-export type StatementOperationVariables = Exact<{
-  node: string;
-  nonce: string;
-}>;
-
-export type StatementOperation = {
-  readonly nodeStatement: {
-    readonly node: string;
-    readonly origin: string;
-    readonly root: string;
-    readonly publicKey: string;
-    readonly signature: string;
-    readonly members: ReadonlyArray<{ readonly name: string; readonly origin: string }>;
   };
 };
 
@@ -757,10 +775,11 @@ export interface Operations {
   clusterChanged: { variables: ClusterChangedOperationVariables; data: ClusterChangedOperation };
   scopes: { variables: ScopesOperationVariables; data: ScopesOperation };
   figures: { variables: FiguresOperationVariables; data: FiguresOperation };
+  gateways: { variables: GatewaysOperationVariables; data: GatewaysOperation };
+  routes: { variables: RoutesOperationVariables; data: RoutesOperation };
   space: { variables: SpaceOperationVariables; data: SpaceOperation };
   heads: { variables: HeadsOperationVariables; data: HeadsOperation };
   comparison: { variables: ComparisonOperationVariables; data: ComparisonOperation };
-  statement: { variables: StatementOperationVariables; data: StatementOperation };
   repair: { variables: RepairOperationVariables; data: RepairOperation };
   topics: { variables: TopicsOperationVariables; data: TopicsOperation };
   page: { variables: PageOperationVariables; data: PageOperation };

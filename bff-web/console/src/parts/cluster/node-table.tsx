@@ -13,14 +13,16 @@ interface NodeTableProps {
   readonly cluster: Cluster;
   /** The newest statistics. */
   readonly sample: Figures | undefined;
+  /** Whether the nodes lack only the newest messages. */
+  readonly isInStep: boolean;
 }
 
 /** Lists all nodes with their state. */
-export function NodeTable({ cluster, sample }: NodeTableProps) {
+export function NodeTable({ cluster, sample, isInStep }: NodeTableProps) {
   const lag = ({ name, reachable }: ClusterNode) => {
     const missing = lagOf(cluster, name);
     if (!reachable) return '–';
-    return missing === 0 ? '0' : <strong data-tone="behind">{count(missing)}</strong>;
+    return missing === 0 || isInStep ? count(missing) : <strong data-tone="behind">{count(missing)}</strong>;
   };
   const columns: readonly Column<ClusterNode>[] = [
     ...first,

@@ -1,11 +1,9 @@
+import { certificateWarningMs } from '@grapevine/shared/health/gateway-problems.ts';
 import type { Service } from '../../api/figures.ts';
 import { count, dateAndTime, duration, orDash } from '../../format.ts';
 import { Badge } from '../badge.tsx';
 import { type Column, DataTable } from '../data-table.tsx';
 import { Release } from './release.tsx';
-
-/** Milliseconds before its end from which a certificate is shown as a problem: two weeks, as for the alert. */
-const warnBeforeMs = 14 * 86_400_000;
 
 /** Lists the gateways and the BFFs behind them. */
 export function ServiceTable({ services }: { readonly services: readonly Service[] }) {
@@ -50,6 +48,6 @@ function Address({ kind, name, url }: Service) {
 function Expiry({ expiresAt }: { readonly expiresAt: string }) {
   const leftMs = Date.parse(expiresAt) - Date.now();
   if (leftMs <= 0) return <Badge tone="forked" words={`expired on ${dateAndTime(expiresAt)}`} />;
-  if (leftMs < warnBeforeMs) return <Badge tone="behind" words={`expires in ${duration(leftMs)}`} />;
+  if (leftMs < certificateWarningMs) return <Badge tone="behind" words={`expires in ${duration(leftMs)}`} />;
   return <>until {dateAndTime(expiresAt).slice(0, 10)}</>;
 }

@@ -1,121 +1,65 @@
-import { knownDifferences } from '@grapevine/shared/contracts/cluster/agreement-words.ts';
-import { useEffect, useState } from 'preact/hooks';
-import { type Cluster, lagOf } from '../../api/cluster.ts';
-import { count, counted, duration, printable, time } from '../../format.ts';
-import type { Agreement } from '../../proof/check-agreement.ts';
-import { useAgreement } from '../../proof/use-agreement.ts';
+import { elapsedMs } from '@grapevine/shared/audit/graphql-prover.ts';
+import { useRef } from 'preact/hooks';
+import type { Cluster } from '../../api/cluster.ts';
+import type { ShownHealth } from '../../api/use-health.ts';
+import { duration, printable, time } from '../../format.ts';
+import { ProblemList } from './problem-list.tsx';
+import { verdictWords } from './verdict-words.ts';
+
+/** When a state began, in milliseconds since 1970. Unless it is `exact`, the state may have begun earlier. */
+export interface Start {
+  readonly since: number;
+  readonly exact: boolean;
+}
 
 interface VerdictBannerProps {
   readonly cluster: Cluster;
-  readonly since: number;
-  /** Whether `since` is the time of the change; otherwise, the state began earlier. */
-  readonly exact: boolean;
+  readonly health: ShownHealth;
+  /** Of the server's verdict. */
+  readonly reported: Start;
   /** Whether the state may be outdated, because the connection is lost. */
   readonly stale: boolean;
 }
 
-/** Shows in one line and one colour whether all replicas agree. */
-export function VerdictBanner({ cluster, since, exact, stale }: VerdictBannerProps) {
-  const { headline, detail, tone = cluster.consistency.verdict, proof } = textFor(cluster, useAgreement(cluster));
+/** Shows the health of the cluster in one line and one colour, and below it all current problems. */
+export function VerdictBanner({ cluster, health, reported, stale }: VerdictBannerProps) {
+  const { headline, detail, tone } = verdictWords(cluster, health);
+  const { finding, problems, unchecked, replicas } = health;
+  const seen = useStartOf(tone);
+  const isReported = replicas !== 'behind' && replicas === cluster.consistency.verdict;
+  const { since, exact } = isReported ? reported : seen;
   return (
     <section class="verdict" data-tone={tone} data-stale={stale} aria-label="Verdict">
       <Sign tone={tone} />
       <div role="status">
-        <h1>{headline}</h1>
+        <h1>
+          {headline}
+          {tone === 'equal' && finding.kind === 'proven' && (
+            // Screen readers must not announce every change of the age.
+            <span class="number" aria-live="off">
+              , up to {((elapsedMs() - finding.upToMs) / 1_000).toFixed(1)}&nbsp;s ago
+            </span>
+          )}
+        </h1>
         <p>{detail}</p>
+        {unchecked.length > 0 && <p>{printable(unchecked.join(' '))}</p>}
       </div>
       <p class="since">
         <span>
           {exact ? 'since' : 'at least since'} {time(since)}
         </span>
-        <strong>
-          <Age since={since} />
-        </strong>
-        {proof !== undefined && <span title={`Root ${proof.root}`}>last proven {time(proof.atMs)}</span>}
+        <strong>{duration(Date.now() - since)}</strong>
       </p>
+      <ProblemList problems={problems} />
     </section>
   );
 }
 
-interface Text {
-  readonly headline: string;
-  readonly detail: string;
-  /** When absent: that of the reported verdict. */
-  readonly tone?: string;
-  readonly proof?: Extract<Agreement, { kind: 'proven' }>;
-}
-
-function textFor(cluster: Cluster, agreement: Agreement | undefined): Text {
-  const { nodes, consistency } = cluster;
-  const silent = nodes.filter(({ reachable }) => !reachable).map(({ name }) => name);
-  const behind = nodes.filter(({ name }) => lagOf(cluster, name) > 0);
-  const missing = Math.max(0, ...nodes.map(({ name }) => lagOf(cluster, name)));
-  const unheard = silent.length === 0 ? '' : ` No response from ${silent.join(', ')}.`;
-  const damaged = damagedNodes(cluster);
-  const blocked = nodes.filter(({ reachable, trouble }) => reachable && trouble !== null).map(({ name }) => name);
-  const outlook =
-    blocked.length === 0
-      ? 'This is lag, not damage: gossip delivers the missing messages.'
-      : `${blocked.join(', ')} cannot store messages now; the reason is below.`;
-  const damage = damaged.length === 0 ? '' : ` Damaged segments are in quarantine at ${damaged.join(', ')}.`;
-  switch (consistency.verdict) {
-    case 'equal':
-      if (damaged.length === 0) return textForEqual(cluster, agreement);
-      // Entries can be damaged on disk although the roots are equal.
-      return {
-        tone: 'damaged',
-        headline: 'Replicas have damaged segments',
-        detail: `No node reports another root.${damage}`,
-      };
-    case 'behind':
-      return {
-        headline: `${behind.length} of ${counted(nodes.length, 'node')} ${behind.length === 1 ? 'is' : 'are'} behind`,
-        detail: `By at most ${counted(missing, 'message')}. ${outlook}${damage}`,
-      };
-    case 'forked':
-      return {
-        headline: 'Replicas have different histories',
-        detail: `${forkedPairs(cluster)}This is a fork, not lag. An operator must resolve it.${unheard}${damage}`,
-      };
-    case 'unreachable':
-      return {
-        headline: `${silent.length === 1 ? `${silent[0]} is` : `${count(silent.length)} nodes are`} unreachable`,
-        detail: `${silent.length > 1 ? `No response from ${silent.join(', ')}. ` : ''}There are no forks between the others.${damage}`,
-      };
-  }
-}
-
-/** The server says that the replicas agree. The page says so only if they have signed it. */
-function textForEqual({ nodes }: Cluster, agreement: Agreement | undefined): Text {
-  const messages = counted(nodes[0]?.messages ?? 0, 'message');
-  if (nodes.length === 1) {
-    const detail = `The only node has ${messages}. There is no second copy to compare with, or to repair from.`;
-    return { tone: 'waiting', headline: 'One node, no replicas', detail };
-  }
-  if (agreement?.kind === 'invalid') {
-    return { tone: 'damaged', headline: 'A statement does not verify', detail: printable(agreement.reason) };
-  }
-  const differences = knownDifferences(nodes);
-  if (differences !== undefined) {
-    const detail = 'Roots and the counts of messages include erased ones, so they do not show this.';
-    return { tone: 'differing', headline: `Roots are equal, but ${differences}`, detail };
-  }
-  if (agreement?.kind === 'proven') {
-    const detail = `Proven in this browser: ${count(nodes.length)} nodes have signed the same root. Reported by the server: that their keys are those of your nodes, and that they have ${messages}.`;
-    return { headline: 'All replicas agree', detail, proof: agreement };
-  }
-  const reason = printable(agreement?.reason ?? 'Checking the statements of the nodes…');
-  return { tone: 'waiting', headline: 'Agreement is reported, not proven', detail: reason };
-}
-
-/** Returns the names of nodes with damaged segments. */
-function damagedNodes({ nodes }: Cluster): string[] {
-  return nodes.filter(({ quarantined }) => (quarantined ?? 0) > 0).map(({ name }) => name);
-}
-
-function forkedPairs({ consistency }: Cluster): string {
-  const pairs = consistency.pairs.filter(({ state }) => state === 'forked').map(({ a, b }) => `${a} and ${b}`);
-  return pairs.length === 0 ? '' : `${pairs.join(', ')} have different entries at the same position of a log. `;
+/** Returns since when this page has shown the tone. */
+function useStartOf(tone: string): Start {
+  const start = useRef({ tone, since: Date.now(), exact: false });
+  if (start.current.tone !== tone) start.current = { tone, since: Date.now(), exact: start.current.tone !== 'waiting' };
+  return start.current;
 }
 
 /** Shows the state as a symbol, for people who cannot distinguish the colours. */
@@ -127,6 +71,7 @@ function Sign({ tone }: { readonly tone: string }) {
     unreachable: 'M8 8l16 16M24 8L8 24',
     waiting: 'M7 16h18',
     damaged: 'M16 6v13M16 25v.5',
+    trouble: 'M16 4L3 27h26zM16 13v6M16 23v.1',
     differing: 'M6 12h20M6 20h20M21 5L11 27',
   };
   return (
@@ -134,14 +79,4 @@ function Sign({ tone }: { readonly tone: string }) {
       <path d={paths[tone] ?? ''} />
     </svg>
   );
-}
-
-/** Updates the age every second. */
-function Age({ since }: { readonly since: number }) {
-  const [now, setNow] = useState(Date.now);
-  useEffect(() => {
-    const timer = setInterval(() => setNow(Date.now()), 1_000);
-    return () => clearInterval(timer);
-  }, []);
-  return <>{duration(now - since)}</>;
 }

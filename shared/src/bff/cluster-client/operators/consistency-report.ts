@@ -2,7 +2,14 @@ import type { Agreement } from '../../../contracts/cluster/agreement.ts';
 import { compareHeads, type RootAt } from '../../../contracts/cluster/compare-heads.ts';
 import type { DiskUsage, PruningReport } from '../../../contracts/cluster/node-space.ts';
 import { limits } from '../../../contracts/limits.ts';
-import type { CatchUp, Comparison, HeadsResponse, Member, MemberState } from '../../../contracts/node-api.ts';
+import type {
+  CatchUp,
+  Comparison,
+  DamageHistory,
+  HeadsResponse,
+  Member,
+  MemberState,
+} from '../../../contracts/node-api.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import type { Caller } from '../caller.ts';
 import type { ClusterClient } from '../cluster-client.ts';
@@ -42,6 +49,8 @@ export interface NodeReport {
   readonly quarantined: number | null;
   /** Damaged records of views that were rebuilt since the node started; `null` if it did not respond. */
   readonly mendedViews: number | null;
+  /** `null` if the node did not respond or does not report it. */
+  readonly damage: DamageHistory | null;
   /** Open forks between the node's logs and those of others; `null` if it did not respond. */
   readonly forks: number | null;
   /** The first few objects of the archive that the node has found broken; `null` if it did not respond. */
@@ -183,6 +192,7 @@ function nodeReport(
     catchUp: own?.catchUp ?? null,
     quarantined: own?.quarantined ?? null,
     mendedViews: own?.mendedViews ?? null,
+    damage: own?.damage ?? null,
     forks: own?.forks ?? null,
     brokenObjects: own?.brokenObjects ?? null,
     trouble: unreachable ?? own?.trouble ?? null,

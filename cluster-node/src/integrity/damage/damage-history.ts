@@ -1,0 +1,30 @@
+/**
+ * All damage that was ever found in this data, in `meta` as `"damage" → version u8 · records u48 · lastFoundMs u48`.
+ * It outlasts restarts, because damage that returns shows a failing disk.
+ */
+import type { DamageHistory } from '@grapevine/shared/contracts/node-api.ts';
+import { ByteReader, ByteWriter } from '@grapevine/shared/encoding/bytes.ts';
+import type { Batch } from '../../storage/store/batch.ts';
+import type { KeyValueReader } from '../../storage/store/key-value.ts';
+import { metaKey } from '../../storage/store/keys.ts';
+
+export const damageHistoryKey = metaKey('damage');
+const version = 1;
+const recordBytes = 13;
+
+/** A missing or damaged record counts as no damage. */
+export function readDamageHistory(reader: KeyValueReader): DamageHistory {
+  const value = reader.get('meta', damageHistoryKey);
+  if (value?.length !== recordBytes || value[0] !== version) return { records: 0, lastFoundMs: null };
+  const fields = new ByteReader(value.subarray(1));
+  const [records, lastFoundMs] = [fields.u48(), fields.u48()];
+  return { records, lastFoundMs };
+}
+
+export function writeDamageHistory(batch: Batch, records: number, lastFoundMs: number): void {
+  const writer = new ByteWriter(recordBytes, recordBytes);
+  writer.u8(version);
+  writer.u48(records);
+  writer.u48(lastFoundMs);
+  batch.put('meta', damageHistoryKey, writer.finish());
+}

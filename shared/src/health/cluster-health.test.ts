@@ -1,0 +1,88 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { healthOf } from './cluster-health.ts';
+import { readGroups } from './read-groups.ts';
+
+const nowMs = Date.parse('2030-01-01T12:00:00Z');
+const unknown = { trouble: null, damage: null, disk: null, pruning: null, agreement: null, brokenObjects: null };
+const node = (name, changes) => ({ name, state: 'alive', reachable: true, ...unknown, ...changes });
+const proven = { kind: 'proven', upToMs: 0, isExact: false };
+const unproven = { kind: 'unproven', reason: 'No.', isInStep: false };
+const pair = (verdict) => ({ verdict, pairs: [{ a: 'a', b: 'b', state: verdict }] });
+const sound = { nodes: [node('a'), node('b')], consistency: pair('behind'), finding: proven, nowMs };
+const health = (changes) => healthOf({ ...sound, services: [], gateways: [], groups: [], ...changes });
+const sentences = (changes) => health(changes).problems.map(({ sentence }) => sentence);
+
+test('good news needs a proof, and bad news does not', () => {
+  for (const [changes, replicas, problems] of [
+    [{}, 'proven', 0],
+    [{ consistency: pair('equal'), finding: unproven }, 'unproven', 0],
+    [{ consistency: pair('forked') }, 'forked', 1],
+    [{ consistency: pair('forked'), finding: { kind: 'forked', reason: 'No.' } }, 'forked', 1],
+    [{ consistency: pair('equal'), finding: { kind: 'forked', reason: 'No.' } }, 'forked', 1],
+    [{ finding: { kind: 'invalid', reason: 'No.' } }, 'invalid', 1],
+    [{ finding: { kind: 'behind', lags: [{ node: 'b', lagMs: 6_000 }] } }, 'behind', 1],
+    [{ nodes: [node('a')], finding: { kind: 'incomplete', missing: ['b'] } }, 'incomplete', 1],
+    [{ nodes: [node('a'), node('b', { reachable: false })], consistency: pair('unreachable') }, 'unreachable', 1],
+    // Both nodes respond, and only their comparison has timed out.
+    [{ consistency: pair('unreachable') }, 'proven', 0],
+    [{ consistency: pair('unreachable'), finding: unproven }, 'unproven', 1],
+  ]) {
+    const found = health(changes);
+    assert.deepEqual([found.replicas, found.problems.length], [replicas, problems], JSON.stringify(changes));
+  }
+});
+
+test('repaired damage is a problem for six hours', () => {
+  const after = (lastFoundAt) => sentences({ nodes: [node('a', { damage: { records: 11, lastFoundAt } })] });
+  assert.match(after('2030-01-01T06:01:00Z')[0], /^a has found 11 damaged records so far/);
+  assert.deepEqual(after('2030-01-01T05:59:00Z'), []);
+});
+
+test('an instance that several gateways avoid is one problem, with its reason', () => {
+  const instance = { upstream: 'mobile', url: 'http://m', state: 'unhealthy', inUse: false, reason: 'it fails' };
+  const suspect = { ...instance, url: 'http://n', state: 'suspect', inUse: true };
+  const gateway = { name: 'g', instances: [instance, suspect], troubles: [] };
+  const services = [{ kind: 'bff', name: 'mobile', url: 'http://m', available: false, certificates: [] }];
+  assert.deepEqual(sentences({ services, gateways: [gateway, { ...gateway, troubles: ['config-refused'] }] }), [
+    'the instance http://m of mobile is unavailable: it fails',
+    'gateway g has rejected its configuration file',
+  ]);
+});
+
+const activity = { waitingWorkers: 0, idleMs: 0, doneLastMinute: 0 };
+const group = {
+  name: 'q',
+  owner: 'a',
+  paused: false,
+  depth: 3,
+  oldestAt: null,
+  inFlight: 1,
+  retrying: 0,
+  deadLetters: 0,
+  activity,
+};
+
+test('queues are problems if they have dead letters, no owner or no worker, or are stuck', () => {
+  const old = { oldestAt: '2030-01-01T11:00:00Z' };
+  for (const [changes, expected] of [
+    [{}, /^$/],
+    [{ ...old, paused: true }, /^$/],
+    [{ ...old, activity: { ...activity, waitingWorkers: 1 } }, /^$/],
+    [{ ...old, depth: 1 }, /^$/],
+    [old, /^the queue q is stuck/],
+    [{ owner: null }, /has no node/],
+    [{ inFlight: 0, activity: { ...activity, idleMs: null } }, /has 3 jobs and no worker$/],
+    [{ deadLetters: 1 }, /has a dead letter$/],
+  ]) {
+    assert.match(sentences({ groups: [{ ...group, ...changes }] }).join(), expected);
+  }
+  const many = sentences({ groups: Array(20).fill({ ...group, owner: null }) });
+  assert.deepEqual(many.slice(5), ['15 more queues have the same problem']);
+});
+
+test('queues that were not checked are named as such', async () => {
+  const endless = { queueGroups: { nodes: [group], pageInfo: { hasNextPage: true, endCursor: 'q' } } };
+  assert.equal((await readGroups(async () => endless)).unchecked, 'Only the first 5 queues were checked.');
+  assert.match((await readGroups(() => Promise.reject(new Error('No node.')))).unchecked, /not be checked: No node/);
+});

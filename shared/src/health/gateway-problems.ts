@@ -1,0 +1,91 @@
+import type { Problem } from './problem.ts';
+
+/** The fields of GraphQL's `Service` that show problems. */
+export interface ServiceFacts {
+  readonly kind: 'gateway' | 'bff';
+  readonly name: string;
+  readonly url: string;
+  readonly available: boolean;
+  readonly certificates: readonly { readonly option: string; readonly expiresAt: string }[];
+}
+
+interface InstanceFacts {
+  readonly upstream: string;
+  readonly url: string;
+  readonly state: string;
+  readonly inUse: boolean;
+  readonly reason: string;
+}
+
+/** The fields of GraphQL's `Gateway` that show problems. */
+export interface GatewayFacts {
+  readonly name: string;
+  readonly instances: readonly InstanceFacts[];
+  readonly troubles: readonly string[];
+}
+
+/** Milliseconds before its end from which a certificate is a problem: two weeks, as for the alert. */
+export const certificateWarningMs = 14 * 86_400_000;
+
+const place = { page: 'gateway' } as const;
+
+/** By the values of `Gateway.troubles`. */
+const troubleWords = new Map<string, readonly [words: string, runbook: Problem['runbook']]>([
+  ['config-refused', ['has rejected its configuration file', 'docs/runbooks.md#grapevineconfigrefused']],
+  ['credentials-stale', ['cannot use a source of keys or revocations', 'docs/runbooks.md#grapevinecredentialsstale']],
+  ['revocations-stale', ['cannot read the revocations of the cluster', 'docs/runbooks.md#grapevinerevocationsstale']],
+  ['rates-not-shared', ['does not share its rate limits', 'docs/runbooks.md#grapevineratesnotshared']],
+]);
+
+export function gatewayProblems(
+  services: readonly ServiceFacts[],
+  gateways: readonly GatewayFacts[],
+  nowMs: number,
+): Problem[] {
+  const unused = gateways.flatMap(({ instances }) => instances.filter(({ inUse }) => !inUse));
+  // Several gateways usually see the same fault.
+  const byInstance = new Map(unused.map((one) => [`${one.upstream} ${one.url}`, one]));
+  const unexplained = services.filter(({ available, name, url }) => !available && !byInstance.has(`${name} ${url}`));
+  return [
+    ...unexplained.map(outage),
+    ...Array.from(byInstance.values(), instanceProblem),
+    ...gateways.flatMap(troubles),
+    ...services.flatMap((service) => expiries(service, nowMs)),
+  ];
+}
+
+function outage(service: ServiceFacts): Problem {
+  const what = named(service);
+  return service.kind === 'gateway'
+    ? { sentence: `${what} does not respond`, place, runbook: 'docs/runbooks.md#grapevinegatewaydown' }
+    : { sentence: `${what} fails the health checks of a gateway`, place, runbook: 'docs/runbooks.md#grapevinebffdown' };
+}
+
+function instanceProblem({ upstream, url, state, reason }: InstanceFacts): Problem {
+  const sentence = `the instance ${url} of ${upstream} is unavailable: ${reason}`;
+  if (state === 'distrusting') return { sentence, place, runbook: 'docs/runbooks.md#grapevineserversdistrust' };
+  if (state === 'broken' || state === 'ejected')
+    return { sentence, place, runbook: 'docs/runbooks.md#grapevinebreakeropen' };
+  return { sentence, place, runbook: 'docs/runbooks.md#grapevineupstreamunavailable' };
+}
+
+function troubles({ name, troubles: found }: GatewayFacts): Problem[] {
+  return found.map((trouble) => {
+    const [words, runbook] = troubleWords.get(trouble) ?? [`reports ${trouble}`, 'docs/runbooks.md#runbooks'];
+    return { sentence: `gateway ${name} ${words}`, place, runbook };
+  });
+}
+
+function expiries(service: ServiceFacts, nowMs: number): Problem[] {
+  return service.certificates.flatMap(({ option, expiresAt }) => {
+    const leftMs = Date.parse(expiresAt) - nowMs;
+    if (leftMs > certificateWarningMs) return [];
+    const expiry = leftMs > 0 ? `expires at ${expiresAt}` : `has expired at ${expiresAt}, so others refuse it`;
+    const sentence = `${named(service)}: the certificate of ${option} ${expiry}`;
+    return { sentence, place, runbook: 'docs/runbooks.md#grapevinecertificateexpires' } as const;
+  });
+}
+
+function named({ kind, name, url }: ServiceFacts): string {
+  return kind === 'gateway' ? `gateway ${name}` : `BFF ${url} (${name})`;
+}

@@ -1,0 +1,115 @@
+import { agreementWarnings, refusesByClock } from '../contracts/cluster/agreement-words.ts';
+import type { NodeSpace } from '../contracts/cluster/node-space.ts';
+import { spaceWarnings } from '../contracts/cluster/space-words.ts';
+import { counted, type Problem } from './problem.ts';
+
+/** The fields of GraphQL's `ClusterNode` that show problems. */
+export interface NodeFacts extends NodeSpace {
+  readonly state: string;
+  readonly reachable: boolean;
+  readonly trouble: string | null;
+  readonly forks: number | null;
+  readonly quarantined: number | null;
+  readonly mendedViews: number | null;
+  readonly damage: { readonly records: number; readonly lastFoundAt: string | null } | null;
+  readonly brokenObjects: readonly string[] | null;
+}
+
+/** Repaired damage is a problem for six hours, as for the alert. */
+const recentDamageMs = 6 * 3_600_000;
+
+const runbookOfDifference = {
+  clocks: 'docs/runbooks.md#grapevineclocksdiffer',
+  rules: 'docs/runbooks.md#grapevinerulesdiffer',
+  'readable messages': 'docs/runbooks.md#grapevinemessagesdiffer',
+  none: 'docs/runbooks.md#grapevinecomparisonunfinished',
+} as const;
+
+type Found = Omit<Problem, 'place'>;
+
+export function nodeProblems(nodes: readonly NodeFacts[], nowMs: number): Problem[] {
+  const ofEach = (find: (node: NodeFacts) => readonly Found[]): Problem[] =>
+    nodes.flatMap((node) => find(node).map((found) => ({ ...found, place: { page: 'node', name: node.name } })));
+  const place = { page: 'overview' } as const;
+  return [
+    ...ofEach((node) => (refusesByClock(nodes, node) ? [] : outage(node))),
+    ...ofEach(forks),
+    ...agreementWarnings(nodes).map(({ sentence, difference }) => {
+      return { sentence, place, runbook: runbookOfDifference[difference ?? 'none'] };
+    }),
+    ...ofEach(fillingDisk),
+    ...spaceWarnings(nodes.map((node) => ({ ...node, disk: null }))).map((sentence): Problem => {
+      return { sentence, place, runbook: 'docs/runbooks.md#grapevinepruningheldup' };
+    }),
+    ...ofEach((node) => [...quarantine(node), ...recentDamage(node, nowMs)]),
+    ...brokenObjects(nodes),
+  ];
+}
+
+function outage({ name, state, reachable, trouble }: NodeFacts): Found[] {
+  if (reachable) {
+    const runbook = 'docs/runbooks.md#grapevinestorenotwritable';
+    return trouble === null ? [] : [{ sentence: `${name} accepts no messages: ${trouble}`, runbook }];
+  }
+  return [
+    {
+      sentence: `${name} did not respond${trouble === null ? '' : `: ${trouble}`}`,
+      details: state === 'dead' ? [`if ${name} is gone for good, run: grapevine forget ${name}`] : [],
+      runbook: 'docs/runbooks.md#grapevinenodedown',
+    },
+  ];
+}
+
+function forks({ name, forks: count }: NodeFacts): Found[] {
+  if (!count) return [];
+  const sentence = `${name} has found ${counted(count, 'log')} with two histories`;
+  return [{ sentence, runbook: 'docs/runbooks.md#grapevineforked' }];
+}
+
+function fillingDisk(node: NodeFacts): Found[] {
+  const isFull = node.disk?.daysUntilFull === 0;
+  const runbook = isFull ? 'docs/runbooks.md#grapevinediskfull' : 'docs/runbooks.md#grapevinediskfilling';
+  return spaceWarnings([{ ...node, pruning: null }]).map((sentence) => ({ sentence, runbook }));
+}
+
+function quarantine({ name, quarantined }: NodeFacts): Found[] {
+  if (!quarantined) return [];
+  const sentence = `${name} has ${counted(quarantined, 'damaged segment')} in quarantine and is fetching copies from its peers`;
+  return [{ sentence, runbook: 'docs/runbooks.md#grapevinequarantine' }];
+}
+
+function recentDamage({ name, damage, mendedViews }: NodeFacts, nowMs: number): Found[] {
+  const found = (what: string): Found[] => [
+    { sentence: `${name} has ${what}: check its disk and memory`, runbook: 'docs/runbooks.md#grapevinedatadamaged' },
+  ];
+  // Release 0.4.0 reports only this count.
+  if (damage === null) {
+    return mendedViews ? found(`repaired ${counted(mendedViews, 'damaged record')} in its views since it started`) : [];
+  }
+  const { records, lastFoundAt } = damage;
+  if (lastFoundAt === null || nowMs - Date.parse(lastFoundAt) > recentDamageMs) return [];
+  return found(`found ${counted(records, 'damaged record')} so far, most recently at ${lastFoundAt}`);
+}
+
+function brokenObjects(nodes: readonly NodeFacts[]): Problem[] {
+  const findings = nodes.flatMap((node) => (node.brokenObjects ?? []).map((object) => ({ name: node.name, object })));
+  const [first] = findings;
+  if (first === undefined) return [];
+  const objects = Array.from(
+    Map.groupBy(findings, ({ object }) => object),
+    ([object, found]) => `  ${object} (found by ${found.map(({ name }) => name).join(', ')})`,
+  );
+  return [
+    {
+      sentence:
+        'objects of the archive are missing, damaged or unreadable, so their messages cannot be read or erased there:',
+      details: [
+        ...objects,
+        'restore them from a backup of the bucket, and the nodes use them again',
+        'or give their messages up: `grapevine fsck --archive` lists all such objects, with the ids for `grapevine erase`',
+      ],
+      place: { page: 'node', name: first.name },
+      runbook: 'docs/runbooks.md#grapevinearchiveobjectbroken',
+    },
+  ];
+}

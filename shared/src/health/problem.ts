@@ -1,0 +1,20 @@
+/** The page of the console that shows more about a problem. */
+export type Place =
+  | { readonly page: 'overview' | 'gateway' | 'queues' }
+  | { readonly page: 'node' | 'queue'; readonly name: string }
+  | { readonly page: 'compare'; readonly a?: string; readonly b?: string };
+
+/** Something that needs an operator now. Its texts contain names and reasons from servers, unescaped. */
+export interface Problem {
+  /** Without a full stop, because it can begin with a name and end with a command. */
+  readonly sentence: string;
+  /** Further lines, such as what to do. */
+  readonly details?: readonly string[];
+  readonly place: Place;
+  /** The manual's page and anchor. */
+  readonly runbook: `docs/runbooks.md#${string}`;
+}
+
+export function counted(count: number, noun: string): string {
+  return count === 1 ? `a ${noun}` : `${count} ${noun}s`;
+}

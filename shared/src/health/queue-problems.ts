@@ -1,0 +1,78 @@
+import { z } from 'zod';
+import { stateOf } from './group-state.ts';
+import { counted, type Problem } from './problem.ts';
+
+/** The fields of GraphQL's `QueueGroup` that `groupFactsSchema` decodes. */
+export const groupFactsFields =
+  'name owner paused depth oldestAt inFlight retrying deadLetters activity { waitingWorkers idleMs doneLastMinute }';
+
+export const groupFactsSchema = z.object({
+  name: z.string(),
+  owner: z.string().nullable(),
+  paused: z.boolean(),
+  depth: z.number(),
+  oldestAt: z.string().nullable(),
+  inFlight: z.number().nullable(),
+  retrying: z.number().nullable(),
+  deadLetters: z.number(),
+  activity: z
+    .object({ waitingWorkers: z.number(), idleMs: z.number().nullable(), doneLastMinute: z.number() })
+    .nullable(),
+});
+export type GroupFacts = z.infer<typeof groupFactsSchema>;
+
+/** A kind of problem that a group can have. */
+interface Check {
+  /** Returns what follows the name of the queue in a sentence; false if the group does not have the problem. */
+  readonly find: (group: GroupFacts, nowMs: number) => string | false;
+  readonly runbook: Problem['runbook'];
+}
+
+/** A job that has waited for ten minutes is late, as for the alert. */
+const lateMs = 600_000;
+/** A fault of the cluster can hit every group, and would push all other problems out of sight. */
+const namedPerCheck = 5;
+
+const checks: readonly Check[] = [
+  {
+    find: (group) => stateOf(group) === 'not delivered' && 'has no node that delivers its jobs',
+    runbook: 'docs/runbooks.md#grapevinequeuesstopped',
+  },
+  {
+    find: (group) => stateOf(group) === 'no worker' && `has ${counted(group.depth, 'job')} and no worker`,
+    runbook: 'docs/runbooks.md#grapevinejobswait',
+  },
+  {
+    find: (group, nowMs) =>
+      isStuck(group, nowMs) && 'is stuck: jobs wait, and its workers have completed none for a minute',
+    runbook: 'docs/runbooks.md#grapevinejobswait',
+  },
+  {
+    find: ({ deadLetters }) => deadLetters > 0 && `has ${counted(deadLetters, 'dead letter')}`,
+    runbook: 'docs/runbooks.md#grapevinedeadletters',
+  },
+];
+
+export function queueProblems(groups: readonly GroupFacts[], nowMs: number): Problem[] {
+  return checks.flatMap(({ find, runbook }) => {
+    const found = groups.flatMap((group): Problem[] => {
+      const [words, { name }] = [find(group, nowMs), group];
+      return words === false
+        ? []
+        : [{ sentence: `the queue ${name} ${words}`, place: { page: 'queue', name }, runbook }];
+    });
+    if (found.length <= namedPerCheck + 1) return found;
+    const sentence = `${found.length - namedPerCheck} more queues have the same problem`;
+    return [...found.slice(0, namedPerCheck), { sentence, place: { page: 'queues' }, runbook }];
+  });
+}
+
+/** An idle worker shows that the remaining jobs are not due, or are held back by a limit. */
+function isStuck(group: GroupFacts, nowMs: number): boolean {
+  const { depth, inFlight, retrying, oldestAt, activity } = group;
+  const isLate = oldestAt !== null && nowMs - Date.parse(oldestAt) > lateMs;
+  const waits = depth > (inFlight ?? 0) + (retrying ?? 0);
+  return (
+    stateOf(group) === 'active' && isLate && waits && activity?.waitingWorkers === 0 && activity.doneLastMinute === 0
+  );
+}

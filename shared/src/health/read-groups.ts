@@ -1,0 +1,43 @@
+import { z } from 'zod';
+import { type GroupFacts, groupFactsFields, groupFactsSchema } from './queue-problems.ts';
+
+const document = `query GroupHealth($after: String) { queueGroups(first: 100, after: $after, askOwners: true) {
+  nodes { ${groupFactsFields} } pageInfo { hasNextPage endCursor }
+} }`;
+const pageSchema = z.object({
+  queueGroups: z.object({
+    nodes: z.array(groupFactsSchema),
+    pageInfo: z.object({ hasNextPage: z.boolean(), endCursor: z.string().nullable() }),
+  }),
+});
+
+/** Nodes count the backlog of every group in a page, and a console asks every few seconds. */
+const maxPages = 5;
+
+export interface ReadGroups {
+  readonly groups: readonly GroupFacts[];
+  /** A sentence that says which queues were not checked; undefined if all that the caller may see were. */
+  readonly unchecked: string | undefined;
+}
+
+/** Reads the groups that the caller may see, with a function that returns the data of a document. Never rejects. */
+export async function readGroups(send: (document: string, variables: object) => Promise<unknown>): Promise<ReadGroups> {
+  const groups: GroupFacts[] = [];
+  let after: string | null = null;
+  try {
+    for (let page = 0; page < maxPages; page++) {
+      const { nodes, pageInfo }: z.infer<typeof pageSchema>['queueGroups'] = pageSchema.parse(
+        await send(document, { after }),
+      ).queueGroups;
+      groups.push(...nodes);
+      if (!pageInfo.hasNextPage) return { groups, unchecked: undefined };
+      after = pageInfo.endCursor;
+    }
+    return { groups, unchecked: `Only the first ${groups.length} queues were checked.` };
+  } catch (error) {
+    if (error instanceof Error && 'code' in error && error.code === 'FORBIDDEN')
+      return { groups, unchecked: undefined };
+    const reason = error instanceof z.ZodError ? 'The response is malformed.' : (error as Error).message;
+    return { groups, unchecked: `The queues could not be checked: ${reason}` };
+  }
+}

@@ -1,0 +1,66 @@
+import type { Finding } from '../verifier/agreement/finding.ts';
+import type { Problem } from './problem.ts';
+
+export interface PairFacts {
+  readonly a: string;
+  readonly b: string;
+  readonly state: string;
+}
+
+type Nodes = readonly { readonly name: string; readonly reachable: boolean }[];
+
+/** Returns what the statements of the nodes, and the server's comparison of their logs, have found. */
+export function replicaProblems(finding: Finding, pairs: readonly PairFacts[], nodes: Nodes): Problem[] {
+  const forks = pairs.filter(({ state }) => state === 'forked').map(forkProblem);
+  const isTold = finding.kind === 'forked' && forks.length > 0;
+  // A comparison can time out on a busy machine. That matters only if there is no proof either.
+  const uncompared = finding.kind === 'unproven' ? pairs.filter((pair) => isUncompared(pair, nodes)) : [];
+  return [...(isTold ? [] : problemsIn(finding)), ...forks, ...uncompared.map(comparisonProblem)];
+}
+
+function problemsIn(finding: Finding): Problem[] {
+  switch (finding.kind) {
+    case 'invalid':
+    case 'forked': {
+      const sentence = finding.reason.replace(/\.$/, '');
+      return finding.kind === 'forked'
+        ? [{ sentence, place: { page: 'compare' }, runbook: 'docs/runbooks.md#grapevineforked' }]
+        : [{ sentence, place: { page: 'gateway' }, runbook: 'docs/runbooks.md#a-response-does-not-verify' }];
+    }
+    case 'behind':
+      return finding.lags.map(({ node, lagMs }) => ({
+        sentence: `${node} lacks messages that other nodes have had for at least ${Math.floor(lagMs / 1_000)} s`,
+        place: { page: 'node', name: node },
+        runbook: 'docs/runbooks.md#grapevinenodebehind',
+      }));
+    case 'incomplete':
+      return finding.missing.map((name) => ({
+        sentence: `${name} is a member, but it was stopped, or the server hides it`,
+        details: [`if ${name} is gone for good, run: grapevine forget ${name}`],
+        place: { page: 'overview' },
+        runbook: 'docs/runbooks.md#grapevinenodedown',
+      }));
+    default:
+      return [];
+  }
+}
+
+function forkProblem({ a, b }: PairFacts): Problem {
+  return {
+    sentence: `${a} and ${b} have different entries at the same position of a log`,
+    place: { page: 'compare', a, b },
+    runbook: 'docs/runbooks.md#grapevineforked',
+  };
+}
+
+function isUncompared({ a, b, state }: PairFacts, nodes: Nodes): boolean {
+  return state === 'unreachable' && nodes.every(({ name, reachable }) => reachable || (name !== a && name !== b));
+}
+
+function comparisonProblem({ a, b }: PairFacts): Problem {
+  return {
+    sentence: `${a} and ${b} respond, but their logs could not be compared`,
+    place: { page: 'compare', a, b },
+    runbook: 'docs/runbooks.md#grapevinearrivalslow',
+  };
+}
