@@ -4,7 +4,7 @@ import { builder } from './builder.ts';
 export const PairStateType = builder.enumType('PairState', {
   description: 'State of one node compared with another. Each log is compared at the smaller of its two sizes.',
   values: {
-    equal: { description: 'Byte-identical content.' },
+    equal: { description: 'The same entries in every log.' },
     behind: { description: 'The first lacks entries of the second.' },
     ahead: { description: 'The second lacks entries of the first.' },
     diverged: { description: 'Each lacks entries of the other. This is a lag in both directions, not damage.' },

@@ -11,6 +11,8 @@ type Gateway = DataOf<'gateways'>['cluster']['gateways'][number];
 type Instance = Gateway['instances'][number];
 type Route = DataOf<'routes'>['cluster']['gateways'][number]['routes'][number];
 
+const everyMethod = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'];
+
 interface GatewayPageProps {
   readonly figures: readonly Figures[];
   readonly services: readonly Service[];
@@ -57,7 +59,10 @@ function OneGateway({ gateway: { name, instances, troubles }, routes, sample }: 
   const routeColumns: readonly Column<Route>[] = [
     { name: 'Route', cell: (route) => route.name },
     { name: 'Path', class: 'wide', cell: ({ path }) => <code class="stranger">{printable(path)}</code> },
-    { name: 'Methods', cell: ({ methods }) => methods.join(', ') },
+    {
+      name: 'Methods',
+      cell: ({ methods }) => (everyMethod.every((one) => methods.includes(one)) ? 'all' : methods.join(', ')),
+    },
     { name: 'Goes to', cell: (route) => <Target route={route} instances={instances} /> },
     { name: 'Requests/s', class: 'number', cell: (route) => rate(route) },
     { name: '5xx/s', class: 'number', cell: (route) => rate(route, '5xx') },

@@ -1,4 +1,5 @@
 import { isInStep } from '@grapevine/shared/verifier/agreement/finding.ts';
+import { useMemo } from 'preact/hooks';
 import type { Cluster, Verdict } from '../api/cluster.ts';
 import type { Figures, Service } from '../api/figures.ts';
 import { useMay } from '../api/permissions.ts';
@@ -34,6 +35,15 @@ function Overview({ cluster, news, figures, services }: OverviewPageProps & { re
   const may = useMay();
   const health = useHealth(cluster, services);
   const inStep = isInStep(health.finding);
+  // The page is rendered several times a second. Charts are drawn again only for new statistics.
+  const charts = useMemo(
+    () => ({
+      traffic: <TrafficCharts figures={figures} />,
+      gateway: <GatewayCharts figures={figures} />,
+      replication: <ClusterCharts figures={figures} />,
+    }),
+    [figures],
+  );
   const hasReplicas = cluster.nodes.length > 1;
   const start = sawChange ? { since, exact: true } : startOf(cluster.consistency.verdict, figures, since);
   return (
@@ -59,7 +69,7 @@ function Overview({ cluster, news, figures, services }: OverviewPageProps & { re
       <DiskSpace space={health.space} />
       <section class="card" aria-labelledby="traffic-title">
         <h2 id="traffic-title">Messages and jobs, last 15 minutes</h2>
-        <TrafficCharts figures={figures} />
+        {charts.traffic}
       </section>
       {services.length > 0 && (
         <section class="card" aria-labelledby="services-title">
@@ -70,7 +80,7 @@ function Overview({ cluster, news, figures, services }: OverviewPageProps & { re
       <section class="card" aria-labelledby="gateway-title">
         <h2 id="gateway-title">Gateway, last 15 minutes</h2>
         {services.length > 0 ? (
-          <GatewayCharts figures={figures} />
+          charts.gateway
         ) : (
           <p class="note">No metrics of the gateway yet. Set bffWeb.gatewayMetrics to their URL.</p>
         )}
@@ -78,7 +88,7 @@ function Overview({ cluster, news, figures, services }: OverviewPageProps & { re
       {hasReplicas && (
         <section class="card" aria-labelledby="replication-title">
           <h2 id="replication-title">Replication, last 15 minutes</h2>
-          <ClusterCharts figures={figures} />
+          {charts.replication}
         </section>
       )}
     </>

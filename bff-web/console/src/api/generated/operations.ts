@@ -31,7 +31,7 @@ export type PairState =
   | 'behind'
   /** Each lacks entries of the other. This is a lag in both directions, not damage. */
   | 'diverged'
-  /** Byte-identical content. */
+  /** The same entries in every log. */
   | 'equal'
   /** They have different histories of a log: damage, a copied data folder or a restored backup. */
   | 'forked'
