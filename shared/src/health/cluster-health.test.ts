@@ -23,7 +23,10 @@ test('good news needs a proof, and bad news does not', () => {
     [{ finding: { kind: 'invalid', reason: 'No.' } }, 'invalid', 1],
     [{ finding: { kind: 'behind', lags: [{ node: 'b', lagMs: 6_000 }] } }, 'behind', 1],
     [{ nodes: [node('a')], finding: { kind: 'incomplete', missing: ['b'] } }, 'incomplete', 1],
-    [{ nodes: [node('a'), node('b', { reachable: false })], consistency: pair('unreachable') }, 'unreachable', 1],
+    [{ nodes: [node('a'), node('b', { reachable: false, state: 'suspect' })] }, 'unreachable', 1],
+    [{ nodes: [node('a'), node('b', { reachable: false })], finding: { kind: 'checking' } }, 'unreachable', 1],
+    // It has only missed the deadline of one report.
+    [{ nodes: [node('a'), node('b', { reachable: false, trouble: 'timeout' })] }, 'proven', 0],
     // Both nodes respond, and only their comparison has timed out.
     [{ consistency: pair('unreachable') }, 'proven', 0],
     [{ consistency: pair('unreachable'), finding: unproven }, 'unproven', 1],

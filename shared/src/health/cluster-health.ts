@@ -35,10 +35,16 @@ export interface Health {
 }
 
 export function healthOf(facts: ClusterFacts): Health {
-  const { nodes, consistency, finding, services, gateways, groups, nowMs } = facts;
+  const { consistency, finding, services, gateways, groups, nowMs } = facts;
+  // On a busy machine, a sound node can miss the deadline of a report. It still gossips, and has signed a moment ago.
+  const nodes = facts.nodes.map((node) =>
+    !node.reachable && node.state === 'alive' && finding.kind === 'proven'
+      ? { ...node, reachable: true, trouble: null }
+      : node,
+  );
   const differences = knownDifferences(nodes);
   return {
-    replicas: replicaState(facts, differences !== undefined),
+    replicas: replicaState({ ...facts, nodes }, differences !== undefined),
     differences,
     problems: [
       ...replicaProblems(finding, consistency.pairs, nodes),

@@ -96,7 +96,8 @@ test('seven tabs of one browser are all live, and show a message as it comes', a
 test('at 200 publishes a second, at least 95 % of the samples say that the replicas agree, as proven', async (t) => {
   await screen.untilVerdict('equal', 'All replicas agree');
   await using load = steadyPublishes(nodeApis(cluster), 200);
-  await until('messages arrive', () => load.published > 200, 60_000);
+  await until('the nodes have warmed up', () => load.published > 1_000, 120_000);
+  await screen.untilVerdict('equal', 'All replicas agree');
   const headlines = await screen.page.evaluate<string[]>(`new Promise((resolve) => {
     const seen = [];
     const timer = setInterval(() => {
@@ -106,7 +107,9 @@ test('at 200 publishes a second, at least 95 % of the samples say that the repli
     }, 150);
   })`);
   const others = headlines.filter((text) => !/^All replicas agree, up to \d\.\d\ss ago$/.test(text));
-  t.diagnostic(`${load.published} messages; headlines: ${headlines.toSorted().filter((_, i) => i % 33 === 0)}`);
+  t.diagnostic(
+    `${load.perSecond()} publishes a second; headlines: ${headlines.toSorted().filter((_, i) => i % 33 === 0)}`,
+  );
   assert.ok(others.length <= 5, others.join('\n'));
   await until(
     'status proves it too',

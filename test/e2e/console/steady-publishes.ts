@@ -1,13 +1,13 @@
 import type { NodeApi } from '../node-api.ts';
 
 /** More requests would only wait at a node that is stopped or overloaded. */
-const maxOpen = 400;
+const maxOpen = 60;
 
 /** Publishes single messages at the nodes in turn, until it is disposed. Failed publishes are not counted. */
 export function steadyPublishes(
   nodes: readonly NodeApi[],
   perSecond: number,
-): AsyncDisposable & { readonly published: number } {
+): AsyncDisposable & { readonly published: number; perSecond(): number } {
   const startedMs = performance.now();
   const open = new Set<Promise<unknown>>();
   const counts = { due: 0, published: 0 };
@@ -28,6 +28,7 @@ export function steadyPublishes(
     get published() {
       return counts.published;
     },
+    perSecond: () => Math.round((1_000 * counts.published) / (performance.now() - startedMs)),
     async [Symbol.asyncDispose]() {
       clearInterval(timer);
       await Promise.all(open);

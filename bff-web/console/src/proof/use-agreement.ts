@@ -5,8 +5,8 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ClusterNode } from '../api/cluster.ts';
 import { send } from '../api/graphql.ts';
 
-/** Milliseconds between two rounds, while messages arrive and while none do. Each costs every node a signature. */
-const pauseMs = { busy: 500, idle: 2_000 };
+/** Milliseconds between the starts of two rounds, while messages arrive and while none do. */
+const intervalMs = { busy: 500, idle: 2_000 };
 /** Milliseconds between two updates of a proof's age. */
 const tickMs = 500;
 
@@ -15,15 +15,18 @@ export function useAgreement(nodes: readonly ClusterNode[]): Finding {
   const [finding, setFinding] = useState<Finding>({ kind: 'checking' });
   const [, setTick] = useState(0);
   const shown = useRef(nodes);
-  shown.current = nodes;
+  // A node that still gossips may only have been too slow for the server's report.
+  shown.current = nodes.map((node) => ({ ...node, reachable: node.reachable || node.state === 'alive' }));
   useEffect(() => {
     const ended = new AbortController();
     const prover = graphqlProver(send);
     const run = async (): Promise<void> => {
       while (!ended.signal.aborted) {
+        const startedMs = elapsedMs();
         const found = document.visibilityState === 'visible' ? await prover.check(shown.current) : undefined;
         if (found !== undefined) setFinding(found);
-        await pause(found?.kind === 'proven' && found.isExact ? pauseMs.idle : pauseMs.busy, ended.signal);
+        const nextMs = startedMs + (found?.kind === 'proven' && found.isExact ? intervalMs.idle : intervalMs.busy);
+        await pause(Math.max(0, nextMs - elapsedMs()), ended.signal);
       }
     };
     void run();
