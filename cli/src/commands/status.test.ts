@@ -18,7 +18,7 @@ function report(verdict: string, pairs: object[]) {
 
 /** A gateway whose `respond` gets only the query of the report. Without `nodes`, it has no statements. */
 function gatewayOf(respond, nodes?, groups = []) {
-  return fakeGateway(async (request, response) => {
+  const serve = async (request, response) => {
     const { query, variables } = request.body;
     const send = (data) => sendJson(response, 200, { data });
     if (query.includes('queueGroups')) {
@@ -31,7 +31,8 @@ function gatewayOf(respond, nodes?, groups = []) {
       .filter((i) => `node${i}` in variables)
       .map((i) => ({ node: variables[`node${i}`], from: variables[`from${i}`], to: variables[`to${i}`] }));
     return send(Object.fromEntries((await nodes.proofs(proofs)).map((proof, i) => [`proof${i}`, proof])));
-  });
+  };
+  return fakeGateway((request, response) => void serve(request, response));
 }
 
 async function statusWith(nodes, groups, answer: object, ...options: string[]) {
