@@ -5,6 +5,8 @@ evaluation_interval: 15s
 tests:
   - name: a fork raises an alert within two minutes, equal logs raise none
     interval: 15s
+    external_labels:
+      runbooks: https://example.com/console/runbooks.html
     input_series:
       - series: 'grapevine_forks{service="node-1",instance="node-1"}'
         values: '0 0 1x20'
@@ -20,7 +22,7 @@ tests:
             exp_annotations:
               summary: node-1 has a forked log
               description: 'Open forks: 1. An operator has to resolve them.'
-              runbook_url: docs/runbooks.md#grapevineforked
+              runbook_url: https://example.com/console/runbooks.html#grapevineforked
 
   - name: work queues raise an alert if no node has a quorum, not if one node is isolated
     interval: 15s
