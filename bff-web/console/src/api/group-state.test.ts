@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { needsAttention, stateOf } from './group-state.ts';
+import { stateOf } from '@grapevine/shared/health/group-state.ts';
+import { needsAttention } from './group-state.ts';
 
 const group = { owner: 'node-1', paused: false, depth: 3, inFlight: 0, deadLetters: 0, activity: { idleMs: null } };
 

@@ -1,4 +1,4 @@
-import { type GroupState, stateOf } from '../../api/group-state.ts';
+import { type GroupState, stateOf } from '@grapevine/shared/health/group-state.ts';
 import type { QueueGroup } from '../../api/queues.ts';
 import { age, count, orDash, printable } from '../../format.ts';
 import { links } from '../../route.ts';
