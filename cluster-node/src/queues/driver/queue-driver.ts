@@ -437,7 +437,7 @@ export class QueueDriver implements Stoppable {
 
   #write(effect: WriteEffect): void {
     const { writeId } = effect;
-    this.onWrite?.(effect);
+    if (effect.type === 'write') this.onWrite?.(effect);
     this.#append(effect).then(
       (size) => this.#step({ type: 'flushed', sizes: [], records: [], topics: [], written: [{ writeId, size }] }),
       (error: unknown) => {
