@@ -99,6 +99,7 @@ test('a message can be published only to topics that the caller may write', asyn
     '/overview',
     '/unread',
     '/topics/{topic}/messages',
+    '/topics/{topic}/state',
     '/outbox',
     '/topics/{topic}/signals',
     '/schemas/{pattern}/check',
@@ -116,6 +117,8 @@ test('a message can be published only to topics that the caller may write', asyn
   assert.equal((await publish('team-b/lobby')).status, 201);
   const refused = await publish(secret.topic);
   assert.deepEqual([refused.status, (await refused.json()).code], [403, 'FORBIDDEN']);
+  const conditional = post({ key: 'k', body: 'x', idempotencyKey: 'once' }, headers);
+  assert.equal((await mobile.call(urlOf('/topics/{topic}/state', secret), conditional)).status, 403);
   const items = [secret.topic, 'team-b/lobby'].map((topic) => ({ topic, body: 'y', idempotencyKey: topic }));
   const { results } = await (await mobile.call('/outbox', post({ items }, headers))).json();
   assert.deepEqual([results[0].error.code, typeof results[1].id], ['FORBIDDEN', 'string']);

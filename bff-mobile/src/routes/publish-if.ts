@@ -18,7 +18,10 @@ import { topicOf, topicParameter } from './topic-messages.ts';
 const { idempotencyKey: idempotencyKeySchema } = conditionalDraftSchema.shape;
 
 const bodySchema = conditionalDraftSchema.omit({ topic: true }).extend({
-  newest: newestSchema.describe("The id of the key's newest message, or null if the key has to be absent or ended."),
+  // Serializers of Swift and Kotlin leave out a field that is null.
+  newest: newestSchema
+    .default(null)
+    .describe("The id of the key's newest message, or null if the key has to be absent or ended."),
   idempotencyKey: idempotencyKeySchema
     .optional()
     .describe('Instead of the header `Idempotency-Key`, which cannot carry every text.'),
@@ -39,7 +42,11 @@ export const publishIfEndpoints = [
       'Stores the message only if `newest` is still the newest message of its key. Otherwise the error `KEY_CHANGED` has the members `key` and `consistencyToken`, with which to read the key again. It needs an idempotency key, and also the scope `messages:read` for the topic. After a status of 500 or more, the message may be stored: retry with the same idempotency key to find out.',
     scope: operations.publishIf.scope,
     parameters: [topicParameter, idempotencyKeyParameter, earlierToken],
-    body: { name: 'ConditionalDraft', of: bodySchema, example: { key: 'crate-7', body: '4 crates', newest: null } },
+    body: {
+      name: 'ConditionalDraft',
+      of: bodySchema,
+      example: { key: 'crate-7', body: '4 crates', newest: null, idempotencyKey: 'order-17' },
+    },
     responses: [
       {
         ...publishedResponse,

@@ -39,7 +39,7 @@ import { StreamHub } from './streams/stream-hub.ts';
 export interface NodeHttpOptions extends DispatcherOptions, CompareOptions {
   /** Both are undefined if work queues are off. */
   readonly queues?: QueueService | undefined;
-  readonly conditional?: ConditionalPublisher | undefined;
+  readonly conditional?: Pick<ConditionalPublisher, 'publish'> | undefined;
   readonly maxStreams?: number;
   readonly metrics: Registry;
   readonly logger: Logger;

@@ -210,7 +210,6 @@ test('REST names what a request lacks, and refuses acks', async () => {
   const valid = { key: 'card', body: 'text', newest: null };
   const many = Object.fromEntries(Array.from({ length: 32 }, (_, i) => [`h${i}`, '']));
   const cases = [
-    [{ ...valid, newest: undefined }, /newest/],
     [{ ...valid, newest: '' }, /newest/],
     [{ ...valid, key: undefined }, /key/],
     [{ ...valid, acks: 2 }, /acks/],
@@ -223,7 +222,7 @@ test('REST names what a request lacks, and refuses acks', async () => {
     assert.equal(error?.code, 'INVALID_ARGUMENT');
     assert.match(error.message, cause);
   }
-  assert.equal((await post(topic, valid)).body.version, 1);
+  assert.equal((await post(topic, { ...valid, newest: undefined })).body.version, 1);
   const { status, body } = await post(topic, valid);
   assert.deepEqual([status, body.code, body.key, typeof body.consistencyToken], [409, 'KEY_CHANGED', 'card', 'string']);
 });

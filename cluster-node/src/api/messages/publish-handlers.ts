@@ -41,7 +41,10 @@ export function publishHandlers(
   };
 }
 
-export function publishIfHandler(service: NodeFacade, conditional: ConditionalPublisher): Handlers<'publishIf'> {
+export function publishIfHandler(
+  service: NodeFacade,
+  conditional: Pick<ConditionalPublisher, 'publish'>,
+): Handlers<'publishIf'> {
   return {
     publishIf({ message: sent, newest }, { identity }) {
       // Success and refusal both tell what the newest message is.
