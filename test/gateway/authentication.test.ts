@@ -230,6 +230,15 @@ describe('public routes', () => {
     }
   });
 
+  test('a browser is redirected to the console also below the path of a proxy', async () => {
+    for (const where of ['/', '/?from=mail', '/console']) {
+      const location = (await ask(undefined, where, { headers: { accept: 'text/html' } })).headers.get('location');
+      for (const prefix of ['', '/gv']) {
+        assert.equal(new URL(location, `http://proxy.example${prefix}${where}`).pathname, `${prefix}/console/`);
+      }
+    }
+  });
+
   test('a browser gets the GraphiQL page; data still needs a token', async () => {
     const html = { headers: { accept: 'text/html,application/xhtml+xml,*/*;q=0.8' } };
     assert.equal((await ask(undefined, '/web/graphql', html)).status, 200);

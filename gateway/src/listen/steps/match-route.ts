@@ -42,9 +42,22 @@ export function matchRoute(table: RouteTable): Step {
         'gRPC needs HTTP/2, and this call arrived by HTTP/1.1. If the client used HTTP/2, configure the proxy in front of the gateway to forward gRPC by HTTP/2 as well.',
       );
     }
-    if (redirect === undefined) next();
-    else response.writeHead(302, [...context.responseHeaders, 'location', redirect, 'content-length', '0']).end();
+    if (redirect === undefined) {
+      next();
+      return;
+    }
+    const location = relativeLocation(route, request) ?? redirect;
+    response.writeHead(302, [...context.responseHeaders, 'location', location, 'content-length', '0']).end();
   };
+}
+
+/**
+ * Returns a relative location for a browser on its way to the console, so that it keeps the path below which a proxy
+ * serves the gateway. Scripts get the configured path, which they may compare.
+ */
+function relativeLocation({ config: { path, redirect } }: Route, { headers }: EdgeRequest): string | undefined {
+  const isToConsole = redirect === '/console/' && (path === '/' || path === '/console');
+  return isToConsole && headers.accept?.includes('text/html') === true ? 'console/' : undefined;
 }
 
 /**
