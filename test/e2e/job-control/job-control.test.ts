@@ -267,6 +267,23 @@ test('a job keeps the stacks of its first ten attempts and its last, until it is
   assert.deepEqual(await jsonOf('stacks', group, job.id), []);
 });
 
+test('an attempt keeps one stack of whole characters, however often its settlement is sent', async () => {
+  const group = newGroup();
+  const job = await operator.queue(group).add('jammed');
+  const call = async (method, json) => {
+    const url = `${cluster.gateway}/grapevine.v1.Queues/${method}`;
+    return (await request(url, { token: cluster.tokens.operator, json: { group, ...json } })).body;
+  };
+  const [{ receipt }] = (await call('Lease', { count: 1, waitMs: 20_000 })).jobs;
+  const [reason, stack] = [200, 4_000].map((length) => `${'€'.repeat(length - 1)}🍇`);
+  const settlements = Array.from({ length: 30 }, () => ({ receipt, outcome: 'OUTCOME_REJECT', reason, stack }));
+  await Promise.all([call('Settle', { settlements }), call('Settle', { settlements })]);
+  await call('Settle', { settlements });
+  const stored = await jsonOf('stacks', group, job.id);
+  assert.equal(stored.length, 1);
+  assert.equal(stored[0].stack, `${'€'.repeat(3_999)}\uFFFD`);
+});
+
 test('finished jobs are listed newest first, page by page', async (t) => {
   const group = newGroup();
   const queue = operator.queue(group);

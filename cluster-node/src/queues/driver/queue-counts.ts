@@ -29,12 +29,10 @@ export class QueueCounts {
   note(effect: QueueEffect): void {
     if (effect.type === 'leased') this.#delivered += effect.deliveries.length;
     else if (effect.type === 'settled') this.#late += effect.results.filter((result) => result === 'late').length;
-    else if (effect.type === 'write') {
-      const retried = effect.records.map((record) =>
-        record.kind === 'retry' ? record.failures.filter(({ attempts }) => attempts > 0).length : 0,
-      );
-      this.#failed += effect.deadLetters.length + retried.reduce((sum, count) => sum + count, 0);
-      this.#deadLetters += effect.deadLetters.length;
-    }
+    else if (effect.type === 'write') this.#deadLetters += effect.deadLetters.length;
+  }
+
+  noteFailure(): void {
+    this.#failed++;
   }
 }

@@ -28,6 +28,7 @@ import type { PlacedRecord } from '../core/records/records.ts';
 import { DeadLetterDrafts } from './dead-letter-drafts.ts';
 import { isGone } from './gone-messages.ts';
 import { JobChanges } from './job-changes.ts';
+import { type NewFailure, newFailuresIn } from './new-failures.ts';
 import { QueueCounts } from './queue-counts.ts';
 import type { RecentMessages } from './recent-messages.ts';
 import { readPlans, readQueueRecords } from './stored-records.ts';
@@ -125,8 +126,8 @@ export class QueueDriver implements Stoppable {
   readonly name = 'work queues';
   readonly counts = new QueueCounts();
   readonly jobChanges = new JobChanges();
-  /** Is called before the records of each write are appended. */
-  onWrite: ((effect: Extract<QueueEffect, { type: 'write' }>) => void) | undefined;
+  /** Is called for each failed attempt, before its record is appended. */
+  onFailure: ((failure: NewFailure) => void) | undefined;
   readonly #parts: QueueDriverParts;
   readonly #voters: Voters;
   readonly #deadLetters: DeadLetterDrafts;
@@ -437,7 +438,10 @@ export class QueueDriver implements Stoppable {
 
   #write(effect: WriteEffect): void {
     const { writeId } = effect;
-    this.onWrite?.(effect);
+    for (const failure of effect.type === 'write' ? newFailuresIn(effect, this.queues) : []) {
+      this.counts.noteFailure();
+      this.onFailure?.(failure);
+    }
     this.#append(effect).then(
       (size) => this.#step({ type: 'flushed', sizes: [], records: [], topics: [], written: [{ writeId, size }] }),
       (error: unknown) => {

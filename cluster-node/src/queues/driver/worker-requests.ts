@@ -27,14 +27,14 @@ import type { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { messageJson } from '../../storage/views/message-json.ts';
 import type { CompleteEntry } from '../../storage/views/stored-entry.ts';
+import { leaseEndedReason } from '../core/delivery/suspects.ts';
 import type { Delivery, DeliveryOutcome } from '../core/events.ts';
 import { keyInGroup } from '../core/groups/key-in-group.ts';
 import type { JobQuery, JobState } from '../core/jobs/job-states.ts';
 import type { GroupRules } from '../core/records/records.ts';
 import type { DiagnosisParts } from './diagnosis/diagnosis-parts.ts';
 import { DiagnosisRequests } from './diagnosis/diagnosis-requests.ts';
-import { stackDrafts } from './diagnosis/stored-stacks.ts';
-import { endedLeasesIn } from './ended-leases.ts';
+import { StackWriter } from './diagnosis/stored-stacks.ts';
 import { addedSettingsIn, givenRules } from './given-rules.ts';
 import { isGone } from './gone-messages.ts';
 import { GroupReports } from './group-reports.ts';
@@ -74,6 +74,7 @@ export class WorkerRequests implements QueueService {
   readonly #parts: WorkerRequestsParts;
   readonly #owner: OwnerRequests;
   readonly #reports: GroupReports;
+  readonly #stacks: StackWriter;
   readonly #messages: JobMessages;
   readonly #activity = new WorkerActivity(systemClock);
   readonly #stop = new AbortController();
@@ -87,9 +88,10 @@ export class WorkerRequests implements QueueService {
     this.#owner = new OwnerRequests(parts);
     this.#reports = new GroupReports(parts, this.#activity);
     this.#messages = new JobMessages(parts);
+    this.#stacks = new StackWriter(parts);
     this.diagnosis = new DiagnosisRequests({ ...parts, owner: this.#owner });
-    parts.driver.onWrite = (write) => {
-      for (const group of endedLeasesIn(write, parts.driver.queues)) this.#activity.noteEndedLease(group);
+    parts.driver.onFailure = ({ group, reason }) => {
+      if (reason === leaseEndedReason) this.#activity.noteEndedLease(group);
     };
     this.control = new JobControlRequests({
       ...parts,
@@ -145,7 +147,7 @@ export class WorkerRequests implements QueueService {
     const results = await this.#settlements.settle(group, parsed);
     this.#activity.noteSettlement(group, principal, attemptsIn(settlements, results));
     const withStacks = settlements.filter((one, i) => 'stack' in one && results[i] === 'settled');
-    if (withStacks.length > 0) await this.#storeStacks(group, principal, withStacks);
+    if (withStacks.length > 0) await this.#stacks.store(group, principal, withStacks);
     return { results };
   }
 
@@ -239,14 +241,6 @@ export class WorkerRequests implements QueueService {
     // Another node may own the group by now.
     if (!driver.isWorthWaiting(group)) throw noQuorum(driver);
     return response.type === 'jobs' ? response.states : [];
-  }
-
-  /** The attempts are settled already, so a disk that refuses their stacks must not fail the request. */
-  async #storeStacks(group: string, worker: string, settlements: SettleRequest['settlements']): Promise<void> {
-    const { driver, node } = this.#parts;
-    const maxAttempts = driver.queues.state(group)?.rules.maxAttempts ?? 1;
-    const drafts = stackDrafts(this.#parts, { group, maxAttempts, worker, nodeName: driver.nodeName }, settlements);
-    if (drafts.length > 0) await node.append(drafts, 'new').catch(() => undefined);
   }
 
   /** Any voter can become the owner of a group, and one of an earlier release would not follow this setting. */

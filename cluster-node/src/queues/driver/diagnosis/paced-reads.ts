@@ -12,12 +12,15 @@ const sliceMs = 10;
 /** Milliseconds after which a request responds with what it has found. BFFs wait for 10 s. */
 const requestMs = 5_000;
 
+/** When the last slice in line begins. All requests share the line, so each turn of the event loop has one slice. */
+let lastSlice: Promise<void> = Promise.resolve();
+
 /** Reads many entries of any size for one request, without holding up the node. */
 export class PacedReads {
   readonly #store: KeyValueReader;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #endMs: number;
-  #sliceEndMs: number;
+  #sliceEndMs = Number.NEGATIVE_INFINITY;
   /** Most neighbours in a topic are from the same segment. */
   #segment: Segment | undefined;
 
@@ -25,7 +28,6 @@ export class PacedReads {
     this.#store = store;
     this.#clock = clock;
     this.#endMs = clock.monotonicMs() + requestMs;
-    this.#sliceEndMs = clock.monotonicMs() + sliceMs;
   }
 
   /** Whether the request has used up its time. */
@@ -37,7 +39,8 @@ export class PacedReads {
   async read({ origin, firstSeq, seq }: PostedMessage): Promise<LocalEntry | undefined> {
     if (this.#clock.monotonicMs() >= this.#sliceEndMs) {
       this.#segment = undefined;
-      await nextTurn();
+      lastSlice = lastSlice.then(() => nextTurn());
+      await lastSlice;
       this.#sliceEndMs = this.#clock.monotonicMs() + sliceMs;
     }
     return unlessDamaged(() => {

@@ -19,3 +19,10 @@ test('reasons that differ in ids, numbers and addresses have one pattern, which 
     for (const reason of [...reasons, pattern]) assert.equal(reasonPattern(reason), pattern);
   }
 });
+
+test('a pattern selects the letters that were counted for it, and not those of another pattern', () => {
+  for (const reason of ['expected 1\n2', 'expected 1,  2', `${'a'.repeat(130)}z`, 'to a@b.example\t7']) {
+    const pattern = reasonPattern(reason);
+    assert.equal(reasonPattern(pattern), pattern);
+  }
+});

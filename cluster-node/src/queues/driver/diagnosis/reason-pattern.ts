@@ -15,6 +15,12 @@ const idOrNumber = /\d|^[a-f-]{8,}$/i;
  */
 export function reasonPattern(reason: string): string {
   if (sealed.test(reason)) return '(encrypted)';
+  // Removed spaces or a cut can leave more to replace. Clients select letters by pattern, so it must not change again.
+  const pattern = simplified(reason);
+  return pattern === reason ? pattern : reasonPattern(pattern);
+}
+
+function simplified(reason: string): string {
   const pattern = reason
     .slice(0, limits.failureReason)
     .replace(mailAddress, '#')

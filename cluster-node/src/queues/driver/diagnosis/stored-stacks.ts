@@ -7,6 +7,7 @@ import type { EntryDraft } from '../../../replication/wire/entry-draft.ts';
 import { unlessDamaged } from '../../../storage/store/damage.ts';
 import { resultPlaces } from '../../../storage/views/job-results.ts';
 import { compareTokens } from '../../core/records/records.ts';
+import type { QueueDriver, QueueNode } from '../queue-driver.ts';
 import { parseReceipt } from '../receipts.ts';
 import type { DiagnosisParts } from './diagnosis-parts.ts';
 import { decodeStack, encodeStack, type StackRecord } from './stack-bytes.ts';
@@ -16,34 +17,51 @@ const maxOfRetries = 10;
 /** Stacks that a group keeps of one job. A repeated or replayed job can have any number of last attempts. */
 const maxOfJob = 20;
 
-/** Who reported failures, and the group whose jobs they are. */
-export interface Reporter {
-  readonly group: string;
-  readonly maxAttempts: number;
-  readonly worker: string;
-  readonly nodeName: string;
+interface WriterParts extends DiagnosisParts {
+  readonly driver: Pick<QueueDriver, 'nodeName' | 'queues'>;
+  readonly node: Pick<QueueNode, 'append'>;
 }
 
-/** Returns the entries for the stacks in settlements that a group has accepted. */
-export function stackDrafts(
-  parts: DiagnosisParts,
-  { group, maxAttempts, worker, nodeName }: Reporter,
-  settlements: SettleRequest['settlements'],
-): EntryDraft[] {
-  return settlements.flatMap((one) => {
-    if (!('stack' in one) || !one.stack || (one.outcome === 'retry' && one.postpone === true)) return [];
+/** Stores one stack for each failed attempt. A worker can send a settlement again, also before it has a response. */
+export class StackWriter {
+  readonly #parts: WriterParts;
+  /** The deliveries whose stacks are being written, which the store does not show yet. */
+  readonly #writing = new Set<string>();
+
+  constructor(parts: WriterParts) {
+    this.#parts = parts;
+  }
+
+  /** Takes settlements that the group has accepted, so a disk that refuses their stacks causes no error. */
+  async store(group: string, worker: string, settlements: SettleRequest['settlements']): Promise<void> {
+    const drafts = new Map<string, EntryDraft>();
+    for (const one of settlements) {
+      const { origin, seq, token } = parseReceipt(one.receipt);
+      const delivery = [group, origin, seq, token.epoch, token.counter].join(' ');
+      if (drafts.has(delivery) || this.#writing.has(delivery)) continue;
+      const draft = this.#draftOf(group, worker, one);
+      if (draft !== undefined) drafts.set(delivery, draft);
+    }
+    if (drafts.size === 0) return;
+    for (const delivery of drafts.keys()) this.#writing.add(delivery);
+    await this.#parts.node.append([...drafts.values()], 'new').catch(() => undefined);
+    for (const delivery of drafts.keys()) this.#writing.delete(delivery);
+  }
+
+  #draftOf(group: string, worker: string, one: SettleRequest['settlements'][number]): EntryDraft | undefined {
+    if (!('stack' in one) || !one.stack || (one.outcome === 'retry' && one.postpone === true)) return undefined;
+    const { driver, views } = this.#parts;
     const { origin, seq, token, attempt } = parseReceipt(one.receipt);
-    const key = unlessDamaged(() => parts.views.entry(origin, seq)?.id);
-    if (key === undefined) return [];
-    const earlier = stacksOf(parts, group, key);
-    const isLast = one.outcome === 'reject' || attempt >= maxAttempts;
-    // A worker repeats a settlement whose response was lost.
+    const key = unlessDamaged(() => views.entry(origin, seq)?.id);
+    if (key === undefined) return undefined;
+    const earlier = stacksOf(this.#parts, group, key);
+    const isLast = one.outcome === 'reject' || attempt >= (driver.queues.state(group)?.rules.maxAttempts ?? 1);
     const isKnown = earlier.some((stored) => compareTokens(stored.token, token) === 0);
-    if (isKnown || earlier.length >= (isLast ? maxOfJob : maxOfRetries)) return [];
+    if (isKnown || earlier.length >= (isLast ? maxOfJob : maxOfRetries)) return undefined;
     const body = encodeStack({ group, token, attempt, worker, reason: one.reason, stack: one.stack });
-    const author = `node:${nodeName}`;
-    return [{ topic: resultsTopic, key, author, contentType: 'application/octet-stream', headers: {}, body }];
-  });
+    const author = `node:${driver.nodeName}`;
+    return { topic: resultsTopic, key, author, contentType: 'application/octet-stream', headers: {}, body };
+  }
 }
 
 /** Returns the stacks of the job `id`, newest first. Damaged ones are left out. */
