@@ -1,11 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Check } from './checks/check.ts';
-import { checkMessages } from './checks/check-messages.ts';
-import { checkRoots } from './checks/check-roots.ts';
+import { checkEffects } from './checks/check-effects.ts';
 import { watchConvergence } from './checks/convergence.ts';
 import { type Generation, generate, plannedSeconds } from './generator/generate.ts';
 import { Recorder } from './generator/recorder.ts';
-import { type LoadRun, type PreparedRun, prepareRun } from './prepare-run.ts';
+import { type LoadRun, prepareRun } from './prepare-run.ts';
 import { buildReport } from './report/build-report.ts';
 import type { LoadReport } from './report/load-report.ts';
 import { printedLatencies } from './report/summary.ts';
@@ -58,13 +57,6 @@ export async function runLoad(run: LoadRun, signal: AbortSignal): Promise<LoadRe
   const checks = [...unendedFaults, ...(await checkEffects(prepared))];
   const findings = { at, seconds, users, recorder, convergence, faults, checks, interrupted: signal.aborted };
   return buildReport(run, { ...findings, ...generated });
-}
-
-async function checkEffects({ api, activities, readBack }: PreparedRun): Promise<Check[]> {
-  const roots = await checkRoots(api);
-  const own = await Promise.all(activities.map((activity) => activity.check()));
-  const stored = await checkMessages({ ...readBack, roots });
-  return [roots, ...own.flat(), ...stored];
 }
 
 /**

@@ -102,8 +102,8 @@ class Jobs implements Activity {
     const { traffic, tokenOf, published } = this.#context;
     const message = traffic.message(bytes);
     const key = message.idempotencyKey;
-    return mobilePublish('job', tokenOf('mobile'), this.#group, message, () => {
-      published.acknowledge(this.#group, key);
+    return mobilePublish('job', tokenOf('mobile'), this.#group, message, (id) => {
+      published.acknowledge(this.#group, key, id);
       if (this.#acknowledged === maxRemembered) return;
       this.#acknowledged++;
       // A job can be done before its publisher has the response.

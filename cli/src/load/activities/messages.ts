@@ -78,7 +78,7 @@ class Messages implements Activity {
   }
 
   #acknowledge(topic: string, idempotencyKey: string, id: string): void {
-    this.#context.published.acknowledge(topic, idempotencyKey);
+    this.#context.published.acknowledge(topic, idempotencyKey, id);
     this.#recent[this.#acknowledged++ % recentCount] = id;
   }
 

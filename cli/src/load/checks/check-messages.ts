@@ -1,7 +1,7 @@
 import type { Api } from '@grapevine/client/transport/api.ts';
 import { topicPathSegment } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { z } from 'zod';
-import { type Check, notChecked, reasonOf } from './check.ts';
+import { type Check, codeOf, notChecked, reasonOf } from './check.ts';
 import { convergenceMs, retryForMs } from './check-roots.ts';
 import { keyIn, maxRemembered, type Published } from './published.ts';
 import { waitUntil } from './wait-until.ts';
@@ -59,9 +59,12 @@ export async function checkMessages(readBack: ReadBack): Promise<Check[]> {
   const unwatched = published.unwatched === 0 ? '' : `; ${published.unwatched} more were not recorded`;
   const there = `${published.count - lost.length} of ${published.count} are there`;
   const mayBeElsewhere = lost.length > 0 && roots.passed !== true && !roots.isOptional;
+  const doubt = mayBeElsewhere
+    ? 'other nodes may have the rest, because the roots were not found equal'
+    : await whyErased(readBack, byTopic);
   return [
-    mayBeElsewhere
-      ? notChecked(names.lost, `${there}; other nodes may have the rest, because the roots were not found equal`)
+    doubt !== undefined
+      ? notChecked(names.lost, `${there}; ${doubt}`)
       : { name: names.lost, passed: lost.length === 0, found: `${there}${named(lost, 'lost')}${unwatched}` },
     { name: names.doubled, passed: doubled.length === 0, found: `${read} read${named(doubled, 'twice')}` },
   ];
@@ -87,6 +90,20 @@ export async function whyUnreadable(
     }
   }
   return undefined;
+}
+
+/** Explains the missing messages if every topic that lacks some has erased its first one; otherwise undefined. */
+async function whyErased(
+  { api, published }: ReadBack,
+  byTopic: ReadonlyMap<string, Findings>,
+): Promise<string | undefined> {
+  const topics = [...byTopic].filter(([, { lost }]) => lost.length > 0).map(([topic]) => topic);
+  for (const topic of topics) {
+    const path = `/mobile/v1/messages/${published.firstIds.get(topic)}`;
+    const code = await api.call({ method: 'GET', path }, { retryForMs }).then(() => undefined, codeOf);
+    if (code !== 'ERASED') return undefined;
+  }
+  return topics[0] && `messages of ${topics[0]} were erased. Its retention must keep them until the run has ended`;
 }
 
 function pathOf(topic: string, limit: number): string {

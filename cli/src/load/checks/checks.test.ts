@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { Api } from '@grapevine/client/transport/api.ts';
 import { fakeGateway, sendJson, sendProblem } from '../../commands/command.fixture.ts';
 import type { Check } from './check.ts';
+import { checkEffects } from './check-effects.ts';
 import { checkMessages, whyUnreadable } from './check-messages.ts';
 import { checkRoots } from './check-roots.ts';
 import { bodyOf, Published } from './published.ts';
@@ -77,4 +78,37 @@ test('roots fail only if they were seen to differ', async () => {
   assert.deepEqual(await resultOf(['a', null]), [undefined, undefined]);
   assert.deepEqual(await resultOf('UNAUTHENTICATED'), [undefined, undefined]);
   assert.deepEqual(await resultOf('FORBIDDEN'), [undefined, true]);
+});
+
+test('roots are compared after the last jobs are done, whose settlements still change them', async () => {
+  const events: string[] = [];
+  await using gateway = await fakeGateway((_request, out) => {
+    events.push('roots');
+    sendJson(out, 200, { data: { cluster: { nodes: [{ name: 'a', root: 'a' }], consistency: { verdict: 'equal' } } } });
+  });
+  const api = new Api({ url: gateway.url, token: 'token' });
+  const jobs = async () => {
+    events.push('jobs');
+    return [];
+  };
+  await checkEffects({ api, activities: [{ check: jobs }], readBack: { api, published: new Published() } });
+  assert.deepEqual(events, ['jobs', 'roots']);
+});
+
+test('messages that retention has erased are not checked, instead of lost', async () => {
+  const resultOf = async (status: number, code: string) => {
+    await using gateway = await fakeGateway(({ path }, response) => {
+      if (path.endsWith('/messages/first')) sendProblem(response, status, code, 'It is gone.');
+      else sendJson(response, 200, { items: [{ body: bodyOf('run/2') }], next: null });
+    });
+    const published = new Published();
+    published.acknowledge('topic', 'run/1', 'first');
+    published.acknowledge('topic', 'run/2', 'second');
+    const api = new Api({ url: gateway.url, token: 'token' });
+    return (await checkMessages({ api, published, keyPrefix: 'run/', roots: equal }))[0];
+  };
+  const { passed, found } = await resultOf(410, 'ERASED');
+  assert.equal(passed, undefined);
+  assert.match(found, /^not checked: 1 of 2 are there; .* topic .* retention/);
+  assert.equal((await resultOf(404, 'NOT_FOUND')).passed, false);
 });

@@ -8,11 +8,14 @@ export const maxRemembered = 500_000;
  */
 export class Published {
   readonly #keysByTopic = new Map<string, Set<string>>();
+  /** By topic. Retention erases that message first. */
+  readonly firstIds = new Map<string, string>();
   #count = 0;
   /** Acknowledged, but not recorded, because the limit was reached. */
   unwatched = 0;
 
-  acknowledge(topic: string, idempotencyKey: string): void {
+  acknowledge(topic: string, idempotencyKey: string, id: string): void {
+    this.firstIds.getOrInsert(topic, id);
     if (this.#count === maxRemembered) {
       this.unwatched++;
       return;
