@@ -48,8 +48,8 @@ export const erasureProof = `query ($id: ID!) { inclusionProof(id: $id) { erasur
 export const statement = `query ($node: String!, $nonce: String!) { nodeStatement(node: $node, nonce: $nonce) {
   node origin root publicKey signature members { name origin } heads { origin size root hlc publicKey signature } } }`;
 
-/** Only libraries before 0.5.0 send this one and `messageErased`. */
-export const messageAdded = messageAddedOf(messageFields);
+/** Only libraries before 0.5.0 send this one and `messageErased`, so bundles may leave them out. */
+export const messageAdded = /* @__PURE__ */ messageAddedOf(messageFields);
 export const selectedMessageAdded = selectedMessageAddedOf(messageFields);
 
 export const messageErased = `subscription ($topic: String!, $since: String) {

@@ -1,6 +1,5 @@
-import { GrapevineError } from '../client-error.ts';
 import type { Api } from '../transport/api.ts';
-import { pause, pauseMs, retryForMs } from '../transport/retry.ts';
+import { isRetryable, pause, pauseMs, retryForMs } from '../transport/retry.ts';
 import type { Streams } from '../transport/streams.ts';
 
 export interface Transports {
@@ -41,7 +40,7 @@ export async function* resubscribe<Event>(
           }
         }
       } catch (error) {
-        if (signal.aborted || !(error instanceof GrapevineError) || !error.retryable) throw error;
+        if (signal.aborted || !isRetryable(error)) throw error;
         // `streams` reports a lost connection, and a member that changes too often is not offline.
         if (!['CONNECTION_FAILED', 'RATE_LIMITED'].includes(error.code)) api.connection.fails(signal, error);
         lastRetryMs ??= Date.now() + retryForMs;

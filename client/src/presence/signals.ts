@@ -3,7 +3,7 @@ import { documents } from '../documents.ts';
 import { jsonText } from '../json-text.ts';
 import { asSubscription } from '../reading/as-subscription.ts';
 import type { Subscription } from '../reading/subscriptions.ts';
-import { reasonOf, unlessAborted } from '../transport/retry.ts';
+import { throwIfAborted, unlessAborted } from '../transport/retry.ts';
 import { resubscribe, type Transports } from './resubscribe.ts';
 import type { SignalPace } from './signal-pace.ts';
 
@@ -34,7 +34,7 @@ export async function sendSignal(
   const variables = { topic, body: asJson(body) };
   const request = (): Promise<unknown> => api.graphql(documents.signal, variables, { signal, retryForMs: 0 });
   const send = (): Promise<unknown> => {
-    if (signal?.aborted) throw reasonOf(signal);
+    throwIfAborted(signal);
     const sent = streams.mutate(documents.signal, variables)?.catch((error: GrapevineError) => {
       // A connection keeps its token, whereas a request can get another one.
       if (error.code === 'FORBIDDEN' && api.credentials.isRenewable) return request();

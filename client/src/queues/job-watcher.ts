@@ -1,7 +1,7 @@
 import { documents } from '../documents.ts';
 import { resubscribe, type Transports } from '../presence/resubscribe.ts';
 import { endOfTurn } from '../transport/end-of-turn.ts';
-import { pause, reasonOf } from '../transport/retry.ts';
+import { pause, reasonOf, throwIfAborted } from '../transport/retry.ts';
 import { whenAborted } from '../transport/when-aborted.ts';
 import { hasEnded, type JobStatusData } from './job-status.ts';
 
@@ -50,7 +50,8 @@ export class JobWatcher {
    * retry cannot solve.
    */
   async *watch(group: string, id: string, signal: AbortSignal | undefined): AsyncGenerator<JobStatusData, void> {
-    for (const one of [this.#closed, signal]) if (one?.aborted) throw reasonOf(one);
+    throwIfAborted(this.#closed);
+    throwIfAborted(signal);
     const unread: JobStatusData[] = [];
     let failure: { readonly error: unknown } | undefined;
     let wake = (): void => undefined;

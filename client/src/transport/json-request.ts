@@ -1,5 +1,5 @@
 import { type ErrorCode, errorFrom, GrapevineError } from '../client-error.ts';
-import { briefMs, reasonOf } from './retry.ts';
+import { briefMs, throwIfAborted } from './retry.ts';
 import { checkMs } from './waking.ts';
 
 /** Longest wait for one response, in milliseconds: above the gateway's own limit, so that its reason is seen. */
@@ -163,10 +163,6 @@ function withCorsHint(message: string, url: string): string {
   const { origin } = globalThis;
   if (origin === undefined || url.startsWith(`${origin}/`) || globalThis.navigator?.onLine === false) return message;
   return `${message.replace(/\.$/, '')}. If the gateway is running, check that gateway.cors.origins has ${origin}.`;
-}
-
-function throwIfAborted(signal: AbortSignal | undefined): void {
-  if (signal?.aborted === true) throw reasonOf(signal);
 }
 
 /**

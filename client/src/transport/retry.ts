@@ -68,6 +68,11 @@ export function reasonOf(signal: AbortSignal): unknown {
   return signal.reason ?? Object.assign(new Error('The call was aborted.'), { name: 'AbortError' });
 }
 
+/** React Native's signals lack the method with this name. */
+export function throwIfAborted(signal: AbortSignal | undefined): void {
+  if (signal?.aborted) throw reasonOf(signal);
+}
+
 /** Whether a call that has failed with `error` can succeed later. */
 export function isRetryable(error: unknown): error is GrapevineError {
   return error instanceof GrapevineError && error.retryable;

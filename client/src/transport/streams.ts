@@ -1,7 +1,7 @@
 import { GrapevineError } from '../client-error.ts';
 import { type Api, graphqlPath } from './api.ts';
 import { LiveConnection, lostError, type SocketConstructor } from './live-connection.ts';
-import { isBriefAttempt, isRetryable, pauseMs, reasonOf, unlessAborted } from './retry.ts';
+import { isBriefAttempt, isRetryable, pauseMs, throwIfAborted, unlessAborted } from './retry.ts';
 import { SilenceLimit } from './silence-limit.ts';
 
 /** Results that may wait for their reader, and their characters: a slow reader needs little memory. */
@@ -128,7 +128,7 @@ export class Streams {
     signal.addEventListener('abort', interrupt);
     try {
       for (;;) {
-        if (signal.aborted) throw reasonOf(signal);
+        throwIfAborted(signal);
         if (waiting.length > 0) {
           const results = waiting;
           waiting = [];
