@@ -39,7 +39,7 @@ test('10,000 clients come back after their BFF was killed and miss nothing, whil
     // The 10,000 clients run in this process too, so it can be slow to read a response.
     const options = { token: cluster.tokens.mobile, json: { body: bodyOf(key) }, responseTimeoutMs: comeBackMs };
     const { status, body } = await request(url, options);
-    if (status === 201) published.acknowledge(topic, key);
+    if (status === 201) published.acknowledge(topic, key, body.id);
     else failures.push({ status, body });
   };
   const outage = cluster.killAndAwait('bff-web').then(allAreSubscribed);
