@@ -1,5 +1,6 @@
 import { hlcMs, maxForwardMs } from '@grapevine/shared/log/hlc.ts';
 import { erasuresTopic, plansTopic } from '@grapevine/shared/log/internal-topics.ts';
+import { noteUrgent } from '../../storage/notes/archived-remains.ts';
 import { noteOwnRemains } from '../../storage/notes/remains.ts';
 import type { ExpiringRecords } from '../../storage/retention/record-eraser.ts';
 import { newestHlc } from '../../storage/views/postings.ts';
@@ -17,9 +18,12 @@ export function replacedPlans(isReplaced: (plan: StoredPlan) => boolean): Expiri
     isObsolete: (entry, _nowMs, { batch }) => {
       const plan = planIn(entry);
       if (plan === undefined || !isReplaced(plan)) return false;
+      if (plan.messages.length === 0) return true;
+      // No member needs it from the archive, and the erasure of one of its messages would not find it there.
+      noteUrgent(batch, entry);
       // An erasure that came after the plan may be that of one of its messages. It has wiped the files too early.
-      const mayBeErased = () => hlcMs(newestHlc(batch, erasuresTopic)) > hlcMs(plan.hlc) - maxForwardMs;
-      if (plan.messages.length > 0 && mayBeErased()) noteOwnRemains(batch, entry.origin, entry.seq);
+      const mayBeErased = hlcMs(newestHlc(batch, erasuresTopic)) > hlcMs(plan.hlc) - maxForwardMs;
+      if (mayBeErased) noteOwnRemains(batch, entry.origin, entry.seq);
       return true;
     },
     minAgeMs: keepMs,

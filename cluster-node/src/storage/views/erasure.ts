@@ -2,7 +2,7 @@
 
 import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
-import { isInternalTopic, resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
+import { isInternalTopic, plansTopic, resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import {
@@ -70,8 +70,9 @@ export function eraseEntries(
     requireSame(hash, record, leafHash, entry);
     records[seq - firstSeq] = { kind: 'erased', leafHash };
     const { topic, author, idempotencyKey } = entry;
-    // Of the records of the nodes, only results contain texts of users. After pruning, nothing would find the others.
-    if (!isInternalTopic(topic) || topic === resultsTopic || isPruning(batch)) noteArchived(batch, segment);
+    const hasUsersText = !isInternalTopic(topic) || topic === resultsTopic || topic === plansTopic;
+    // After pruning, nothing would find the other records in the archive.
+    if (hasUsersText || isPruning(batch)) noteArchived(batch, segment);
     const bytes = entryLength(segment, seq);
     erased.push({ topic, bytes });
     const key = seqKey(origin, seq);
