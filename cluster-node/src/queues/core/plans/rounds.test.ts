@@ -20,10 +20,10 @@ const message = (key, bytes = 1) => ({
   body: new Uint8Array(bytes),
 });
 
-function owner({ inherited = [], newest } = {}) {
+function owner({ inherited = [], newest, first = () => undefined } = {}) {
   const [effects, confirmations, plans] = [new Effects(), new Confirmations(['node-1']), new LatestPlans()];
   plans.apply(inherited);
-  const keys = { first: () => undefined, newest: () => newest };
+  const keys = { first, newest: () => newest };
   const ports = { name: 'node-1', plans, keys, usualMs: () => now.wallMs, effects, confirmations, wakeAt() {} };
   const rounds = new Rounds(claim, ports);
   let tickets = 0;
@@ -45,6 +45,13 @@ function owner({ inherited = [], newest } = {}) {
       confirmations.failed(writeId, now);
       return effects.take();
     },
+    /** Confirms the two empty plans of a new owner. */
+    idle() {
+      for (let i = 0; i < 2; i++) {
+        rounds.wake(now);
+        this.confirm(effects.take()[0]);
+      }
+    },
   };
 }
 
@@ -60,6 +67,7 @@ test('a plan keeps its messages, and one of another version or length is none', 
 
 test('a full disk refuses new messages, but never those of a confirmed plan', () => {
   const node = owner();
+  node.idle();
   node.serve('refused');
   const [first] = node.take();
   assert.equal(first.kind, 'new');
@@ -76,12 +84,26 @@ test('a full disk refuses new messages, but never those of a confirmed plan', ()
   assert.deepEqual([keysIn(again), again.kind], [['planned'], 'upkeep']);
 });
 
+test('new messages without room hold up neither the response to a stored one, nor its retry', () => {
+  const stored = new Map();
+  const node = owner({ first: (_author, idempotencyKey) => stored.get(idempotencyKey) });
+  /** Completes all writes but those of new messages. Returns the responses. */
+  const withFullDisk = (effects) =>
+    effects.flatMap((effect) => {
+      if (effect.type !== 'append') return `${effect.ticket} ${effect.why ?? effect.verdict.kind}`;
+      return withFullDisk(effect.kind === 'new' ? node.fail(effect) : node.confirm(effect));
+    });
+  node.serve('stored');
+  const append = node.confirm(node.take()[0]);
+  stored.set('for-stored', { id: 'id' });
+  node.serve('new');
+  node.serve('stored');
+  assert.deepEqual(withFullDisk(append), ['2 store-failed', '1 stored', '3 repeated']);
+});
+
 test('refusals cannot fill the reserve of the disk', () => {
   const node = owner();
-  for (let i = 0; i < 2; i++) {
-    node.rounds.wake(now);
-    node.confirm(node.take()[0]);
-  }
+  node.idle();
   node.serve('card', 'another');
   const [plan] = node.take();
   assert.equal(plan.kind, 'work');

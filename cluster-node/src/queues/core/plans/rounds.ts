@@ -105,12 +105,12 @@ export class Rounds {
   }
 
   /** Steps 1 and 2. */
-  #plan(now: Now): void {
+  #plan(now: Now, isDecided = this.#isBinding): void {
     const { name, keys, usualMs, wakeAt } = this.#ports;
     const { slot, epoch } = this.#claim;
     this.#isBusy = true;
     wakeAt(this, Number.POSITIVE_INFINITY);
-    if (!this.#isBinding) {
+    if (!isDecided) {
       const { round, deferred } = decide(this.#waiting, keys, now.wallMs);
       this.#round = round;
       this.#keepWaiting(deferred);
@@ -154,13 +154,20 @@ export class Rounds {
   }
 
   /** Refuses all requests to which this owner is not committed, so that their senders learn the cause. */
-  #failed({ monotonicMs }: Now): void {
+  #failed(now: Now): void {
+    const { effects, wakeAt } = this.#ports;
     const { winners, decided } = this.#isBinding ? noRound() : this.#round;
-    for (const { ticket } of [...winners, ...decided, ...this.#waiting])
-      this.#ports.effects.refuse(ticket, 'store-failed');
+    for (const { ticket } of winners) effects.refuse(ticket, 'store-failed');
+    // A disk without room for new messages can take a plan without them, for which retries and earlier winners wait.
+    if (winners.length > 0 && (decided.length > 0 || this.#emptyPlans < 2)) {
+      this.#round = { ...noRound(), decided };
+      this.#plan(now, true);
+      return;
+    }
+    for (const { ticket } of [...decided, ...this.#waiting]) effects.refuse(ticket, 'store-failed');
     if (!this.#isBinding) this.#round = noRound();
     this.#keepWaiting([]);
-    this.#ports.wakeAt(this, monotonicMs + retryMs);
+    wakeAt(this, now.monotonicMs + retryMs);
   }
 
   #keepWaiting(requests: ConditionalPublish[]): void {
