@@ -47,7 +47,7 @@ export function withoutForbiddenAuthor(identity: Identity, message: Draft): Draf
 export async function withoutFalseAuthor({ views, bodies }: Stored, message: Draft): Promise<Draft> {
   if (!namesJobAuthor(message)) return message;
   const [id, group] = [redrivenLetterId(message.idempotencyKey), message.headers[groupHeader]];
-  if (id === undefined || group === undefined) return withoutAuthor(message);
+  if (id === undefined || group === undefined || message.key !== undefined) return withoutAuthor(message);
   const stored = views.message(id);
   // A message of another topic has to look like a missing one, because the caller may be unable to read it.
   const [letter] = stored?.entry.topic === deadLetterTopic(group) ? await bodies.complete([stored]) : [];
@@ -65,7 +65,6 @@ function isCopy(message: Draft, group: string, { entry }: CompleteEntry): boolea
     (name === jobKeyHeader && message.headers[name] === writtenKey(value));
   return (
     message.topic === topic &&
-    message.key === undefined &&
     message.contentType === entry.contentType &&
     Object.keys(message.headers).length === Object.keys(headers).length &&
     Object.entries(headers).every(hasHeader) &&

@@ -83,6 +83,24 @@ test('a retry returns its message, although the key and the schema have changed'
   assert.equal((await historyOf(topic, 'card')).length, 2);
 });
 
+test("an end user's retry returns its message, although a cron job has taken the key", async () => {
+  const [topic, ada] = [newTopic(), await endUser('ada', 'messages:share:open/*')];
+  const options = { key: 'card', newest: null, idempotencyKey: randomUUID() };
+  const { id } = await ada.publishIf(topic, 'mine', options);
+  const cron = await service.publish(topic, 'job', { key: 'card', cron: '0 0 1 1 *', acks: 3 });
+  assert.equal((await ada.publishIf(topic, 'mine', options)).id, id);
+  await assert.rejects(ada.publishIf(topic, 'lost', { key: 'card', newest: cron.id }), { code: 'FORBIDDEN' });
+});
+
+test('a message that claims to repeat a missing dead letter is stored without that claim', async () => {
+  const topic = newTopic();
+  const headers = { 'grapevine-group': 'mail', 'grapevine-job-author': 'ada' };
+  const json = { key: 'card', body: 'text', newest: null, headers };
+  assert.equal(errorOf(await post(topic, json, { 'idempotency-key': `redrive-${'0'.repeat(64)}` })), undefined);
+  await service.update(topic, 'card', (old) => old?.headers['grapevine-job-author'] ?? 'no claim');
+  assert.equal((await historyOf(topic, 'card')).at(-1).body, 'no claim');
+});
+
 test('of calls with one idempotency key, only the first is stored, whatever their keys', async () => {
   const topic = newTopic();
   const options = { newest: null, idempotencyKey: randomUUID() };
@@ -196,7 +214,14 @@ test("the guide's accounts are never overdrawn, and its read models follow them"
   const results = await Promise.allSettled(clients.map((client) => withdraw(client, 'ada', 150)));
   const refusals = results.flatMap(({ reason }) => reason?.message ?? []);
   assert.deepEqual(refusals, Array(5).fill('The balance is too low.'));
-  following.push(followBalances(clientWith(token), late, over.signal));
+  // The first history comes from a node that lacks the later events.
+  const stale = [{ ...(await service.messages('accounts', { first: 2 })), hasNextPage: false }];
+  await until('the service sees all events', async () => (await historyOf('accounts', 'ada')).length === 4);
+  const behind = {
+    state: (...args) => service.state(...args),
+    messages: async (...args) => stale.pop() ?? service.messages(...args),
+  };
+  following.push(followBalances(behind, late, over.signal));
   for (const balances of [early, late]) {
     await until('the read model has all events', () => balances.get('ada')?.version === 4);
     assert.equal(balances.get('ada').cents, 50);
@@ -223,6 +248,9 @@ test('REST names what a request lacks, and refuses acks', async () => {
     assert.equal(error?.code, 'INVALID_ARGUMENT');
     assert.match(error.message, cause);
   }
+  const withAcks = `${cluster.gateway}/mobile/v1/topics/${encodeURIComponent(topic)}/state?acks=3`;
+  const refused = await request(withAcks, { token, json: { ...valid, idempotencyKey: randomUUID() } });
+  assert.match(errorOf(refused)?.message ?? 'stored', /acks/);
   assert.equal((await post(topic, valid)).body.version, 1);
   const { status, body } = await post(topic, valid);
   assert.deepEqual([status, body.code, body.key, typeof body.consistencyToken], [409, 'KEY_CHANGED', 'card', 'string']);

@@ -48,10 +48,11 @@ export function publishIfHandler(service: NodeFacade, conditional: ConditionalPu
       if (!topicAccess(identity, 'messages:read').allows(sent.topic)) {
         throw new GrapevineError('FORBIDDEN', `This requires the scope messages:read for the topic ${sent.topic}.`);
       }
-      const { messages, mayRepeat } = publicationAs(service, identity, [sent]);
+      const { messages, mayRepeat } = publicationAs(identity, [sent]);
       const [{ key = sent.key, idempotencyKey = sent.idempotencyKey, ...content } = sent] = messages;
       const message = { ...content, key, idempotencyKey };
-      return conditional.publish(identity.subject, { message, newest, mayRepeat });
+      const requireAllowed = (): void => requireNoCronKey(service.views, identity, messages);
+      return conditional.publish(identity.subject, { message, newest, mayRepeat, requireAllowed });
     },
   };
 }
@@ -61,7 +62,8 @@ async function publish(
   identity: Identity,
   request: PublishRequest,
 ): Promise<{ readonly status: 201 | 202; readonly body: PublishResponse }> {
-  const { messages, mayRepeat } = publicationAs(service, identity, request.messages);
+  const { messages, mayRepeat } = publicationAs(identity, request.messages);
+  requireNoCronKey(service.views, identity, messages);
   // The span covers the time in the queue, the flush and the wait for other nodes.
   const { acknowledged, results, token } = await traced(
     'publish',
@@ -73,9 +75,8 @@ async function publish(
 }
 
 /** Applies the caller's permissions. Returns the messages as they are stored for it. */
-function publicationAs({ views }: NodeFacade, identity: Identity, drafts: readonly Draft[]) {
+function publicationAs(identity: Identity, drafts: readonly Draft[]) {
   const messages = drafts.map((draft, index) => withoutForbiddenAuthor(identity, draftAs(identity, draft, index)));
-  requireNoCronKey(views, identity, messages);
   return { messages, mayRepeat: (topic: string): boolean => usableTopics(identity).allows(topic) };
 }
 

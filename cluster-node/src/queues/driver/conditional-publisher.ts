@@ -18,6 +18,8 @@ import type { OwnerRequests } from './owner-requests.ts';
 export interface ConditionalPublication extends Pick<Publication, 'mayRepeat'> {
   readonly message: ConditionalDraft;
   readonly newest: string | null;
+  /** Throws if the caller may not store this as a new message. */
+  readonly requireAllowed: () => void;
 }
 
 interface ConditionalPublisherParts {
@@ -49,7 +51,7 @@ export class ConditionalPublisher {
     const { topic: group, key, idempotencyKey } = request.message;
     await owner.waitForStart();
     // A refusal waits for the verdict: a retry has to succeed even if the rules have changed since its first attempt.
-    const admitted = await this.#admit(author, request.message);
+    const admitted = await this.#admit(author, request);
     const [accepted, refusal] = admitted instanceof GrapevineError ? [undefined, admitted] : [admitted, undefined];
     try {
       const condition = { group, key, newest: request.newest, author, idempotencyKey };
@@ -62,8 +64,10 @@ export class ConditionalPublisher {
     }
   }
 
-  async #admit(author: string, message: ConditionalDraft): Promise<AdmittedDraft | GrapevineError> {
+  async #admit(author: string, request: ConditionalPublication): Promise<AdmittedDraft | GrapevineError> {
+    const { message, requireAllowed } = request;
     try {
+      requireAllowed();
       const headers = { ...message.headers, [versionHeader]: longestVersion };
       const admitted = await this.#parts.admit(author, { ...message, headers });
       if (estimatedBytes(admitted.draft) <= maxPlannedBytes) return admitted;
