@@ -14,6 +14,7 @@ import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { planDraft } from '../queues/core/plans/plan-bytes.ts';
 import { replacedPlans } from '../queues/driver/replaced-plans.ts';
+import { storedKeys } from '../queues/driver/stored-keys.ts';
 import { nodeTreeHash as hash } from '../replication/crypto/node-tree-hash.ts';
 import { hasRemains } from '../storage/notes/remains.ts';
 import { readCut, writeCut } from '../storage/retention/progress.ts';
@@ -57,7 +58,7 @@ async function openNode({ prunes = true } = {}) {
       everyMs: 1,
       isObsolete: () => true,
     },
-    replacedPlans(({ number }) => number === 1),
+    replacedPlans(({ number }) => number === 1, storedKeys(log.views, assert.fail)),
   ]);
   const node = {
     log,
@@ -94,17 +95,27 @@ async function openNode({ prunes = true } = {}) {
   return node;
 }
 
-for (const isErased of [false, true]) {
-  test(`a replaced plan goes after a minute, ${isErased ? 'and is wiped after an erasure' : 'without a wipe'}`, async () => {
+for (const erased of ['nothing', 'another message', 'its message']) {
+  const isWiped = erased === 'its message';
+  test(`a replaced plan goes after a minute, ${isWiped ? 'with' : 'without'} a wipe if ${erased} was erased`, async () => {
     const node = await openNode({ prunes: false });
-    const message = { topic: 'cards', author: 'ann', contentType: 'text/plain', headers: {}, body: Uint8Array.of(1) };
+    const message = {
+      topic: 'cards',
+      author: 'ann',
+      contentType: 'text/plain',
+      headers: {},
+      body: Uint8Array.of(1),
+      idempotencyKey: 'once',
+    };
     const add = (number) => node.add(planDraft({ slot: 0, epoch: 1, number, messages: [message] }, 'node-1'));
     const { origin, seq } = await add(1);
+    await node.add(message);
     await add(2);
-    if (isErased) await node.add(erasureRecord('ann', [{ id: unknownId, topic: 'cards' }]));
+    const id = isWiped ? node.log.views.byIdempotencyKey('ann', 'once').id : unknownId;
+    if (erased !== 'nothing') await node.add(erasureRecord('ann', [{ id, topic: 'cards' }]));
     assert.equal(await node.left(plansTopic, 25_000), 2);
     assert.equal(await node.left(plansTopic, 25_000), 1);
-    assert.equal(hasRemains(node.log.flushed, origin, seq), isErased);
+    assert.equal(hasRemains(node.log.flushed, origin, seq), isWiped);
   });
 }
 

@@ -73,6 +73,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
   const { closedLogs } = store.log;
   const recent = new RecentMessages((id) => store.erasures.has(id));
   store.erasures.onForgotten = () => recent.clear();
+  const keys = storedKeys(views, queueNode.suspect);
   const driver = new QueueDriver({
     options: {
       name,
@@ -93,7 +94,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
       onDamage: queueNode.suspect,
     }),
     recent,
-    keys: storedKeys(views, queueNode.suspect),
+    keys,
     usualMs: parts.usualMs,
     askVoter: async (voter, request, timeoutMs) => {
       const address = { name: voter.name, http: httpUrl(voter) };
@@ -123,7 +124,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
     }),
     records: [
       replacedRecords((record) => driver.hasStarted && driver.queues.known.isObsolete(record)),
-      replacedPlans((plan) => driver.hasStarted && driver.queues.known.plans.isObsolete(plan)),
+      replacedPlans((plan) => driver.hasStarted && driver.queues.known.plans.isObsolete(plan), keys),
     ],
     backlogs: new BacklogFigures({
       driver,

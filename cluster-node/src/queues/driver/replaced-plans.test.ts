@@ -8,6 +8,7 @@ import { MemoryArchive } from '../../storage/archive/memory-archive.fixture.ts';
 import { RecordEraser } from '../../storage/retention/record-eraser.ts';
 import { planDraft } from '../core/plans/plan-bytes.ts';
 import { replacedPlans } from './replaced-plans.ts';
+import { storedKeys } from './stored-keys.ts';
 
 for (const [size, bytes] of Object.entries({ small: 100, large: 100_000 })) {
   test(`a ${size} replaced plan leaves the archive within seconds, although another member is away`, async () => {
@@ -20,7 +21,11 @@ for (const [size, bytes] of Object.entries({ small: 100, large: 100_000 })) {
     await run();
     assert.equal(archive.has('planned text'), true);
     const clock = new ManualClock(hlcMs(startHlc) + 61_000);
-    await new RecordEraser({ ...parts, clock, records: replacedPlans(() => true) }).run();
+    await new RecordEraser({
+      ...parts,
+      clock,
+      records: replacedPlans(() => true, storedKeys(log.views, assert.fail)),
+    }).run();
     await run(5_000);
     assert.deepEqual([archive.has('planned text'), archive.has('other text')], [false, true]);
   });

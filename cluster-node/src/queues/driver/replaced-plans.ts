@@ -4,14 +4,15 @@ import { noteUrgent } from '../../storage/notes/archived-remains.ts';
 import { noteOwnRemains } from '../../storage/notes/remains.ts';
 import type { ExpiringRecords } from '../../storage/retention/record-eraser.ts';
 import { newestHlc } from '../../storage/views/postings.ts';
-import type { StoredPlan } from '../core/plans/plan.ts';
+import type { KeyReader } from '../core/plans/conditions.ts';
+import { ceilingOf, type StoredPlan } from '../core/plans/plan.ts';
 import { planIn } from '../core/plans/plan-bytes.ts';
 
 /** Plans contain messages, which users may erase. So they are kept for far less time than other records. */
 const keepMs = 60_000;
 
 /** The plans of conditional publishes that later ones have replaced. */
-export function replacedPlans(isReplaced: (plan: StoredPlan) => boolean): ExpiringRecords {
+export function replacedPlans(isReplaced: (plan: StoredPlan) => boolean, keys: KeyReader): ExpiringRecords {
   return {
     name: 'plans',
     topic: plansTopic,
@@ -23,10 +24,19 @@ export function replacedPlans(isReplaced: (plan: StoredPlan) => boolean): Expiri
       noteUrgent(batch, entry);
       // An erasure that came after the plan may be that of one of its messages. It has wiped the files too early.
       const mayBeErased = hlcMs(newestHlc(batch, erasuresTopic)) > hlcMs(plan.hlc) - maxForwardMs;
-      if (mayBeErased) noteOwnRemains(batch, entry.origin, entry.seq);
+      if (mayBeErased && !isStillStored(plan, keys)) noteOwnRemains(batch, entry.origin, entry.seq);
       return true;
     },
     minAgeMs: keepMs,
     everyMs: keepMs,
   };
+}
+
+/** Whether all messages of a plan are there. Wiping every plan of a busy slot would delay the wipes of erasures. */
+function isStillStored(plan: StoredPlan, keys: KeyReader): boolean {
+  return plan.messages.every(({ author, idempotencyKey = '' }) => {
+    const stored = keys.first(author, idempotencyKey);
+    // A later message may have reused the idempotency key.
+    return typeof stored === 'object' && stored.entry.hlc <= ceilingOf(plan);
+  });
 }
