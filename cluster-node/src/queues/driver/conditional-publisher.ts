@@ -43,8 +43,8 @@ export class ConditionalPublisher {
   }
 
   /**
-   * Throws `KEY_CHANGED` if the condition is false, the errors of a publish, and those of `QueueService`: only the owner
-   * of the topic's slot can decide.
+   * Throws `KEY_CHANGED` if the condition is false, the errors of a publish, and those of `QueueService`: only the
+   * owner of the topic's slot can decide.
    */
   async publish(author: string, request: ConditionalPublication): Promise<PublishIfResponse> {
     const { owner } = this.#parts;

@@ -35,7 +35,7 @@ export class FairClusterClient extends ClusterClient {
     const [{ identity }, { message }] = args;
     if (!isEndUser(identity)) return super.publishIf(...args);
     const bytes = messageBytes(message);
-    // A refusal makes the owner write an empty plan. After a failure of the cluster, the next owner may store the message.
+    // A refusal makes the owner write an empty plan. After a failure, the next owner may store the message.
     const spent = ({ code, status }: GrapevineError): number =>
       code === 'RATE_LIMITED' ? 0 : status < 500 || code === 'QUEUE_FULL' ? overheadBytes : bytes;
     await this.#shares.operations.take(identity.subject, 1);

@@ -1,8 +1,8 @@
 import { versionHeader, versionOf } from '@grapevine/shared/contracts/messages/publish-if.ts';
 import { estimatedBytes } from '@grapevine/shared/log/entry.ts';
 import { hlcMs, maxForwardMs } from '@grapevine/shared/log/hlc.ts';
+import type { LocalEntry } from '../../../replication/wire/archived-record.ts';
 import type { EntryDraft } from '../../../replication/wire/entry-draft.ts';
-import type { StoredEntry } from '../../../storage/views/stored-entry.ts';
 import { maxPlannedBytes } from './plan-bytes.ts';
 
 /** A request to store a message only if the newest message of its key is still `newest`. */
@@ -19,9 +19,14 @@ export interface ConditionalPublish {
   readonly draft: EntryDraft | undefined;
 }
 
+interface StoredMessage {
+  readonly id: string;
+  readonly entry: LocalEntry;
+}
+
 /** How a conditional publish has ended. */
 export type Verdict =
-  | { readonly kind: 'stored' | 'repeated'; readonly message: StoredEntry }
+  | { readonly kind: 'stored' | 'repeated'; readonly message: StoredMessage }
   /**
    * - `changed`: the condition is false.
    * - `unacceptable`: the request has no draft.
@@ -38,9 +43,9 @@ export interface Decided {
 /** The visible messages on this node's disk. */
 export interface KeyReader {
   /** The newest message of a key, also if it ends the key. */
-  newest(topic: string, key: string): StoredEntry | undefined | 'damaged';
+  newest(topic: string, key: string): StoredMessage | undefined | 'damaged';
   /** The message that owns an idempotency key. */
-  first(author: string, idempotencyKey: string): StoredEntry | undefined | 'damaged';
+  first(author: string, idempotencyKey: string): StoredMessage | undefined | 'damaged';
 }
 
 /** What one round does with the waiting requests. */
