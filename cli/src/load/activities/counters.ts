@@ -17,7 +17,7 @@ const retryMs = 1_000;
 const settleMs = 60_000;
 
 const storedSchema = z.object({ id: z.string(), token: z.string() });
-const pageSchema = z.object({ items: z.array(z.object({ body: z.string() })) });
+const pageSchema = z.object({ items: z.array(z.object({ id: z.string(), body: z.string() })) });
 
 interface Counter {
   readonly topic: string;
@@ -26,6 +26,8 @@ interface Counter {
   /** The highest value that is known to be stored, with its message. */
   known: { readonly value: number; readonly id: string | null; readonly token?: string };
   successes: number;
+  /** Whether every attempt from `known` has failed. The id of a message can change when a new owner takes over. */
+  needsRead?: boolean;
 }
 
 /** One try to increase a counter from the value that was known then. */
@@ -62,7 +64,7 @@ class Counters implements Activity {
     }));
   }
 
-  readonly requests = { increase: () => this.#exchangeOf(this.#next()) };
+  readonly requests = { increase: () => this.#next() };
 
   begin(): Promise<void> {
     const first = this.#counters.map((counter) => [counter.topic, this.#exchangeOf(this.#attempt(counter))] as const);
@@ -95,12 +97,16 @@ class Counters implements Activity {
 
   async [Symbol.asyncDispose](): Promise<void> {}
 
-  #next(): Attempt {
+  #next(): Exchange {
     const [oldest] = this.#open;
-    if (oldest !== undefined && performance.now() - oldest[1] > retryMs) return oldest[0];
+    if (oldest !== undefined && performance.now() - oldest[1] > retryMs) return this.#exchangeOf(oldest[0]);
     const counter = this.#counters[this.#context.random.below(counterCount)];
     if (counter === undefined) throw new RangeError('Expected a counter for every number.');
-    return this.#attempt(counter);
+    if (counter.needsRead !== true) return this.#exchangeOf(this.#attempt(counter));
+    counter.needsRead = false;
+    return readOf(counter, (value, id) => {
+      if (value === counter.known.value) counter.known = { ...counter.known, id };
+    });
   }
 
   #attempt(counter: Counter): Attempt {
@@ -127,15 +133,17 @@ class Counters implements Activity {
         if (stored === undefined) this.#conflicts++;
         else counter.successes++;
         if (stored !== undefined && value > counter.known.value) counter.known = { value, ...stored };
+        counter.needsRead ||= from === counter.known && !this.#open.keys().some((other) => other.from === from);
         return undefined;
       },
     };
   }
 }
 
-function readOf({ topic, token, known }: Counter, onValue: (value: number) => void): Exchange {
-  const read = mobileRead('increase', token, `/topics/${topicPathSegment(topic)}/state`, (page) =>
-    onValue(Number(pageSchema.parse(page).items.at(-1)?.body ?? 0)),
-  );
+function readOf({ topic, token, known }: Counter, onValue: (value: number, id: string | null) => void): Exchange {
+  const read = mobileRead('increase', token, `/topics/${topicPathSegment(topic)}/state`, (page) => {
+    const newest = pageSchema.parse(page).items.at(-1);
+    onValue(Number(newest?.body ?? 0), newest?.id ?? null);
+  });
   return { ...read, headers: { ...read.headers, ...(known.token && { 'grapevine-consistency': known.token }) } };
 }
