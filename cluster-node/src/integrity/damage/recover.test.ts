@@ -9,6 +9,7 @@ import type { KeyValue, Table } from '../../storage/store/key-value.ts';
 import { everything, seqKey } from '../../storage/store/keys.ts';
 import type { MemoryKeyValue } from '../../storage/store/memory-key-value.fixture.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
+import { readDamageHistory } from './damage-history.ts';
 import { recoverLogs } from './recover.ts';
 
 const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
@@ -67,6 +68,19 @@ describe('log recovery at startup', () => {
       assert.deepEqual(contents(sound), before);
     }
     assert.ok(recovered >= 2);
+  });
+
+  it('adds what it has repaired to the history of damage', async () => {
+    await recoverLogs(sound, checks, 1);
+    assert.deepEqual(readDamageHistory(sound), { records: 0, lastFoundMs: null });
+    const [[head]] = sound.range('heads', everything);
+    await sound.write([{ table: 'heads', key: head, value: undefined }]);
+    await recoverLogs(sound, checks, 2.5);
+    assert.deepEqual(readDamageHistory(sound), { records: 1, lastFoundMs: 2 });
+    const [key, value] = [...sound.range('tiles', everything)].at(-1);
+    await sound.write([{ table: 'tiles', key, value: value.with(-1, value.at(-1) ^ 1) }]);
+    await recoverLogs(sound, checks, 3);
+    assert.deepEqual(readDamageHistory(sound), { records: 2, lastFoundMs: 3 });
   });
 
   it('refuses to start if it cannot determine where a log ends', async () => {

@@ -9,8 +9,10 @@ import { ordinalKey, originKey, seqOfKey, seqsDownFrom } from '../../storage/sto
 import type { LogChecks } from '../../storage/store/stored-log.ts';
 import { originsIn, treeOf } from '../../storage/store/stored-log.ts';
 import { applyFinding } from './apply-finding.ts';
+import { readDamageHistory, writeDamageHistory } from './damage-history.ts';
 import { OriginScrub } from './origin-scrub.ts';
 import { readSegment } from './read-segment.ts';
+import { nodesIn } from './repairer.ts';
 
 /** Greater than every sequence number. */
 const endOfLog = 2 ** 48 - 1;
@@ -25,7 +27,7 @@ export async function recoverLogs(data: KeyValueStore, checks: LogChecks, nowMs:
   for (const origin of new Set([...originsIn(data, 'heads'), ...originsIn(data, 'segments')])) {
     const head = soundHead(data, origin, checks);
     if (head !== undefined && leadsTo(data, head, checks)) continue;
-    if (head === undefined) await restoreHead(data, origin, checks);
+    if (head === undefined) await restoreHead(data, origin, checks, nowMs);
     await scrubLog(data, origin, checks, nowMs);
     const restored = soundHead(data, origin, checks);
     if (restored === undefined || !leadsTo(data, restored, checks)) throw beyondRecovery(origin);
@@ -48,14 +50,17 @@ function leadsTo(data: KeyValueReader, { origin, size, root }: SignedHead, { has
 }
 
 /** Writes the head of the last segment as the log's head. */
-async function restoreHead(data: KeyValueStore, origin: string, { hash, verifier }: LogChecks): Promise<void> {
+async function restoreHead(data: KeyValueStore, origin: string, checks: LogChecks, nowMs: number): Promise<void> {
+  const { hash, verifier } = checks;
   const [last] = data.range('segments', seqsDownFrom(origin, endOfLog));
   const found = last && unlessDamaged(() => readSegment(origin, seqOfKey(last[0]), last[1], hash));
   const ordinal = ordinalOf(data, origin);
   if (found === undefined || ordinal === undefined || !verifier.verify(found.segment.head))
     throw beyondRecovery(origin);
-  const value = encodeHeadRecord({ ordinal, head: found.segment.head });
-  await data.write([{ table: 'heads', key: originKey(origin), value }]);
+  const batch = new Batch(data);
+  batch.put('heads', originKey(origin), encodeHeadRecord({ ordinal, head: found.segment.head }));
+  remember(batch, 1, nowMs);
+  await data.write(batch.changes());
 }
 
 async function scrubLog(data: KeyValueStore, origin: string, checks: LogChecks, nowMs: number): Promise<void> {
@@ -63,9 +68,15 @@ async function scrubLog(data: KeyValueStore, origin: string, checks: LogChecks, 
   for (let step = scrub.checkNext(); step !== undefined; step = scrub.checkNext()) {
     if (step.findings.length === 0) continue;
     const batch = new Batch(data);
-    for (const finding of step.findings) applyFinding(batch, finding, nowMs);
+    for (const finding of step.findings) {
+      if (applyFinding(batch, finding, nowMs)) remember(batch, finding.kind === 'tree' ? nodesIn(finding) : 1, nowMs);
+    }
     await data.write(batch.changes());
   }
+}
+
+function remember(batch: Batch, found: number, nowMs: number): void {
+  writeDamageHistory(batch, readDamageHistory(batch).records + found, Math.floor(nowMs));
 }
 
 function beyondRecovery(origin: string): DataDamage {
