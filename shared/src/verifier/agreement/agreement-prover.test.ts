@@ -126,6 +126,16 @@ test('there is no proof unless exactly the members are shown, and all sign', asy
   assert.deepEqual(await round([4, 4, 4]), { kind: 'unproven', reason: 'c returned no statement.', isInStep: false });
 });
 
+test('the last proof outlasts a lost response, but not a node that is known to be unreachable', async () => {
+  const { nodes, lies, round } = setUp();
+  const [a, b, c] = nodes.shown;
+  await round([4, 4, 4]);
+  lies.statement = (real) => (real.node === 'c' ? fail('UNAVAILABLE') : real);
+  assert.deepEqual(await round([4, 4, 4]), { kind: 'proven', upToMs: 1_000, isExact: false });
+  assert.equal((await round([4, 4, 4], [a, b, { ...c, reachable: false }])).kind, 'unproven');
+  assert.equal((await round([4, 4, 4])).kind, 'unproven');
+});
+
 test('rounds without consistency proofs are no base for a proof, and the last proof expires', async () => {
   const { clock, lies, round } = setUp();
   await round([2, 2, 2]);

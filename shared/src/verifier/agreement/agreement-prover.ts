@@ -60,8 +60,8 @@ export class AgreementProver {
       this.#disproven = { finding, untilMs: nowMs + holdMs };
     }
     if (this.#disproven !== undefined && nowMs < this.#disproven.untilMs) return this.#disproven.finding;
-    if (finding.kind === 'unproven' || finding.kind === 'checking') {
-      // A round that fails does not make the last proof untrue.
+    if ((finding.kind === 'unproven' || finding.kind === 'checking') && nodes.every(({ reachable }) => reachable)) {
+      // A round that fails does not make the last proof untrue. But that proof must not hide a node that is down.
       const last = this.#proven && findingAt(this.#proven, nowMs);
       return last?.kind === 'proven' ? { ...last, isExact: false } : finding;
     }
