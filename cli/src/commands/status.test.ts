@@ -100,6 +100,11 @@ test('problems are counted in the first line and have a runbook; old damage is o
   );
 });
 
+test('--json says so if the queues could not be checked', async () => {
+  const { problems, unchecked } = JSON.parse((await statusWith(signers(), [{}], report('equal', []), '--json')).stdout);
+  assert.deepEqual([problems, unchecked], [[], 'The queues could not be checked: The response is malformed.']);
+});
+
 test('prints the verdict first, and the exit code matches it', async () => {
   const pair = { a: 'node-1', b: 'node-2', state: 'equal', by: 0 };
   const equal = await status(report('equal', [pair]));

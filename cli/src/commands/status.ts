@@ -81,7 +81,7 @@ Examples:
 }
 
 function snapshotOf(status: Status, paint: Painter, width: number | undefined, { disk }: StatusOptions): Snapshot {
-  const { nodes, services, consistency, cell, cells, finding, proofAgeMs } = status;
+  const { nodes, services, consistency, cell, cells, finding, proofAgeMs, unchecked } = status;
   const { verdict, pairs } = consistency;
   const health = healthOf(status);
   const proof = finding.kind === 'proven' ? { kind: finding.kind, ageMs: proofAgeMs } : finding;
@@ -92,7 +92,7 @@ function snapshotOf(status: Status, paint: Painter, width: number | undefined, {
     // Without the age, which differs every time.
     headline: headline({ ...status, proofAgeMs: undefined }, health, paint),
     text: [text, ...(disk === true ? [describeDisks(nodes, width)] : [])].join('\n\n'),
-    json: printableJson({ verdict, nodes, pairs, services, proof, problems, cell, cells }),
+    json: printableJson({ verdict, nodes, pairs, services, proof, problems, unchecked, cell, cells }),
     exitCode: isDisproven ? exitCodes.failed : exitCodeByVerdict[verdict],
   };
 }

@@ -40,6 +40,7 @@ test('repaired damage is a problem for six hours', () => {
   const after = (lastFoundAt) => sentences({ nodes: [node('a', { damage: { records: 11, lastFoundAt } })] });
   assert.match(after('2030-01-01T06:01:00Z')[0], /^a has found 11 damaged records so far/);
   assert.deepEqual(after('2030-01-01T05:59:00Z'), []);
+  assert.deepEqual(after('2040-01-01T00:00:00Z'), [], 'it was found while the clock was wrong');
 });
 
 test('an instance that several gateways avoid is one problem, with its reason', () => {
@@ -89,4 +90,13 @@ test('queues that were not checked are named as such', async () => {
   const endless = { queueGroups: { nodes: [group], pageInfo: { hasNextPage: true, endCursor: 'q' } } };
   assert.equal((await readGroups(async () => endless)).unchecked, 'Only the first 5 queues were checked.');
   assert.match((await readGroups(() => Promise.reject(new Error('No node.')))).unchecked, /not be checked: No node/);
+});
+
+test('queues are checked through a bff-web of release 0.4.0, which does not count failures', async () => {
+  const old = { ...group, activity: { waitingWorkers: 0, idleMs: 0, doneLastMinute: 0 } };
+  const send = async (document) => {
+    if (document.includes('failing')) throw new Error('Cannot query field "failing" on type "GroupActivity".');
+    return { queueGroups: { nodes: [old], pageInfo: { hasNextPage: false, endCursor: null } } };
+  };
+  assert.deepEqual(await readGroups(send), { groups: [group], unchecked: undefined });
 });

@@ -87,7 +87,8 @@ function recentDamage({ name, damage, mendedViews }: NodeFacts, nowMs: number): 
     return mendedViews ? found(`repaired ${counted(mendedViews, 'damaged record')} in its views since it started`) : [];
   }
   const { records, lastFoundAt } = damage;
-  if (lastFoundAt === null || nowMs - Date.parse(lastFoundAt) > recentDamageMs) return [];
+  // A node's clock may have been far ahead at that time, and the problem must still end.
+  if (lastFoundAt === null || Math.abs(nowMs - Date.parse(lastFoundAt)) > recentDamageMs) return [];
   return found(`found ${counted(records, 'damaged record')} so far, most recently at ${lastFoundAt}`);
 }
 

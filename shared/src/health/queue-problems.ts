@@ -2,10 +2,7 @@ import { z } from 'zod';
 import { stateOf } from './group-state.ts';
 import { counted, type Problem } from './problem.ts';
 
-/** The fields of GraphQL's `QueueGroup` that `groupFactsSchema` decodes. */
-export const groupFactsFields =
-  'name owner paused depth oldestAt inFlight retrying deadLetters activity { waitingWorkers idleMs doneLastMinute failing failingShare }';
-
+/** The fields of GraphQL's `QueueGroup` that show problems. */
 export const groupFactsSchema = z.object({
   name: z.string(),
   owner: z.string().nullable(),
@@ -20,8 +17,9 @@ export const groupFactsSchema = z.object({
       waitingWorkers: z.number(),
       idleMs: z.number().nullable(),
       doneLastMinute: z.number(),
-      failing: z.boolean(),
-      failingShare: z.number().nullable(),
+      // Release 0.4.0 has neither.
+      failing: z.boolean().default(false),
+      failingShare: z.number().nullable().default(null),
     })
     .nullable(),
 });

@@ -1,9 +1,17 @@
 import { z } from 'zod';
-import { type GroupFacts, groupFactsFields, groupFactsSchema } from './queue-problems.ts';
+import { type GroupFacts, groupFactsSchema } from './queue-problems.ts';
 
-const document = `query GroupHealth($after: String) { queueGroups(first: 100, after: $after, askOwners: true) {
-  nodes { ${groupFactsFields} } pageInfo { hasNextPage endCursor }
-} }`;
+type Send = (document: string, variables: object) => Promise<unknown>;
+
+const documentWith = (newerFields: string): string => `query GroupHealth($after: String) {
+  queueGroups(first: 100, after: $after, askOwners: true) {
+    nodes {
+      name owner paused depth oldestAt inFlight retrying deadLetters
+      activity { waitingWorkers idleMs doneLastMinute ${newerFields} }
+    }
+    pageInfo { hasNextPage endCursor }
+  }
+}`;
 const pageSchema = z.object({
   queueGroups: z.object({
     nodes: z.array(groupFactsSchema),
@@ -21,14 +29,12 @@ export interface ReadGroups {
 }
 
 /** Reads the groups that the caller may see, with a function that returns the data of a document. Never rejects. */
-export async function readGroups(send: (document: string, variables: object) => Promise<unknown>): Promise<ReadGroups> {
+export async function readGroups(send: Send): Promise<ReadGroups> {
   const groups: GroupFacts[] = [];
   let after: string | null = null;
   try {
     for (let page = 0; page < maxPages; page++) {
-      const { nodes, pageInfo }: z.infer<typeof pageSchema>['queueGroups'] = pageSchema.parse(
-        await send(document, { after }),
-      ).queueGroups;
+      const { nodes, pageInfo } = await readPage(send, after);
       groups.push(...nodes);
       if (!pageInfo.hasNextPage) return { groups, unchecked: undefined };
       after = pageInfo.endCursor;
@@ -40,4 +46,13 @@ export async function readGroups(send: (document: string, variables: object) => 
     const reason = error instanceof z.ZodError ? 'The response is malformed.' : (error as Error).message;
     return { groups, unchecked: `The queues could not be checked: ${reason}` };
   }
+}
+
+async function readPage(send: Send, after: string | null): Promise<z.infer<typeof pageSchema>['queueGroups']> {
+  const data = await send(documentWith('failing failingShare'), { after }).catch((error: unknown) => {
+    // A BFF of release 0.4.0 names the first field that it does not know.
+    if (error instanceof Error && error.message.includes('"failing"')) return send(documentWith(''), { after });
+    throw error;
+  });
+  return pageSchema.parse(data).queueGroups;
 }
