@@ -130,6 +130,11 @@ test('all links and pictures in the pages of each package lead to its own files 
   }
 });
 
+test('the console brings the runbooks that its problems link to', async () => {
+  const page = join(project.path, 'node_modules/grapevine/dist/bff-web/console/dist/runbooks.html');
+  assert.match(await readFile(page, 'utf8'), /href="assets\/[^"]+\.css">.*id="grapevinenodedown"/s);
+});
+
 test('each package has the licences of the code that it bundles', async () => {
   const read = ({ path }: HostProject, file: string) =>
     readFile(join(path, 'node_modules/grapevine/dist', file), 'utf8');
