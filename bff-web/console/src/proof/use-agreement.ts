@@ -1,6 +1,6 @@
 import { elapsedMs, graphqlProver } from '@grapevine/shared/audit/graphql-prover.ts';
 import { pause } from '@grapevine/shared/resilience/pause.ts';
-import { type Finding, findingAt } from '@grapevine/shared/verifier/agreement/finding.ts';
+import { type Finding, findingAt, findingFor } from '@grapevine/shared/verifier/agreement/finding.ts';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ClusterNode } from '../api/cluster.ts';
 import { send } from '../api/graphql.ts';
@@ -12,7 +12,7 @@ const tickMs = 500;
 
 /** Has the nodes sign their heads while the tab is visible. Returns what that shows now: a proof expires. */
 export function useAgreement(nodes: readonly ClusterNode[]): Finding {
-  const [finding, setFinding] = useState<Finding>({ kind: 'checking' });
+  const [last, setLast] = useState({ finding: { kind: 'checking' } as Finding, checked: nodes });
   const [, setTick] = useState(0);
   const shown = useRef(nodes);
   // A node that still gossips may only have been too slow for the server's report.
@@ -23,8 +23,9 @@ export function useAgreement(nodes: readonly ClusterNode[]): Finding {
     const run = async (): Promise<void> => {
       while (!ended.signal.aborted) {
         const startedMs = elapsedMs();
-        const found = document.visibilityState === 'visible' ? await prover.check(shown.current) : undefined;
-        if (found !== undefined) setFinding(found);
+        const checked = shown.current;
+        const found = document.visibilityState === 'visible' ? await prover.check(checked) : undefined;
+        if (found !== undefined) setLast({ finding: found, checked });
         const nextMs = startedMs + (found?.kind === 'proven' && found.isExact ? intervalMs.idle : intervalMs.busy);
         await pause(Math.max(0, nextMs - elapsedMs()), ended.signal);
       }
@@ -36,5 +37,5 @@ export function useAgreement(nodes: readonly ClusterNode[]): Finding {
       clearInterval(timer);
     };
   }, []);
-  return findingAt(finding, elapsedMs());
+  return findingAt(findingFor(last.finding, last.checked, nodes), elapsedMs());
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AgreementProver } from './agreement-prover.ts';
-import { findingAt } from './finding.ts';
+import { findingAt, findingFor } from './finding.ts';
 import { SigningNodes } from './signing-nodes.fixture.ts';
 
 /** `round` lets a second pass. `lies` replace calls of the source. */
@@ -124,6 +124,17 @@ test('there is no proof unless exactly the members are shown, and all sign', asy
   }
   lies.statement = (real) => (real.node === 'c' ? fail('NOT_FOUND') : real);
   assert.deepEqual(await round([4, 4, 4]), { kind: 'unproven', reason: 'c returned no statement.', isInStep: false });
+});
+
+test('a finding does not count for other members, unless it is a fork or a lie', async () => {
+  const { nodes, round } = setUp();
+  const [a, b, c] = nodes.shown;
+  const proven = await round([4, 4, 4]);
+  assert.equal(findingFor(proven, [a, b, c], [a, b, { ...c }]), proven);
+  assert.equal(findingFor(proven, [a, b], [a, b, c]).kind, 'checking');
+  assert.equal(findingFor(proven, [a, b], [a, { ...b, origin: c.origin }]).kind, 'checking');
+  assert.equal(findingFor({ kind: 'incomplete', missing: ['c'] }, [a, b], [a, b, c]).kind, 'checking');
+  assert.equal(findingFor({ kind: 'forked', reason: 'No.' }, [a, b], [a, b, c]).kind, 'forked');
 });
 
 test('the last proof outlasts a lost response, but not a node that is known to be unreachable', async () => {

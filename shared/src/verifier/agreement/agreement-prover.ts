@@ -1,6 +1,14 @@
 import { z } from 'zod';
 import type { AgreementPorts, AgreementSource } from './agreement-source.ts';
-import { type Disproven, type Finding, findingAt, maxProofAgeMs, type Proven, type ShownNode } from './finding.ts';
+import {
+  type Disproven,
+  type Finding,
+  findingAt,
+  maxProofAgeMs,
+  membersKey,
+  type Proven,
+  type ShownNode,
+} from './finding.ts';
 import { flawOfHistory, type Tips, tipsOf } from './one-history.ts';
 import { RecentRounds } from './recent-rounds.ts';
 import { type Heads, headsSchema, type SignedRound, signedRound } from './signed-round.ts';
@@ -50,7 +58,7 @@ export class AgreementProver {
 
   /** Runs one round with the nodes that the server shows. Never rejects. Calls must not overlap. */
   async check(nodes: readonly ShownNode[]): Promise<Finding> {
-    const members = JSON.stringify(nodes.map(({ name, origin }) => [name, origin]));
+    const members = membersKey(nodes);
     if (members !== this.#members) this.#forget();
     this.#members = members;
     const finding = await this.#round(nodes);

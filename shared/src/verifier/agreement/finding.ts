@@ -47,6 +47,17 @@ export function findingAt(finding: Finding, nowMs: number): Finding {
   return finding.kind === 'proven' && nowMs - finding.upToMs > maxProofAgeMs ? { kind: 'checking' } : finding;
 }
 
+/** Equal for the same members with the same keys. */
+export function membersKey(nodes: readonly ShownNode[]): string {
+  return JSON.stringify(nodes.map(({ name, origin }) => [name, origin]));
+}
+
+/** Returns a finding about `checked` as it counts for `shown`: it says nothing about a node that has joined since. */
+export function findingFor(finding: Finding, checked: readonly ShownNode[], shown: readonly ShownNode[]): Finding {
+  const isDisproven = finding.kind === 'invalid' || finding.kind === 'forked';
+  return isDisproven || membersKey(checked) === membersKey(shown) ? finding : { kind: 'checking' };
+}
+
 /** Whether the nodes lack at most each other's newest entries, as they always do while messages arrive. */
 export function isInStep(finding: Finding): boolean {
   return finding.kind === 'proven' || (finding.kind === 'unproven' && finding.isInStep);
