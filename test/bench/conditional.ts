@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import { connect, type Grapevine } from '@grapevine/client/connect.ts';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
+import { connect, type Grapevine } from '../../bin/package/client-for-node.ts';
 import { NatsServer } from '../fixtures/nats-server.ts';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import { until } from '../fixtures/until.ts';
@@ -10,18 +10,18 @@ import { startDefaultCluster } from './publish-path/default-cluster.ts';
 const callers = 64;
 const body = 'x'.repeat(256);
 const plain = 'publish with acks 2';
-const sharing = 'the same, all callers sharing one client';
+const sharing = 'publish with acks 2, batched by one shared client';
 
 /** Replaces the value of one key, again and again. */
 type Write = () => Promise<unknown>;
 
-/** Conditional publishes by the library, through the gateway of the default cluster. Each caller has its own key. */
+/** Conditional publishes by the library for Node, through the gateway of the default cluster. Each caller has its own key. */
 export const conditional: Benchmark = {
   name: 'conditional',
   title: 'conditional publishes of 256 B, default cluster',
   figures: [
     { what: 'one caller', unit: 'ms', better: 'lower', targets: [{ against: plain, must: 1 / 4 }] },
-    { what: `${callers} callers`, unit: 'calls/s', better: 'higher', targets: [{ against: plain, must: 1 / 3 }] },
+    { what: `${callers} callers`, unit: 'calls/s', better: 'higher', targets: [{ against: plain, must: 0.34 }] },
   ],
   rounds: 5,
   prepare: async (quick) => {
