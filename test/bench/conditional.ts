@@ -15,7 +15,7 @@ const sharing = 'publish with acks 2, batched by one shared client';
 /** Replaces the value of one key, again and again. */
 type Write = () => Promise<unknown>;
 
-/** Conditional publishes by the library for Node, through the gateway of the default cluster. Each caller has its own key. */
+/** Conditional publishes by the library for Node, through the gateway. Each caller has its own key. */
 export const conditional: Benchmark = {
   name: 'conditional',
   title: 'conditional publishes of 256 B, default cluster',
