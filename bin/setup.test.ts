@@ -99,7 +99,8 @@ test('builds the console when its sources have changed, but not for changed test
   const run = await projectWith(folder.path, { npm: program(runtime, `test "$1" = --version || { ${vite}; }`) });
   const sources = join(folder.path, 'bff-web/console/src');
   await mkdir(sources, { recursive: true });
-  for (const imported of ['shared/src', 'client/src']) await mkdir(join(folder.path, imported), { recursive: true });
+  for (const used of ['shared/src', 'client/src', 'docs']) await mkdir(join(folder.path, used), { recursive: true });
+  await writeFile(join(folder.path, 'docs/runbooks.md'), 'a runbook');
   const builds = async (): Promise<number> => {
     const { code, output } = run('setup.js');
     assert.equal(code, 0, output);
@@ -115,6 +116,8 @@ test('builds the console when its sources have changed, but not for changed test
   assert.equal(await builds(), 3);
   await rm(join(folder.path, 'bff-web/console/dist'), { recursive: true });
   assert.equal(await builds(), 4);
+  await writeFile(join(folder.path, 'docs/runbooks.md'), 'another runbook');
+  assert.equal(await builds(), 5);
 });
 
 test('without a set-up, the command line says how to run it', async () => {

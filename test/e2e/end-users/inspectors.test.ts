@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
-import { connect } from '@grapevine/client/connect.ts';
+import { connect, JobRejected } from '@grapevine/client/connect.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { until } from '../../fixtures/until.ts';
 import { request } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { tokenOf } from '../revocation/credentials.ts';
@@ -22,6 +23,13 @@ test('cluster:inspect allows only reads of queues and revocations, and only for 
   const operator = resources.adopt(connect({ url: cluster.gateway, token: cluster.tokens.operator }), (one) =>
     one.close(),
   );
+  await operator.queue('salaries').add('rejected');
+  const rejected = new AbortController();
+  const reject = () => {
+    rejected.abort();
+    throw new JobRejected('too high');
+  };
+  await operator.queue('salaries').work(reject, { signal: rejected.signal });
   const { id } = await operator.queue('salaries').add('secret');
   const sessionManager = resources.adopt(new Http2SessionManager(cluster.gateway), (one) => one.abort());
   const operations = await publishedOperations(
@@ -36,9 +44,24 @@ test('cluster:inspect allows only reads of queues and revocations, and only for 
     node: 'node-1',
     session: 'tab',
   };
-  const values = { ...names, id, schema: {}, from: '2030-01-01T00:00:00Z', body: '"text"', idempotencyKey: 'k' };
+  const summary = {
+    token: cluster.tokens.operator,
+    json: { query: '{ deadLetterSummary(group: "salaries") { snapshot } }' },
+  };
+  const snapshot = await until('the dead letter is counted', async () => {
+    return (await request(`${cluster.gateway}/web/graphql`, summary)).body.data.deadLetterSummary.snapshot ?? false;
+  });
+  const values = {
+    ...names,
+    snapshot,
+    id,
+    schema: {},
+    from: '2030-01-01T00:00:00Z',
+    body: '"text"',
+    idempotencyKey: 'k',
+  };
   const reads =
-    /(?: |\/)(?:queueGroups?|unsettledMessages|(?:list)?deadLetters|listGroups|inspect(?:Group)?|(?:get)?job|jobUpdates|watchJobs|(?:list)?revocations)$/i;
+    /(?: |\/)(?:queueGroups?|unsettledMessages|(?:list)?deadLetters|deadLetter(?:Ids|Summary)|failedAttempts|finishedJobs|listGroups|inspect(?:Group)?|(?:get)?job|jobUpdates|watchJobs|(?:list)?revocations)$/i;
   const [inspector, reader, blind, writer] = await Promise.all(
     ['', 'messages:read', 'messages:read:news', 'messages:read messages:write'].map(tokenWith),
   );
