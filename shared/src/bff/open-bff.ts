@@ -47,7 +47,7 @@ export async function openBff(
   config: Config,
   logger: Logger,
 ): Promise<OpenBff> {
-  const { seeds, nodeTls, requestTimeoutMs, maxSubscriptions, tls: tlsFiles } = config[section];
+  const { seeds, nodeTls, requestTimeoutMs, lingerMs, maxSubscriptions, tls: tlsFiles } = config[section];
   const clock = systemClock;
   await using opened = new AsyncDisposableStack();
   const keys = opened.use(await openBffKeys(config.secrets, nodeTls, clock, logger));
@@ -69,6 +69,7 @@ export async function openBff(
     random: systemRandom,
     tls: keys.tls,
     requestTimeoutMs,
+    lingerMs,
     maxSubscriptions,
     onAttempt: timeCalls(registry),
     logger,

@@ -2,6 +2,8 @@ import { z } from 'zod';
 import { baseUrl, file, host, largestRequestBytes, port, tls } from './fields.ts';
 import { dnsName, dnsQuestion } from './registry-schema.ts';
 
+export const defaultLingerMs = 10;
+
 const bff = (defaultPort: number) => ({
   host: host.prefault('127.0.0.1').describe('Address to listen on; 0.0.0.0 or :: for all addresses.'),
   port: port.default(defaultPort).describe('Port of the API, health checks and metrics.'),
@@ -20,6 +22,14 @@ const bff = (defaultPort: number) => ({
     .max(120_000)
     .default(10_000)
     .describe('Timeout of one call to the cluster in milliseconds, including retries.'),
+  lingerMs: z
+    .int()
+    .min(0)
+    .max(50)
+    .default(defaultLingerMs)
+    .describe(
+      'Longest time in milliseconds for which a publish waits for those of other callers, to share a request with them. The first one after a pause does not wait. Higher: less CPU time for each message, and more latency.',
+    ),
   maxSubscriptions: z
     .int()
     .min(1)

@@ -4,7 +4,6 @@ import { identityHeader } from '../../../contracts/headers.ts';
 import { defaultWaitMs } from '../../../contracts/input/query-parameters.ts';
 import type { OperationName, RequestOf, ResponseOf } from '../../../contracts/operations.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
-import type { MutualTls } from '../../../http/mutual-tls.ts';
 import { requestIdHeader } from '../../../http/problem-handler.ts';
 import type { IdentitySigner } from '../../../identity/identity.ts';
 import { type ChannelResponse, jsonOrUndefined } from '../../../node-calls/json-call.ts';
@@ -16,7 +15,7 @@ import { traced } from '../../../telemetry/tracing/current-span.ts';
 import { traceparentHeader } from '../../../telemetry/tracing/traceparent.ts';
 import type { Caller } from '../caller.ts';
 import { type Call, type CallOptions, callOf } from './call.ts';
-import type { NodeChannel } from './node-channel.ts';
+import type { ChannelOptions, NodeChannel } from './node-channel.ts';
 import { type Choice, NodeDirectory } from './node-directory.ts';
 import {
   failureAsError,
@@ -55,17 +54,14 @@ export type CallObserver = (attempt: {
   readonly ms: number;
 }) => void;
 
-export interface CallsOptions {
+export interface CallsOptions extends ChannelOptions {
   /** Name of the service; also the subject with which it fetches the membership. */
   readonly name: string;
   /** HTTP base URLs of some nodes; the others are discovered through them. */
   readonly seeds: readonly string[];
   /** Signs identity headers for the audience `node`. */
   readonly signer: IdentitySigner;
-  readonly clock: Clock;
   readonly random: Random;
-  /** Certificates of this service; required if nodes use TLS. */
-  readonly tls?: MutualTls | undefined;
   /** Timeout of one call in milliseconds, including retries. A publish may take its own `timeoutMs` in addition. */
   readonly requestTimeoutMs: number;
   /** Receives the outcomes of attempts at nodes, for metrics. */
@@ -113,6 +109,7 @@ export class ClusterCalls {
       clock: options.clock,
       random: options.random,
       tls: options.tls,
+      lingerMs: options.lingerMs,
       fetchMembers: (channel) => this.#members(channel),
     });
   }

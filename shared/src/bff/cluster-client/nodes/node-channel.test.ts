@@ -9,7 +9,7 @@ import { systemClock } from '../../../ports/clock.ts';
 import { NodeChannel } from './node-channel.ts';
 
 function channelTo(t, port) {
-  const channel = new NodeChannel(`http://127.0.0.1:${port}`, systemClock);
+  const channel = new NodeChannel(`http://127.0.0.1:${port}`, { clock: systemClock });
   t.after(() => channel.close());
   return channel;
 }

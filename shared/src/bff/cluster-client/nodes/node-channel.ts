@@ -1,4 +1,5 @@
 import { LRUCache } from 'lru-cache';
+import { defaultLingerMs } from '../../../config/bff-schema.ts';
 import type { MemberState } from '../../../contracts/node-api.ts';
 import { streamKeepAliveMs } from '../../../contracts/node-api.ts';
 import { HostWatch } from '../../../http/host-watch.ts';
@@ -11,7 +12,7 @@ import { failureOf, NodeFailure } from '../../../node-calls/node-failure.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { HungNodeWatch } from './hung-node-watch.ts';
 import { NodeHealth } from './node-health.ts';
-import { RequestCombiner, works } from './request-combiner.ts';
+import { publishes, RequestCombiner, works } from './request-combiner.ts';
 
 /**
  * Connections for short calls of each method to one node; further calls wait for a free one. With more connections,
@@ -42,6 +43,14 @@ const quietCallMs = 250;
 /** Like `quietCallMs`, for streams. It is longer, because they send no data most of the time. */
 const quietStreamMs = 1_000;
 
+export interface ChannelOptions {
+  readonly clock: Clock;
+  /** Certificates of this service; required for https URLs. */
+  readonly tls?: MutualTls | undefined;
+  /** Longest time for which a publish waits for others, in milliseconds. */
+  readonly lingerMs?: number | undefined;
+}
+
 /** The connections to one node, with its state and health. */
 export class NodeChannel {
   /** The base URL, which identifies the channel. */
@@ -71,14 +80,14 @@ export class NodeChannel {
   readonly #longPolls: HttpClient;
   readonly #streams: HttpClient;
 
-  /** `tls` is used for https URLs. */
-  constructor(url: string, clock: Clock, tls?: MutualTls) {
+  constructor(url: string, { clock, tls, lingerMs = defaultLingerMs }: ChannelOptions) {
     this.url = url;
     this.health = new NodeHealth(clock);
     this.host = new HostWatch(url);
     const send = (request: ChannelRequest): Promise<ChannelResponse> => this.request(request);
     this.works = new RequestCombiner(send, clock, works);
-    this.#publishes = new LRUCache({ max: maxPublishGroups, memoMethod: () => new RequestCombiner(send, clock) });
+    const memoMethod = (): RequestCombiner => new RequestCombiner(send, clock, publishes(lingerMs));
+    this.#publishes = new LRUCache({ max: maxPublishGroups, memoMethod });
     const connect = connector({ timeoutMs: connectTimeoutMs, tls });
     const forCalls = { connect, maxConnections };
     this.#calls = { GET: new HttpClient(url, forCalls), POST: new HttpClient(url, forCalls) };

@@ -1,12 +1,10 @@
 import { hash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import type { Member, MembersResponse } from '../../../contracts/node-api.ts';
-import type { MutualTls } from '../../../http/mutual-tls.ts';
 import { NotAccepted } from '../../../node-calls/node-failure.ts';
-import type { Clock } from '../../../ports/clock.ts';
 import type { Random } from '../../../ports/random.ts';
 import type { CallOptions } from './call.ts';
-import { NodeChannel } from './node-channel.ts';
+import { type ChannelOptions, NodeChannel } from './node-channel.ts';
 
 /** A call refreshes the membership in the background if it is older than this. */
 const refreshAfterMs = 1_000;
@@ -22,13 +20,6 @@ const maxMembers = 1_024;
  * is listed again.
  */
 const forgetAfterMs = 30_000;
-/**
- * Longest time in milliseconds for which publishes stay with one node: a node that is slower than the others must not
- * get them all.
- */
-const togetherMs = 100;
-/** Publishes within this time in milliseconds belong together, even if none has been sent yet. */
-const momentMs = 5;
 /** Nodes to try in one refresh. */
 const maxAttempts = 4;
 /**
@@ -38,22 +29,19 @@ const maxAttempts = 4;
 const secondOpinionMs = 2_000;
 
 /**
- * The affinity of publishes with keys, and of the feeds that wait for them. Other nodes then have no callers, and flush
+ * The affinity of publishes, and of the feeds that wait for them. Other nodes then have no callers, and flush
  * less often. BFFs of earlier releases use the same text.
  */
 export const publishAffinity = 'keys';
 
 /** What decides among the nodes for a call. */
-export interface Choice extends Pick<CallOptions, 'affinity' | 'group' | 'prefers'> {
+export interface Choice extends Pick<CallOptions, 'affinity' | 'prefers'> {
   readonly operation?: string;
 }
 
-export interface DirectoryOptions {
+export interface DirectoryOptions extends ChannelOptions {
   readonly seeds: readonly string[];
-  readonly clock: Clock;
   readonly random: Random;
-  /** Used for https URLs. */
-  readonly tls?: MutualTls | undefined;
   /** Fetches the membership from one node; throws if that fails. */
   readonly fetchMembers: (channel: NodeChannel) => Promise<MembersResponse>;
 }
@@ -78,14 +66,11 @@ export class NodeDirectory {
   /** Why the last node did not accept this service; undefined if it did. */
   refusal: NotAccepted | undefined;
   #stopped = false;
-  /** The node that got the previous publish. */
-  #publishesTo: NodeChannel | undefined;
-  #chosenMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: DirectoryOptions) {
     this.#options = options;
     this.#seeds = new Set(options.seeds.map((seed) => new URL(seed).origin));
-    for (const url of this.#seeds) this.#channels.set(url, new NodeChannel(url, options.clock, options.tls));
+    for (const url of this.#seeds) this.#open(url);
   }
 
   /** Waits until the membership is known. Refreshes it in the background if it is old. */
@@ -122,9 +107,6 @@ export class NodeDirectory {
    * `undefined` if all are in `avoid`. Prefers live nodes that did not fail recently, among these the ones that reach a
    * majority, and then the ones that are not catching up. If there are none, chooses from the others.
    *
-   * With `group`, returns the same node as for the previous publish while that one is in progress, so that they share
-   * requests and segments. After `togetherMs`, it is another node's turn.
-   *
    * With `operation`, prefers among the best nodes those at which it has not failed and is not slow.
    *
    * With `prefers`, returns that node if it is one of the best.
@@ -133,7 +115,7 @@ export class NodeDirectory {
    * its own order of nodes ("rendezvous hashing": Thaler and Ravishankar, 1998), so that the loss of a node only moves
    * the texts that it served.
    */
-  choose(avoid: ReadonlySet<string>, { affinity, group, prefers, operation }: Choice = {}): NodeChannel | undefined {
+  choose(avoid: ReadonlySet<string>, { affinity, prefers, operation }: Choice = {}): NodeChannel | undefined {
     const allowed = [...this.#channels.values()].filter(({ url, state }) => !avoid.has(url) && state !== 'left');
     // A host is `away` if it did not accept the last connection. It is `doubtful` if it is away or a test connection is
     // being opened, which usually takes less than a millisecond. Such a test must not move the calls with an affinity
@@ -148,15 +130,7 @@ export class NodeDirectory {
     const preferred = prefers === undefined ? undefined : candidates.find(({ url }) => url === prefers);
     if (preferred !== undefined) return preferred;
     if (affinity !== undefined) return highestRanked(candidates, affinity);
-    const nowMs = this.#options.clock.monotonicMs();
-    const sound = withoutMuchWorse(candidates, nowMs);
-    if (group === undefined) return this.#lessLoaded(sound);
-    const sinceMs = nowMs - this.#chosenMs;
-    const last = sinceMs < togetherMs ? sound.find((one) => one === this.#publishesTo) : undefined;
-    if (last !== undefined && (sinceMs < momentMs || last.publishes(group).isShared)) return last;
-    this.#chosenMs = nowMs;
-    this.#publishesTo = this.#lessLoaded(sound);
-    return this.#publishesTo;
+    return this.#lessLoaded(withoutMuchWorse(candidates, this.#options.clock.monotonicMs()));
   }
 
   #lessLoaded(candidates: readonly NodeChannel[]): NodeChannel | undefined {
@@ -288,7 +262,7 @@ export class NodeDirectory {
   }
 
   #open(url: string): NodeChannel {
-    const channel = new NodeChannel(url, this.#options.clock, this.#options.tls);
+    const channel = new NodeChannel(url, this.#options);
     this.#channels.set(url, channel);
     return channel;
   }

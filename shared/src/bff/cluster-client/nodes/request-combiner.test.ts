@@ -9,8 +9,9 @@ import { requestIdHeader } from '../../../http/problem-handler.ts';
 import type { ChannelRequest, ChannelResponse } from '../../../node-calls/json-call.ts';
 import { NodeFailure } from '../../../node-calls/node-failure.ts';
 import { ManualClock } from '../../../ports/clock.ts';
+import { SeededRandom } from '../../../ports/random.ts';
 import { traceparentHeader } from '../../../telemetry/tracing/traceparent.ts';
-import { RequestCombiner, works } from './request-combiner.ts';
+import { publishes, RequestCombiner, works } from './request-combiner.ts';
 
 interface Sent {
   readonly request: ChannelRequest;
@@ -18,12 +19,12 @@ interface Sent {
   readonly fail: (reason: unknown) => void;
 }
 
-function openQueue(): { queue: RequestCombiner; sent: Sent[]; clock: ManualClock } {
+function openQueue(lingerMs = 5): { queue: RequestCombiner; sent: Sent[]; clock: ManualClock } {
   const sent: Sent[] = [];
   const clock = new ManualClock();
   const send = (request: ChannelRequest): Promise<ChannelResponse> =>
     new Promise((respond, fail) => sent.push({ request, respond, fail }));
-  return { queue: new RequestCombiner(send, clock), sent, clock };
+  return { queue: new RequestCombiner(send, clock, publishes(lingerMs)), sent, clock };
 }
 
 function publishOf(author: string, more: Partial<ChannelRequest> = {}): ChannelRequest {
@@ -37,8 +38,8 @@ function nth(sent: readonly Sent[], i: number): Promise<Sent> {
 
 /** The response of a node that accepts all publishes of a batch except those of `rejected`. */
 function respondTo({ body }: ChannelRequest, rejected?: string): ChannelResponse {
-  const { publishes } = publishBatchSchema.parse(JSON.parse(body ?? ''));
-  const responses = publishes.map(({ identity }) =>
+  const batch = publishBatchSchema.parse(JSON.parse(body ?? ''));
+  const responses = batch.publishes.map(({ identity }) =>
     identity === rejected ? { status: 503, retryAfter: '1', body: 'full' } : { status: 201, body: identity },
   );
   return { status: 200, headers: {}, body: { responses } };
@@ -109,24 +110,22 @@ test('a single publish is a batch of one, which ends when its caller disconnects
 });
 
 test('publishes that arrive while a request is in progress are sent together', async () => {
-  const { queue, sent, clock } = openQueue();
+  const { queue, sent } = openQueue();
   const early = queue.request(publishOf('ann'));
   const first = await nth(sent, 0);
   const late = [queue.request(publishOf('bob')), queue.request(publishOf('cy'))];
-  assert.equal(queue.isShared, true);
   first.respond(respondTo(first.request));
+  await early;
+  await eventLoopRound();
+  late.push(queue.request(publishOf('ann')));
   const second = await nth(sent, 1);
-  assert.equal(queue.isShared, true);
-  clock.advance(60);
-  assert.equal(queue.isShared, false, 'the node is slow');
   second.respond(respondTo(second.request));
   const responses = await Promise.all([early, ...late]);
   assert.deepEqual(
     responses.map(({ body }) => body),
-    ['ann', 'bob', 'cy'],
+    ['ann', 'bob', 'cy', 'ann'],
   );
   assert.equal(sent.length, 2);
-  await until('nothing is in progress', () => !queue.isShared);
 });
 
 test('after a shared request, the next one waits until it is as large, but only briefly', async () => {
@@ -169,24 +168,66 @@ test('a node that does not respond delays later publishes only briefly', async (
   await Promise.all(responses);
 });
 
-test('after a large request, the next one waits a millisecond for each of its publishes, from 5 to 15, unless it was full', async () => {
-  for (const [publishes, waitMs] of [
-    [2, 5],
-    [10, 10],
-    [100, 15],
-    [300, 5],
-  ] as const) {
-    const { queue, sent, clock } = openQueue();
-    const responses = Array.from({ length: publishes }, () => queue.request(publishOf('ann')));
-    await nth(sent, 0);
-    responses.push(queue.request(publishOf('bob')));
-    clock.advance(waitMs - 1);
-    assert.equal(sent.length, 1);
+/**
+ * Runs a combiner for a second of simulated time, at a node that responds after 3 ms. `arrivals` returns how many
+ * independent callers publish in a millisecond; each of `loops` callers publishes again 1 to `loops` ms after a response.
+ */
+async function simulate(lingerMs: number, { arrivals = (_ms: number) => 0, loops = 0 }) {
+  const clock = new ManualClock();
+  const [sizes, waitsMs] = [[], []];
+  const send = (request: ChannelRequest): Promise<ChannelResponse> => {
+    const batch = JSON.parse(request.body).publishes;
+    sizes.push(batch.length);
+    for (const { identity } of batch) waitsMs.push(clock.monotonicMs() - Number(identity));
+    return new Promise((respond) => clock.setTimer(() => respond(respondTo(request)), 3));
+  };
+  const queue = new RequestCombiner(send, clock, publishes(lingerMs));
+  const publish = () => queue.request(publishOf(String(clock.monotonicMs())));
+  const loop = (pauseMs: number) => void publish().then(() => clock.setTimer(() => loop(pauseMs), pauseMs));
+  for (let i = 1; i <= loops; i++) clock.setTimer(() => loop(i), i);
+  for (let ms = 0; ms < 1_000; ms++) {
+    for (let i = arrivals(ms); i > 0; i--) void publish();
+    await eventLoopRound();
+    await eventLoopRound();
     clock.advance(1);
-    assert.equal(sent.length, 2);
-    for (const { request, respond } of sent) respond(respondTo(request));
-    await Promise.all(responses);
   }
+  return { sizes, waitsMs };
+}
+
+test('publishes of independent callers gather, and none waits longer than lingerMs', async () => {
+  for (const lingerMs of [10, 25, 50]) {
+    const random = new SeededRandom(lingerMs);
+    const { sizes, waitsMs } = await simulate(lingerMs, { arrivals: () => (random.below(5) === 0 ? 1 : 0) });
+    assert.ok(sizes.length < 1_500 / lingerMs, `found ${sizes.length} requests with ${lingerMs} ms`);
+    assert.equal(Math.max(...waitsMs), lingerMs);
+  }
+});
+
+test('a caller that awaits each response never waits for others', async () => {
+  const { waitsMs } = await simulate(25, { loops: 1 });
+  assert.ok(waitsMs.length >= 240, `found ${waitsMs.length} publishes`);
+  assert.equal(Math.max(...waitsMs), 0);
+});
+
+test('callers that await their responses share each request, which waits only for the last of them', async () => {
+  const { sizes, waitsMs } = await simulate(25, { loops: 4 });
+  assert.deepEqual(new Set(sizes.slice(5)), new Set([4]));
+  assert.equal(Math.max(...waitsMs.slice(20)), 3);
+});
+
+test('the first publish after a pause does not wait', async () => {
+  const { waitsMs } = await simulate(10, { arrivals: (ms) => (ms < 100 || ms % 100 === 50 ? 1 : 0) });
+  assert.deepEqual(waitsMs.slice(100), Array(9).fill(0));
+});
+
+test('with a lingerMs of 0, no publish waits', async () => {
+  const { waitsMs } = await simulate(0, { arrivals: () => 1 });
+  assert.deepEqual(waitsMs, Array(1_000).fill(0));
+});
+
+test('a full request does not wait for one in progress', async () => {
+  const { waitsMs } = await simulate(25, { arrivals: (ms) => [1, 300][ms] ?? 0 });
+  assert.deepEqual(waitsMs, Array(301).fill(0));
 });
 
 test('a single publish after a large request is sent immediately once that wait has passed', async () => {
@@ -233,9 +274,9 @@ test('a request has at most 1 MiB, which every node accepts', async () => {
   const { queue, sent, clock } = openQueue();
   const long = 'ß'.repeat(7_000);
   // The longest identities belong to callers with permissions for many topics.
-  const publishes = Array.from({ length: 100 }, () => publishOf(long));
-  const responses = Promise.all(publishes.map((publish) => queue.request(publish)));
-  for (let i = 0, received = 0; received < publishes.length; i++) {
+  const requests = Array.from({ length: 100 }, () => publishOf(long));
+  const responses = Promise.all(requests.map((publish) => queue.request(publish)));
+  for (let i = 0, received = 0; received < requests.length; i++) {
     const { request, respond } = await nth(sent, i);
     assert.ok(Buffer.byteLength(request.body ?? '') <= 1024 * 1024);
     const response = respondTo(request);
