@@ -12,6 +12,7 @@ export interface JobData {
   /** Empty or absent if there is none. */
   readonly idempotencyKey?: string;
   readonly keepsResult?: boolean;
+  readonly maySettleLater?: boolean;
 }
 
 /** If there are jobs, the server responds within this time, in milliseconds. */

@@ -19,8 +19,6 @@ export interface Settlement {
 export interface Settler {
   /** Resolves when the jobs that end together with the last one have ended. */
   readonly others: () => Promise<void>;
-  /** Whether the worker gets jobs although it has not settled earlier ones. */
-  readonly isAhead: () => boolean;
   /** A call has ended, in whatever way. */
   readonly onSent: (settlements: readonly Settlement[]) => void;
   readonly onError: (error: unknown) => void;
@@ -29,10 +27,10 @@ export interface Settler {
 /** Retries of a settlement end after this time, in milliseconds: another worker then has the job. */
 const settleForMs = 60_000;
 /**
- * Longest wait of settlements for more, in milliseconds. Their jobs are delivered again if the worker crashes
- * meanwhile.
+ * Time between two calls whose settlements all may wait, in milliseconds. Their jobs are delivered again if the worker
+ * crashes meanwhile.
  */
-const maxGatherMs = 50;
+const gatherMs = 250;
 /**
  * Characters of results and stacks in one call. With three bytes each, they stay below the gateway's default limit for
  * a request.
@@ -41,7 +39,7 @@ const maxResultCharacters = 256 * 1024;
 
 /**
  * Sends the settlements of a worker, one call at a time. Those that are made meanwhile share the next call. A call
- * costs a signature, and a flush on every node, so a worker that is ahead pauses after a call for as long as that took.
+ * costs a signature, and a flush on every node, so settlements that may wait are sent at most every `gatherMs`.
  */
 export class Settlements {
   readonly #api: Api;
@@ -50,6 +48,9 @@ export class Settlements {
   readonly #unsent: Settlement[] = [];
   #sending: Promise<void> | undefined;
   #isRateLimited = false;
+  /** When the next call is due, as `Date.now()`. */
+  #dueMs = 0;
+  readonly #pauses = new Set<() => void>();
 
   constructor(api: Api, group: string, worker: Settler) {
     this.#api = api;
@@ -62,20 +63,28 @@ export class Settlements {
     return this.#isRateLimited;
   }
 
-  add(settlement: Settlement): void {
-    this.#unsent.push(settlement);
+  add(settlement: Settlement, mayWait: boolean | undefined): void {
+    // With half a call of them, the worker still has room for jobs until the response arrives.
+    if (this.#unsent.push(settlement) >= jobsPerCall / 2 || !mayWait) this.hurry();
     this.#sending ??= this.#sendAll();
+  }
+
+  /** Sends the present settlements as soon as possible. */
+  hurry(): void {
+    this.#dueMs = 0;
+    for (const end of this.#pauses) end();
   }
 
   async #sendAll(): Promise<void> {
     await this.#worker.others();
     while (this.#unsent.length > 0) {
+      // The clock may have been set back.
+      const leftMs = Math.min(this.#dueMs - Date.now(), gatherMs);
+      if (leftMs > 0) await pause(leftMs, undefined, this.#pauses);
       const settlements = this.#unsent.splice(0, callSize(this.#unsent));
-      const startMs = Date.now();
+      if (this.#unsent.length === 0) this.#dueMs = Date.now() + gatherMs;
       await this.#send(settlements);
-      const gathers = this.#worker.isAhead() && this.#unsent.length < jobsPerCall / 2;
       this.#worker.onSent(settlements);
-      if (gathers) await pause(Math.min(Date.now() - startMs, maxGatherMs));
     }
     this.#sending = undefined;
   }

@@ -212,38 +212,68 @@ test('a worker stops leasing when its settlements are a whole call behind', asyn
   assert.equal(calls.Lease, 101);
 });
 
-/**
- * Returns how many `Settle` calls a worker has sent 0 and 10 ms after the first, which takes 10 ms. It gets two jobs,
- * one after the other.
- */
-async function settlesAfter(t, { key = '', concurrency = 1 }) {
-  const first = Promise.withResolvers();
-  const respond = (method, call) => {
-    if (method === 'Settle') return call === 1 ? first.promise : {};
-    return call > 2 ? stalls : { jobs: [{ ...jobOf(String(call)), message: { ...message, key } }] };
+/** Starts a worker whose first job was settled just now. `give` hands it further jobs, with these members. */
+async function settlingWorker(t, handle = () => undefined) {
+  let lease = Promise.withResolvers();
+  let receipts = 0;
+  const respond = (method) => (method === 'Lease' ? lease.promise : {});
+  const worker = workerWith(t, respond, handle);
+  const give = async (job = {}) => {
+    const waiting = lease;
+    lease = Promise.withResolvers();
+    waiting.resolve({ jobs: [{ ...jobOf(String(++receipts)), maySettleLater: true, ...job }] });
+    while (worker.calls.Lease <= receipts) await worker.pass(0);
+    await worker.pass(0);
   };
-  const { calls, pass } = workerWith(t, respond, () => undefined, 'token', concurrency);
-  while (calls.Lease <= 2) await pass(0);
-  const settles = [];
-  for (let i = 0; i < 2; i++) {
-    t.mock.timers.tick(10);
-    first.resolve({});
-    await pass(0);
-    settles.push(calls.Settle);
-  }
-  return settles;
+  while (worker.calls.Lease === 0) await worker.pass(0);
+  await give();
+  assert.equal(worker.calls.Settle, 1, 'the first settlement after a pause is sent at once');
+  return { ...worker, give };
 }
 
-test('settlements wait briefly for more if the worker gets jobs without them', async (t) => {
-  assert.deepEqual(await settlesAfter(t, {}), [1, 2]);
+test('successes that nothing waits for are settled together, 250 ms after the previous call', async (t) => {
+  const { calls, give, pass } = await settlingWorker(t);
+  for (let i = 0; i < 3; i++) await give();
+  for (const [ms, expected] of [
+    [249, 1],
+    [1, 2],
+    [1_000, 2],
+  ]) {
+    t.mock.timers.tick(ms);
+    await pass(0);
+    assert.equal(calls.Settle, expected);
+  }
 });
 
-test('settlements do not wait if the worker has no more jobs than its concurrency', async (t) => {
-  assert.deepEqual(await settlesAfter(t, { concurrency: 2 }), [2, 2]);
+test('a job that the server does not allow to wait is settled at once, with those that wait', async (t) => {
+  const { calls, give, pass } = await settlingWorker(t);
+  await give();
+  await give({ maySettleLater: undefined });
+  assert.equal(calls.Settle, 2);
+  await pass(1_000);
+  assert.equal(calls.Settle, 2);
 });
 
-test('settlements of jobs with keys do not wait, because the next jobs may wait for them', async (t) => {
-  assert.deepEqual(await settlesAfter(t, { key: 'customer' }), [2, 2]);
+test('a failure is settled at once', async (t) => {
+  const { calls, give } = await settlingWorker(t, ({ text }) => assert.equal(text, ''));
+  await give({ message: { ...message, body: 'wrong' } });
+  assert.equal(calls.Settle, 2);
+});
+
+test('50 settlements do not wait for more', async (t) => {
+  const { calls, give } = await settlingWorker(t);
+  for (let i = 0; i < 49; i++) await give();
+  assert.equal(calls.Settle, 1);
+  await give();
+  assert.equal(calls.Settle, 2);
+});
+
+test('a worker that stops settles its jobs at once', async (t) => {
+  const { calls, client, give, pass } = await settlingWorker(t);
+  await give();
+  void client.close();
+  await pass(0);
+  assert.equal(calls.Settle, 2);
 });
 
 test('a worker whose result finds no room reports that once, and settles the job when there is room', async (t) => {

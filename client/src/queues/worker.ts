@@ -40,8 +40,6 @@ export class Worker {
   readonly #settlements: Settlements;
   /** Jobs whose function has not returned yet. The others only wait for their settlement. */
   #active = 0;
-  /** Whether any job had a key. In an ordered group, the next job with that key waits for its settlement. */
-  #hasKeys = false;
   #failure: unknown;
   #changed: () => void = () => undefined;
 
@@ -56,7 +54,6 @@ export class Worker {
     this.#progress = new ProgressReports(api, group, this.#ended.signal);
     this.#settlements = new Settlements(api, group, {
       others: () => this.#others(),
-      isAhead: () => !this.#hasKeys && this.#leases.size > concurrency,
       onSent: (settlements) => {
         for (const { receipt } of settlements) this.#leases.delete(receipt);
         this.#changed();
@@ -68,7 +65,10 @@ export class Worker {
   async run(): Promise<void> {
     const { signal } = this.#stop;
     const concurrency = this.#concurrency;
-    signal.addEventListener('abort', () => this.#changed());
+    signal.addEventListener('abort', () => {
+      this.#settlements.hurry();
+      this.#changed();
+    });
     while (!signal.aborted) {
       // The next jobs are leased while one call settles the last ones. A worker whose settlements fall further behind
       // waits for them.
@@ -103,7 +103,6 @@ export class Worker {
       signal: abort.signal,
       progress: (value: unknown) => this.#progress.add(receipt, progressText(value, sealer), sealer),
     };
-    this.#hasKeys ||= job.key !== undefined;
     this.#leases.add(receipt, leaseMs, () => this.#lose(job, abort));
     this.#cancellations.add(job, abort);
     const { handle, onError, timeoutMs, keepSealed } = this.#handlers;
@@ -132,7 +131,9 @@ export class Worker {
     if (job.signal.aborted && !isCancelled(job) && settlement.outcome === 'OUTCOME_DONE') {
       this.#lateSuccesses.add(job, settlement);
     }
-    this.#settlements.add(sealer ? await sealer.settlement(settlement) : settlement);
+    if (sealer) settlement = await sealer.settlement(settlement);
+    const mayWait = data.maySettleLater && settlement.outcome === 'OUTCOME_DONE' && !this.#stop.signal.aborted;
+    this.#settlements.add(settlement, mayWait);
     this.#changed();
   }
 

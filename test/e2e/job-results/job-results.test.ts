@@ -208,6 +208,36 @@ test('by gRPC, a Work stream reports progress and results, and WatchJobs follows
   assert.equal(await silent.result(), undefined);
 });
 
+test('a job may be settled later only if no result, key, limit or further attempt can wait for it', async () => {
+  const call = async (method, json) =>
+    (await request(`${cluster.gateway}/grapevine.v1.Queues/${method}`, { token: cluster.tokens.operator, json })).body;
+  const lease = async (group) => (await call('Lease', { group, count: 1, waitMs: 20_000 })).jobs[0];
+  /** Returns what the server says of each job, while the worker still has the earlier ones. */
+  const mayWait = async (settings, ...jobs) => {
+    const group = newGroup();
+    await operator.queue(group).define(settings);
+    const found = [];
+    for (const options of jobs) {
+      await operator.publish(group, 'job', options);
+      found.push((await lease(group)).maySettleLater ?? false);
+    }
+    return found;
+  };
+  assert.deepEqual(await mayWait({}, {}, { key: 'a' }, { cron: '* * * * * *' }), [true, true, false]);
+  assert.deepEqual(await mayWait({ keepResults: true }, {}), [false]);
+  assert.deepEqual(await mayWait({ ordered: true }, {}, { key: 'a' }), [true, false]);
+  assert.deepEqual(await mayWait({ maxInFlight: 1 }, {}), [false]);
+  assert.deepEqual(await mayWait({ maxInFlight: 4 }, {}, {}, {}), [true, true, false]);
+  assert.deepEqual(await mayWait({ maxDepth: 10 }, {}), [false]);
+
+  const group = newGroup();
+  await operator.publish(group, 'job');
+  const { receipt } = await lease(group);
+  await call('Settle', { group, settlements: [{ receipt, outcome: 'OUTCOME_RETRY', delayMs: 1 }] });
+  const { attempt, maySettleLater } = await lease(group);
+  assert.deepEqual([attempt, maySettleLater], [2, undefined]);
+});
+
 test('the command line adds a job, shows it, and waits for it by REST', async (t) => {
   const group = newGroup();
   const run = (...args) => grapevine('queue', ...args, '--data-dir', cluster.dataDir);

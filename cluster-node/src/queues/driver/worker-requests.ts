@@ -27,6 +27,7 @@ import type { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { messageJson } from '../../storage/views/message-json.ts';
 import type { CompleteEntry } from '../../storage/views/stored-entry.ts';
+import { isSettlementAwaited } from '../core/delivery/awaited-settlements.ts';
 import { leaseEndedReason } from '../core/delivery/suspects.ts';
 import type { Delivery, DeliveryOutcome } from '../core/events.ts';
 import { keyInGroup } from '../core/groups/key-in-group.ts';
@@ -271,12 +272,17 @@ export class WorkerRequests implements QueueService {
       void this.#parts.driver.request({ type: 'settle', group, settlements: [{ receipt: delivery, outcome }] });
       return undefined;
     }
-    const rules = this.#parts.driver.queues.state(group)?.rules;
+    const { queues } = this.#parts.driver;
+    const rules = queues.state(group)?.rules;
     const message = jobMessage(stored, rules, runMs);
     const { idempotencyKey } = stored.entry;
     const job: Job = { message, receipt: receiptText(delivery), fencingToken: fencingToken(token), attempt, leaseMs };
     const isAsked = asksForResult(message.headers) || rules?.keepsResults;
-    if (isAsked === true && runMs === undefined) job.keepsResult = true;
+    const keepsResult = isAsked === true && runMs === undefined;
+    if (keepsResult) job.keepsResult = true;
+    const inFlight = queues.inFlight(group) ?? Number.POSITIVE_INFINITY;
+    const delivered = { attempt, runMs, keepsResult, hasKey: message.key !== null, inFlight };
+    if (rules !== undefined && !isSettlementAwaited(delivered, rules)) job.maySettleLater = true;
     return idempotencyKey === undefined ? job : { ...job, idempotencyKey };
   }
 }

@@ -55,6 +55,8 @@ export const jobSchema = z.object({
   idempotencyKey: z.string().optional(),
   /** Whether the job or its group asks for a result. Others are ignored. */
   keepsResult: z.literal(true).optional(),
+  /** Whether nothing waits for the job's success, so that its worker may report that later, together with others. */
+  maySettleLater: z.literal(true).optional(),
 });
 export type Job = z.infer<typeof jobSchema>;
 export const leaseResponseSchema = z.object({ jobs: z.array(jobSchema) });

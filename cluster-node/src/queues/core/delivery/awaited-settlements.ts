@@ -1,0 +1,31 @@
+import type { GroupRules } from '../records/records.ts';
+
+/** What is known of a job when a worker gets it. */
+export interface DeliveredJob {
+  readonly attempt: number;
+  /** Undefined if the job is not repeated. */
+  readonly runMs: number | undefined;
+  readonly hasKey: boolean;
+  readonly keepsResult: boolean;
+  /** The jobs of its group that workers have, this one included. */
+  readonly inFlight: number;
+}
+
+/** Whether something may wait for the success of a job, so that its worker must report it at once. */
+export function isSettlementAwaited(
+  job: DeliveredJob,
+  rules: Pick<GroupRules, 'isOrdered' | 'maxInFlight' | 'maxDepth'>,
+): boolean {
+  return (
+    job.keepsResult ||
+    (rules.isOrdered && job.hasKey) ||
+    // Runs of a cron job do not overlap.
+    job.runMs !== undefined ||
+    // Suspects are delivered one at a time.
+    job.attempt > 1 ||
+    // Other jobs are about to wait for its place.
+    job.inFlight > rules.maxInFlight / 2 ||
+    // Publishers may wait for room.
+    rules.maxDepth !== undefined
+  );
+}
