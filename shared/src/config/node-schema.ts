@@ -83,7 +83,7 @@ const scrub = z
       .max(1024 * 1024 * 1024)
       .default(1024 * 1024)
       .describe(
-        'Stored bytes to read and verify per second; down to a quarter of it under load. A short segment counts as 16 KiB. Higher: damage is found sooner, with more load on CPU and disk.',
+        'Most stored bytes to read and verify per second; down to a quarter of it under load. A short segment counts as 16 KiB. Higher: a large store can be checked within `passMs`, with more load on CPU and disk.',
       ),
     compareMs: z
       .int()
@@ -91,12 +91,20 @@ const scrub = z
       .max(24 * 3_600_000)
       .default(30_000)
       .describe('Milliseconds between two comparisons with a random peer, ±50 %. Lower: forks are found sooner.'),
+    passMs: z
+      .int()
+      .min(0)
+      .max(30 * 24 * 3_600_000)
+      .default(3_600_000)
+      .describe(
+        'Milliseconds over which one complete check is spread. It takes longer if `bytesPerSecond` requires that. Lower: damage is found sooner, and an idle node uses more CPU time. 0: always at the full rate.',
+      ),
     pauseMs: z
       .int()
       .min(100)
       .max(7 * 24 * 3_600_000)
       .default(60_000)
-      .describe('Milliseconds between two complete checks. Lower: small stores are read almost continuously.'),
+      .describe('Milliseconds between the end of one complete check and the start of the next.'),
   })
   .prefault({})
   .describe('How a node checks its stored data in the background, and compares it with that of its peers.');

@@ -15,7 +15,7 @@ const noPeers: CopySource = async function* () {};
 export function createScrubber(store: LogStore, source = noPeers, parts: Partial<ScrubberParts> = {}): Scrubber {
   return new Scrubber({
     ...scrubbing(store, source),
-    options: { bytesPerSecond: 1024 ** 3, pauseMs: 1 },
+    options: { bytesPerSecond: 1024 ** 3, passMs: 0, pauseMs: 1 },
     commits: () => 0,
     ...parts,
   });

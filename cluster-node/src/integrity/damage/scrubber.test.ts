@@ -103,7 +103,7 @@ describe('the scrub', () => {
         if ((scrubber?.counts.passes ?? 0) < 2) pausedMs += ms;
         return systemClock.setTimer(run, 0);
       };
-      const options = { bytesPerSecond: 1024 ** 2, pauseMs: 1 };
+      const options = { bytesPerSecond: 1024 ** 2, passMs: 0, pauseMs: 1 };
       scrubber = createScrubber(store.log, undefined, { options, commits, clock: { ...systemClock, setTimer } });
       scrubber.start();
       await twoPasses();
@@ -117,6 +117,56 @@ describe('the scrub', () => {
     assert.ok(busy > 3 * idle, `found pauses of ${idle} ms and ${busy} ms`);
   });
 
+  /** Starts a scrub that pauses for a second or more after each segment. `skip` ends the present pause. */
+  function startPaced(passMs: number) {
+    const clock = new ManualClock();
+    let pauseMs: number | undefined;
+    const setTimer = (run, ms) => {
+      pauseMs = ms;
+      return clock.setTimer(run, ms);
+    };
+    const options = { bytesPerSecond: 16 * 1024, passMs, pauseMs: 1 };
+    const monotonicMs = () => clock.monotonicMs();
+    scrubber = createScrubber(store.log, segmentsOf(peer.log), {
+      options,
+      clock: { ...systemClock, monotonicMs, setTimer },
+    });
+    scrubber.start();
+    const nextPause = () => until('the scrub pauses', () => pauseMs);
+    const skip = async () => {
+      const ms = await nextPause();
+      pauseMs = undefined;
+      clock.advance(Math.ceil(ms));
+    };
+    const startMs = monotonicMs();
+    return { nextPause, skip, elapsedMs: () => monotonicMs() - startMs };
+  }
+
+  it('spreads a pass over passMs, unless its rate needs longer', async () => {
+    const durationOf = async (passMs: number): Promise<number> => {
+      const { nextPause, skip, elapsedMs } = startPaced(passMs);
+      while ((await nextPause()) && scrubber.counts.passes === 0) await skip();
+      await scrubber.stop();
+      return elapsedMs();
+    };
+    const [fastest, short, hour] = [await durationOf(0), await durationOf(1_000), await durationOf(3_600_000)];
+    assert.ok(fastest > 10_000 && fastest < 300_000, `found ${fastest} ms`);
+    assert.equal(short, fastest);
+    assert.ok(hour >= 3_600_000 && hour < 3_600_000 + fastest, `found ${hour} ms`);
+  });
+
+  it('repairs what a reader found damaged while it rests within a pass', async () => {
+    const { nextPause, skip, elapsedMs } = startPaced(30 * 86_400_000);
+    while ((await nextPause()) < 3_600_000) await skip();
+    const beforeMs = elapsedMs();
+    const key = seqKey(precious.origin, precious.seq);
+    const value = store.disk.get('segments', key);
+    await store.disk.write([{ table: 'segments', key, value: flipped(value, 8 * value.length - 1) }]);
+    scrubber.suspect(new DataDamage('a flipped bit', precious));
+    await until(() => scrubber.counts.repaired === 1);
+    assert.equal(elapsedMs(), beforeMs);
+  });
+
   it('ends its pass although a log grows faster than it is checked', async () => {
     const writer = new OriginLog('fast');
     await store.log.commit([writer.segment([{}])]);
@@ -125,7 +175,7 @@ describe('the scrub', () => {
       if (head.origin === writer.id && writer.size < 200) void store.log.commit([writer.segment([{}, {}])]);
       return nodeHeadVerifier.verify(head);
     };
-    const options = { bytesPerSecond: 1024 ** 3, pauseMs: 3_600_000 };
+    const options = { bytesPerSecond: 1024 ** 3, passMs: 0, pauseMs: 3_600_000 };
     scrubber = createScrubber(store.log, undefined, { options, checks: { hash: nodeTreeHash, verifier: { verify } } });
     scrubber.start();
     await until(() => scrubber?.counts.passes === 1);
@@ -145,7 +195,7 @@ describe('the scrub', () => {
       };
       scrubber = createScrubber(store.log, undefined, {
         clock,
-        options: { bytesPerSecond: 1024 ** 3, pauseMs: 0 },
+        options: { bytesPerSecond: 1024 ** 3, passMs: 0, pauseMs: 0 },
         checks: { hash: nodeTreeHash, verifier: { verify } },
       });
       scrubber.start();

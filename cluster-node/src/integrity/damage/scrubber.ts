@@ -16,8 +16,10 @@ import { scrubStates } from './state-scrub.ts';
 import { scrubTopics } from './topic-scrub.ts';
 
 export interface ScrubOptions {
-  /** Bytes of segments read and hashed per second. */
+  /** Most bytes of segments that are read and hashed per second. */
   readonly bytesPerSecond: number;
+  /** Milliseconds over which a pass is spread, if `bytesPerSecond` would end it sooner. */
+  readonly passMs: number;
   /** Milliseconds between the end of one pass over all logs and the beginning of the next. */
   readonly pauseMs: number;
 }
@@ -60,8 +62,8 @@ const retryMs = { first: 1_000, max: 60_000 } as const;
 
 /**
  * Continuously checks all logs, quarantines damaged segments, fetches them from peers, and corrects views that do not
- * match the logs. Other work can run after each segment, and pauses keep the scrub to its rate. Damage that readers
- * report is checked first, without pauses.
+ * match the logs. Other work can run after each segment, and pauses keep the scrub to its rate and spread a pass
+ * over `passMs`. Damage that readers report is checked first, without pauses.
  */
 export class Scrubber implements Stoppable {
   readonly name = 'scrub';
@@ -78,6 +80,8 @@ export class Scrubber implements Stoppable {
   #looksUpAll = false;
   /** The pause that is owed, and for how many checks. */
   #owed = { ms: 0, checks: 0 };
+  /** The time that each entry of this pass may take, and when the entries checked so far are due. */
+  #schedule = { msPerEntry: 0, dueMs: 0 };
   /** When the position in this pass is saved next. */
   #saveAtMs = 0;
   /** When the last pause began, and the commits until then. */
@@ -140,7 +144,7 @@ export class Scrubber implements Stoppable {
         await this.#runPaced(scrubStates(store, repairer), lookUpCost);
         this.counts.passes += 1;
         this.#segmentsChecked = 0;
-        await this.#waitForNextPass();
+        await this.#rest(this.#parts.options.pauseMs);
       } catch (error) {
         if (this.#isStopped) return;
         this.#parts.logger.error({ err: error }, 'the scrub failed and will retry');
@@ -157,10 +161,13 @@ export class Scrubber implements Stoppable {
    * Checks the logs up to their present ends, because they can grow faster than that. Continues an interrupted pass.
    */
   async #scrubLogs(looksUpAll: boolean): Promise<void> {
-    const { store, clock } = this.#parts;
+    const { store, clock, options } = this.#parts;
     const resumed = readScrubPosition(store.flushed);
     this.#saveAtMs = clock.monotonicMs() + savePositionMs;
-    for (const { head } of readHeads(store.flushed)) {
+    const heads = readHeads(store.flushed).map(({ head }) => head);
+    const entries = heads.reduce((sum, { size }) => sum + size, 0);
+    this.#schedule = { msPerEntry: options.passMs / Math.max(1, entries), dueMs: clock.monotonicMs() };
+    for (const head of heads) {
       if (resumed !== undefined && head.origin < resumed.origin) continue;
       const from = head.origin === resumed?.origin ? this.#segmentStart(resumed) : 0;
       await this.#scrubLog(this.#scrubOf(head.origin, from), head.size, looksUpAll);
@@ -176,9 +183,14 @@ export class Scrubber implements Stoppable {
       await this.#doUrgent();
       if (replaced !== this.#timesReplaced(origin)) return;
       const isDue = (this.#segmentsChecked++ + this.counts.passes) % lookUpShare === 0;
+      const from = scrub.next;
       const bytes = await this.#checkNext(scrub, looksUpAll || isDue);
       if (bytes === undefined) return;
-      await this.#throttle(bytes);
+      this.#schedule.dueMs += (Math.min(scrub.next, end) - from) * this.#schedule.msPerEntry;
+      const hasPaused = await this.#throttle(bytes);
+      // A damaged index hides messages from readers, so the search for more of its damage is not spread.
+      const hurries = (): boolean => looksUpAll || this.#looksUpAll;
+      if (hasPaused) await this.#rest(this.#schedule.dueMs - this.#parts.clock.monotonicMs(), hurries);
     }
   }
 
@@ -209,11 +221,11 @@ export class Scrubber implements Stoppable {
     }
   }
 
-  /** Waits for the next pass and handles urgent work meanwhile. */
-  async #waitForNextPass(): Promise<void> {
-    const { clock, options } = this.#parts;
-    const untilMs = clock.monotonicMs() + options.pauseMs;
-    for (let leftMs = options.pauseMs; leftMs > 0 && !this.#isStopped; leftMs = untilMs - clock.monotonicMs()) {
+  /** Waits for `ms` or until `endsEarly`, and handles urgent work meanwhile. */
+  async #rest(ms: number, endsEarly = () => false): Promise<void> {
+    const { clock } = this.#parts;
+    const untilMs = clock.monotonicMs() + ms;
+    for (let leftMs = ms; leftMs > 0 && !this.#isStopped && !endsEarly(); leftMs = untilMs - clock.monotonicMs()) {
       const retryInMs = this.counts.quarantined > 0 ? this.#retryAtMs - clock.monotonicMs() : leftMs;
       await this.#pause(Math.max(0, Math.min(leftMs, retryInMs)));
       await this.#doUrgent();
@@ -289,16 +301,18 @@ export class Scrubber implements Stoppable {
     this.#retryMs = Math.min(retryMs.max, 2 * this.#retryMs);
   }
 
-  async #throttle(bytes: number): Promise<void> {
+  /** Keeps the scrub to its rate, with one pause for several checks. Returns whether it has paused. */
+  async #throttle(bytes: number): Promise<boolean> {
     const { options, commits, clock } = this.#parts;
     const ms = this.#owed.ms + (1_000 * Math.max(bytes, minCost)) / options.bytesPerSecond;
     const checks = this.#owed.checks + 1;
     this.#owed = ms < minPauseMs ? { ms, checks } : { ms: 0, checks: 0 };
-    if (ms < minPauseMs) return await nextTurn();
+    if (ms < minPauseMs) return await nextTurn(false);
     const before = this.#paused;
     this.#paused = { atMs: clock.monotonicMs(), commits: commits() };
     const commitRate = (1_000 * (this.#paused.commits - before.commits)) / Math.max(1, this.#paused.atMs - before.atMs);
     await this.#pause(ms * slowdown(commitRate, (1_000 * checks) / ms));
+    return true;
   }
 
   /** Ends early if something is urgent or the scrub is stopped. */
