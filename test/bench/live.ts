@@ -1,39 +1,32 @@
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import { type Benchmark, formatted } from './harness.ts';
 import { chat, measureChat } from './live/chat.ts';
-import { liveContenders, ours, release, socketIo } from './live/contenders.ts';
-import { fanOutSockets, measureFanOut } from './live/fan-out.ts';
+import { lingering, liveContenders, ours, released, socketIo, withNats, withRedis } from './live/contenders.ts';
+import { findSyncMethod, syncNeeds } from './services/sync-method.ts';
 
-const toMany = `one message to ${formatted(fanOutSockets)} WebSockets`;
-const inChat = `${formatted(chat.users)} users in ${chat.rooms} rooms, ${chat.perSecond} messages a second`;
+const release = released('0.4.0');
 
-/** What deliveries and connections cost. */
+/** What a chat costs, beside products that also flush three copies of each message. */
 export const live: Benchmark = {
   name: 'live',
-  title: 'subscribers with tokens of their own, messages of 200 B',
+  title: `a chat of ${formatted(chat.users)} users in ${chat.rooms} rooms, ${chat.perSecond} messages of 200 B a second`,
   figures: [
     {
-      what: `${toMany}: CPU time of all processes per delivery`,
-      unit: 'µs',
-      better: 'lower',
-      targets: [{ against: release.name, must: 1.6, aim: 4 }],
-    },
-    { what: `${toMany}: median latency`, unit: 'ms', better: 'lower', targets: [] },
-    {
-      what: `${toMany}: memory per connection`,
-      unit: 'KB',
-      better: 'lower',
-      targets: [{ against: socketIo.name, must: 0.6, aim: 1 }],
-    },
-    {
-      what: `${inChat}: CPU time of all processes per message`,
+      what: 'CPU time of all processes per message',
       unit: 'ms',
       better: 'lower',
-      targets: [{ against: release.name, must: 1.5, aim: 3 }],
+      targets: [{ against: release.name, must: 1.15 }],
     },
-    { what: `${inChat}: median latency`, unit: 'ms', better: 'lower', targets: [] },
-    { what: `${inChat}: rate reached`, unit: 'messages/s', better: 'higher', targets: [], isDetail: true },
+    { what: 'median latency', unit: 'ms', better: 'lower', targets: [] },
+    { what: 'rate reached', unit: 'messages/s', better: 'higher', targets: [], isDetail: true },
   ],
   rounds: 3,
   quickRounds: 1,
-  prepare: async (quick) => liveContenders([ours, release, socketIo], [measureFanOut, measureChat], quick),
+  prepare: async (quick) => {
+    await using folder = await temporaryFolder();
+    const method = findSyncMethod(folder.path);
+    if (method === undefined) console.error(`live: NATS is left out, because it needs ${syncNeeds}.`);
+    const nats = method === undefined ? [] : [withNats(method)];
+    return liveContenders([ours, lingering, release, ...nats, withRedis, socketIo], [measureChat], quick);
+  },
 };

@@ -8,6 +8,7 @@ import { append } from './append.ts';
 import { badInstance } from './bad-instance.ts';
 import { cells } from './cells.ts';
 import { conditional } from './conditional.ts';
+import { fanOut } from './fan-out.ts';
 import { gateway } from './gateway.ts';
 import { gossip } from './gossip.ts';
 import { type Benchmark, measure, meetsTargets, printed, type Report } from './harness.ts';
@@ -34,6 +35,7 @@ const benchmarks: readonly Benchmark[] = [
   badInstance,
   cells,
   conditional,
+  fanOut,
   gateway,
   gossip,
   jobs,

@@ -9,12 +9,13 @@ import { messagesPath, text, topic } from './publish-path/requests.ts';
 import { floor, type Servers, startFloor } from './quiet/floor.ts';
 
 const perSecond = 25;
+const release = 'release 0.4.0';
 /**
- * A complete measurement spans a period of the slowest regular work, the console's samples. Its warm-up has the
- * publishes of four minutes.
+ * A complete measurement of an idle cluster spans several periods of the slowest regular work: the console's samples,
+ * and the steps of the scrub. The warm-up leaves the messages that the scrub checks.
  */
-const complete = { seconds: 10, warmUpPublishes: 6_000 };
-const short = { seconds: 4, warmUpPublishes: 3_000 };
+const complete = { idleSeconds: 30, seconds: 10, warmUpPublishes: 10_000 };
+const short = { idleSeconds: 4, seconds: 4, warmUpPublishes: 3_000 };
 
 const publishing = `${perSecond} REST publishes a second, with keys`;
 
@@ -23,7 +24,7 @@ export const quiet: Benchmark = {
   name: 'quiet',
   title: 'default cluster, all processes',
   figures: [
-    { what: 'idle: CPU time', unit: 'ms/s', better: 'lower', targets: [] },
+    { what: 'idle: CPU time', unit: 'ms/s', better: 'lower', targets: [{ against: release, must: 2.5 }] },
     { what: 'idle: private memory', unit: 'MB', better: 'lower', targets: [] },
     {
       what: `${publishing}: CPU time of each`,
@@ -37,7 +38,7 @@ export const quiet: Benchmark = {
   rounds: 3,
   quickRounds: 2,
   prepare: async (quick) => {
-    const { seconds, warmUpPublishes } = quick ? short : complete;
+    const { idleSeconds, seconds, warmUpPublishes } = quick ? short : complete;
     await using resources = new AsyncDisposableStack();
     const folder = resources.use(await temporaryFolder()).path;
     const start = async (name: string, checkout?: string): Promise<Servers> =>
@@ -45,7 +46,7 @@ export const quiet: Benchmark = {
     const clusters = [
       await start('grapevine'),
       await startFloor(folder, resources),
-      await start('release 0.3.0', releasedCheckout('0.3.0')),
+      await start(release, releasedCheckout('0.4.0')),
     ];
     // One at a time, because publishes that arrive together run other code.
     const warmUp = async (cluster: Servers): Promise<void> => {
@@ -57,7 +58,7 @@ export const quiet: Benchmark = {
       parts: 2,
       contenders: clusters.map((cluster) => ({
         name: cluster.name,
-        run: (part) => (part === 0 ? whileIdle(cluster, seconds) : whilePublishing(cluster, seconds)),
+        run: (part) => (part === 0 ? whileIdle(cluster, idleSeconds) : whilePublishing(cluster, seconds)),
       })),
       close: () => running.disposeAsync(),
     };

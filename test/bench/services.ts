@@ -9,7 +9,7 @@ import { startCluster } from '../e2e/cluster.ts';
 import type { Benchmark, Contender } from './harness.ts';
 import { installRivals } from './rivals.ts';
 import { JetStream } from './services/jetstream.ts';
-import { findSyncMethod, type SyncMethod } from './services/sync-method.ts';
+import { findSyncMethod, type SyncMethod, syncNeeds } from './services/sync-method.ts';
 
 const body = 'm'.repeat(256);
 const topic = 'bench';
@@ -66,9 +66,7 @@ export const services: Benchmark = {
       ];
       const method = findSyncMethod(folder);
       if (method === undefined) {
-        const needs =
-          'nats-server 2.10 or newer on PATH, or a folder for temporary files on ext4 and the permission for chattr +S';
-        console.error(`services: ${synced}, is left out, because it needs ${needs}.`);
+        console.error(`services: ${synced}, is left out, because it needs ${syncNeeds}.`);
       } else {
         const always = resources.use(await JetStream.start(join(folder, 'always'), method));
         // It flushes each message separately, so fewer take as long.

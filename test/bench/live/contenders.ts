@@ -1,13 +1,15 @@
-import { releasedCheckout } from '../../fixtures/released-checkout.ts';
+import { type Release, releasedCheckout } from '../../fixtures/released-checkout.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import type { Prepared } from '../harness.ts';
 import { installRivals } from '../rivals.ts';
+import type { SyncMethod } from '../services/sync-method.ts';
 import { startGrapevine } from './grapevine.ts';
 import type { LiveServer, StartLiveServer } from './live-server.ts';
 import { startNchan } from './nchan.ts';
 import { startSocketIo } from './socket-io.ts';
+import { startNatsCopies, startRedisCopies } from './store-servers.ts';
 
-interface Product {
+export interface Product {
   readonly name: string;
   readonly detail?: string;
   readonly start: StartLiveServer;
@@ -17,11 +19,33 @@ interface Product {
 type Part = (start: (sockets: number) => Promise<LiveServer>, quick: boolean) => Promise<readonly number[]>;
 
 export const ours: Product = { name: 'grapevine', detail: 'gateway, BFFs and three nodes', start: startGrapevine };
-export const release: Product = {
-  name: 'release 0.3.0',
-  start: (folder, sockets) => startGrapevine(folder, sockets, releasedCheckout('0.3.0')),
+export const lingering: Product = {
+  name: 'grapevine with lingerMs 25',
+  start: (folder, sockets) =>
+    startGrapevine(folder, sockets, { environment: { GRAPEVINE_BFF_MOBILE__LINGER_MS: '25' } }),
 };
-export const socketIo: Product = { name: 'socket.io', detail: 'stores nothing', start: startSocketIo };
+export function released(release: Release): Product {
+  const start: StartLiveServer = (folder, sockets) =>
+    startGrapevine(folder, sockets, { checkout: releasedCheckout(release) });
+  return { name: `release ${release}`, start };
+}
+export const socketIo: Product = {
+  name: 'socket.io',
+  detail: 'stores nothing',
+  start: (folder) => startSocketIo(folder),
+};
+export const withRedis: Product = {
+  name: 'socket.io and three Redis servers',
+  detail: 'every message flushed',
+  start: async (folder) => startSocketIo(folder, await startRedisCopies()),
+};
+export function withNats(method: SyncMethod): Product {
+  return {
+    name: 'socket.io and three NATS servers',
+    detail: 'every message flushed',
+    start: async (folder) => startSocketIo(folder, await startNatsCopies(method)),
+  };
+}
 export const nchan: Product = { name: 'Nchan', detail: 'checks no tokens, stores in memory', start: startNchan };
 
 /** Every part starts its server again, because a process keeps the memory that it has used once. */

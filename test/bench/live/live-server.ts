@@ -7,8 +7,8 @@ import { cpuMicroseconds, privateMegabytes, processTree } from '../process-cost.
 
 /** A product that delivers messages to WebSockets. */
 export interface LiveServer extends AsyncDisposable {
-  /** Its first process. */
-  readonly pid: number;
+  /** Its processes, without their descendants. */
+  readonly pids: readonly number[];
   /**
    * Opens the WebSocket of a user, and resolves when the server has read its subscriptions. Rejects if it is refused.
    */
@@ -25,22 +25,22 @@ const openedAtOnce = 50;
 const bodyLength = 200;
 
 /** Returns what all servers of one process have in common. */
-export function childServer(child: ChildProcess): Pick<LiveServer, 'pid' | typeof Symbol.asyncDispose> {
+export function childServer(child: ChildProcess): Pick<LiveServer, 'pids' | typeof Symbol.asyncDispose> {
   assert.ok(child.pid !== undefined);
   return {
-    pid: child.pid,
+    pids: [child.pid],
     async [Symbol.asyncDispose]() {
       if (child.kill('SIGKILL')) await once(child, 'exit');
     },
   };
 }
 
-export function cpuOf({ pid }: LiveServer): number {
-  return processTree(pid).reduce((sum, one) => sum + cpuMicroseconds(one), 0);
+export function cpuOf({ pids }: LiveServer): number {
+  return pids.flatMap(processTree).reduce((sum, one) => sum + cpuMicroseconds(one), 0);
 }
 
-export function kilobytesOf({ pid }: LiveServer): number {
-  return 1_000 * processTree(pid).reduce((sum, one) => sum + privateMegabytes(one), 0);
+export function kilobytesOf({ pids }: LiveServer): number {
+  return 1_000 * pids.flatMap(processTree).reduce((sum, one) => sum + privateMegabytes(one), 0);
 }
 
 /** Opens WebSockets, and closes them with `resources`. `onNote` is called for every delivery. */

@@ -23,7 +23,7 @@ export async function startFloor(folder: string, resources: AsyncDisposableStack
     const { port, child } = await startNode(role, program, [role, file, ...nextPorts.map(String)], `${file}.log`, {
       KEY,
     });
-    processes.push({ name: role, pid: resources.use(childServer(child)).pid });
+    for (const pid of resources.use(childServer(child)).pids) processes.push({ name: role, pid });
     return port;
   };
   const origin = await start('origin', await start('replica'), await start('replica'));

@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { rival } from '../rivals.ts';
 import type { StreamClient } from '../services.ts';
-import { makeSynchronous, type SyncMethod } from './sync-method.ts';
+import { applySyncMethod, type SyncMethod } from './sync-method.ts';
 
 /** The parts of the client that this benchmark uses. */
 interface Connection {
@@ -53,13 +53,12 @@ export class JetStream implements StreamClient, AsyncDisposable {
   /** `nats-server` must be on PATH. It keeps its data in `folder`. */
   static async start(folder: string, sync?: SyncMethod): Promise<JetStream> {
     mkdirSync(folder, { recursive: true });
-    if (sync === 'file attribute') makeSynchronous(folder);
     const port = await lastingPort();
-    const interval = sync === 'option' ? ', sync_interval: always' : '';
+    const flushing = sync === undefined ? '' : applySyncMethod(sync, folder);
     const config = join(folder, 'nats.conf');
     writeFileSync(
       config,
-      `listen: "127.0.0.1:${port}"\njetstream { store_dir: ${JSON.stringify(folder)}${interval} }\n`,
+      `listen: "127.0.0.1:${port}"\njetstream { store_dir: ${JSON.stringify(folder)}\n${flushing} }\n`,
     );
     const server = spawn('nats-server', ['-c', config], { stdio: ['ignore', 'ignore', 'pipe'] });
     const ended = Promise.all([text(server.stderr), once(server, 'exit')]).then(([reason]) => {

@@ -9,6 +9,10 @@ import { join } from 'node:path';
  */
 export type SyncMethod = 'option' | 'file attribute';
 
+/** For a message if there is no method. */
+export const syncNeeds =
+  'nats-server 2.10 or newer on PATH, or a folder for temporary files on ext4 and the permission for chattr +S';
+
 /**
  * Synchronous writes take this many times as long as others, or the attribute has no effect. With it, they wait for the
  * disk.
@@ -35,11 +39,18 @@ export function findSyncMethod(folder: string): SyncMethod | undefined {
   }
 }
 
+/** Prepares the folder of a server for `method`. Returns what the server needs in its `jetstream` settings. */
+export function applySyncMethod(method: SyncMethod, folder: string): string {
+  if (method === 'option') return 'sync_interval: always';
+  makeSynchronous(folder);
+  return '';
+}
+
 /**
  * Makes all writes to files synchronous that are created in this folder from now on. Throws if the file system cannot
  * do that.
  */
-export function makeSynchronous(folder: string): void {
+function makeSynchronous(folder: string): void {
   const { status, stderr, error } = spawnSync('chattr', ['+S', folder], { encoding: 'utf8' });
   if (status !== 0) throw error ?? new Error(stderr);
 }
