@@ -442,8 +442,8 @@ test('a publish with an unknown outcome is retried only with idempotency keys', 
   await using breaking = await startScriptedNode((request) => request.socket.destroy(), under.cluster.seeds);
   const client = clientFor([breaking.url]);
   let unknown = 0;
-  for (let i = 0; i < 10 && unknown === 0; i++) {
-    await client.publish(ada, { messages: [draft] }).catch((error: unknown) => {
+  for (let i = 0; i < 200 && unknown === 0; i++) {
+    await client.publish(ada, { messages: [draft] }, `affinity ${i}`).catch((error: unknown) => {
       assert.ok(withCode('UPSTREAM_FAILED')(error), String(error));
       unknown++;
     });
@@ -463,7 +463,7 @@ test('a call is retried elsewhere if a node rejects it because it is full, publi
   const [full, free] = under.cluster.nodes;
   assert.ok(full !== undefined && free !== undefined);
   full.failure = new GrapevineError('OVERLOADED', 'Full.', { retryAfterSeconds: 3 });
-  for (let i = 0; i < 10; i++) await under.client.publish(ada, { messages: [draft] });
+  for (let i = 0; i < 10; i++) await under.client.publish(ada, { messages: [draft] }, `affinity ${i}`);
   assert.equal(free.replica.count(), 10);
   free.failure = full.failure;
   await assert.rejects(under.client.publish(ada, { messages: [draft] }), (error) => {

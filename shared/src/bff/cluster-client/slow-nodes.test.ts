@@ -102,7 +102,7 @@ test('a read that fails at a healthy node does not move the publishes of others'
 });
 
 test('a node that fails three publishes in five is left out, until that is forgotten', async (t) => {
-  const { client, clock, failing } = await start(t);
+  const { client, clock, failing, publish } = await start(t);
   const failuresIn = async (count) => {
     let failures = 0;
     for (let sent = 0; sent < count; sent++, clock.advance(150)) {
@@ -110,7 +110,7 @@ test('a node that fails three publishes in five is left out, until that is forgo
     }
     return failures;
   };
-  failing.node = 1;
+  failing.node = await publish();
   // Its calls for the membership succeed in between.
   assert.ok([3, 4].includes(await failuresIn(150)));
   clock.advance(25_000);

@@ -16,7 +16,7 @@ import { traceparentHeader } from '../../../telemetry/tracing/traceparent.ts';
 import type { Caller } from '../caller.ts';
 import { type Call, type CallOptions, callOf } from './call.ts';
 import type { ChannelOptions, NodeChannel } from './node-channel.ts';
-import { type Choice, NodeDirectory } from './node-directory.ts';
+import { type Choice, isChosenByCaller, NodeDirectory } from './node-directory.ts';
 import {
   failureAsError,
   foundIn,
@@ -322,10 +322,9 @@ export class ClusterCalls {
       if (operation === 'publish' && isTimeout && !isHurried) channel.health.writes.record(elapsedMs());
       const isOwnCheck = caller === this.self && operation === 'members';
       const isBlamed = !(isHurried && isTimeout) && this.#blame(channel, error, isOwnCheck ? undefined : operation);
-      const isChosen = call.node !== undefined || call.affinity !== undefined || call.prefers !== undefined;
       // A node that refuses connections is avoided anyway, and is probably a new process when it returns.
       const isDown = error instanceof NodeFailure && error.kind === 'refused';
-      if (isBlamed && !isChosen && !isDown && !isOwnCheck) this.#directory.compare(channel);
+      if (isBlamed && !isChosenByCaller(call) && !isDown && !isOwnCheck) this.#directory.compare(channel);
       const outcome = isBlamed ? 'failed' : 'refused';
       this.#options.onAttempt?.({ node: channel.url, outcome, ms: elapsedMs() });
       throw error;

@@ -39,6 +39,11 @@ export interface Choice extends Pick<CallOptions, 'affinity' | 'prefers'> {
   readonly operation?: string;
 }
 
+/** Whether a caller can influence which node gets a call. The affinity of publishes is the same for all callers. */
+export function isChosenByCaller({ node, prefers, affinity = publishAffinity }: CallOptions): boolean {
+  return node !== undefined || prefers !== undefined || affinity !== publishAffinity;
+}
+
 export interface DirectoryOptions extends ChannelOptions {
   readonly seeds: readonly string[];
   readonly random: Random;
@@ -129,8 +134,10 @@ export class NodeDirectory {
     const candidates = suited.length > 0 ? suited : best;
     const preferred = prefers === undefined ? undefined : candidates.find(({ url }) => url === prefers);
     if (preferred !== undefined) return preferred;
-    if (affinity !== undefined) return highestRanked(candidates, affinity);
-    return this.#lessLoaded(withoutMuchWorse(candidates, this.#options.clock.monotonicMs()));
+    const sound = isChosenByCaller({ affinity })
+      ? candidates
+      : withoutMuchWorse(candidates, this.#options.clock.monotonicMs());
+    return affinity === undefined ? this.#lessLoaded(sound) : highestRanked(sound, affinity);
   }
 
   #lessLoaded(candidates: readonly NodeChannel[]): NodeChannel | undefined {
