@@ -228,6 +228,15 @@ describe('signing in', () => {
     assert.match(await page.text(), /RETURN_ADDRESS_REFUSED/);
   });
 
+  test('refuses other methods, whose names HTTP/2 leaves to the client', async (t) => {
+    const client = new Http2Client(gateway.url);
+    t.after(() => client.close());
+    for (const method of ['PUT', 'constructor', 'toString', 'valueOf', '__proto__']) {
+      const { status, headers, body } = await client.ask('/auth/login', { ':method': method });
+      assert.deepEqual([status, headers.allow], [405, 'GET'], `${method}: ${body.slice(0, 200)}`);
+    }
+  });
+
   test('fits 150 rooms into the cookie, and says so if a session is too large', async () => {
     provider.claims.set('busy', { rooms: Array.from({ length: 150 }, () => randomBytes(8).toString('hex')) });
     await signedIn('busy');

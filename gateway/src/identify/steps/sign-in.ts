@@ -17,7 +17,8 @@ export function serveSignIn(parts: EndpointParts | undefined, logger: Logger): S
     const handlers = endpoints.get(path);
     if (handlers === undefined) return next();
     const handle = async (): Promise<void> => {
-      const handler = handlers[method];
+      // By HTTP/2, a method can be any word, such as `constructor`.
+      const handler = Object.hasOwn(handlers, method) ? handlers[method] : undefined;
       if (handler === undefined) {
         const allowed = Object.keys(handlers);
         context.setResponseHeader('allow', allowed.join(', '));
