@@ -71,6 +71,20 @@ test('insecure and unsuitable keys of a published set are skipped with a reason'
   ]);
 });
 
+test('a damaged key of a published set does not keep the others from being used', async () => {
+  for (const damaged of [
+    { ...ed, x: 'AAAA' },
+    { ...p256, x: secretOf(32) },
+    { ...p256, crv: { toString: 1 } },
+  ]) {
+    const reasons: string[] = [];
+    const text = textOf({ ...damaged, kid: 'damaged' }, ed);
+    const keys = await parseForeignKeySet(text, file, (reason) => reasons.push(reason));
+    assert.deepEqual([...keys.keys()], ['ed']);
+    assert.match(reasons.join('\n'), /^keys\.0: .+$/);
+  }
+});
+
 test('suitable keys of a published set are used, with the usual algorithm if none is named', async () => {
   const text = textOf(
     { ...rsa, kid: 'rsa', x5c: ['MII'], x5t: 'abc', key_ops: ['verify'] },

@@ -97,7 +97,9 @@ export async function parseKeySet(text: string, source: string): Promise<KeySet>
   const keys = new Map<string, PinnedKey>();
   for (const jwk of readCredentials(keySetSchema, text, what, source).keys) {
     if (keys.has(jwk.kid)) throw unusableCredentials(what, source, `two keys have the id ${jwk.kid}`);
-    keys.set(jwk.kid, await pinned(jwk, source));
+    const key = await pinned(jwk);
+    if (typeof key === 'string') throw unusableCredentials(what, source, `key ${jwk.kid}: ${key}`);
+    keys.set(jwk.kid, key);
   }
   return keys;
 }
@@ -120,7 +122,10 @@ export async function parseForeignKeySet(
     const jwk = requireKeyId ? foreign : { kid: `keys.${index}`, ...foreign };
     const parsed = publicJwkSchema.safeParse(relevantMembers(jwk), { error: issueMessage });
     if (!parsed.success) reasons.push(`keys.${index}: ${describeIssues(parsed.error.issues)}`);
-    else if (!keys.has(parsed.data.kid)) keys.set(parsed.data.kid, await pinned(parsed.data, source));
+    if (!parsed.success || keys.has(parsed.data.kid)) continue;
+    const key = await pinned(parsed.data);
+    if (typeof key === 'string') reasons.push(`keys.${index}: ${key}`);
+    else keys.set(parsed.data.kid, key);
   }
   for (const reason of reasons) onLeftOut(reason);
   if (keys.size > 0) return keys;
@@ -134,19 +139,25 @@ function relevantMembers({ alg, kty, kid, use, key_ops, crv, x, y, n, e }: Reado
   return Object.fromEntries(Object.entries(members).filter(([, value]) => value !== undefined));
 }
 
+const curveAlgorithms = new Map<unknown, TokenAlgorithm>([
+  ['P-256', 'ES256'],
+  ['P-384', 'ES384'],
+  ['P-521', 'ES512'],
+]);
+
 /** RS256 is the default of OpenID Connect Core section 2. Each curve has only one algorithm. */
 function defaultAlgorithm(kty: unknown, crv: unknown): TokenAlgorithm | undefined {
   if (kty === 'RSA') return 'RS256';
   if (kty === 'OKP') return 'EdDSA';
-  return { 'P-256': 'ES256', 'P-384': 'ES384', 'P-521': 'ES512' }[String(crv)] as TokenAlgorithm | undefined;
+  return curveAlgorithms.get(crv);
 }
 
-async function pinned({ key_ops: _operations, ...jwk }: Jwk, source: string): Promise<PinnedKey> {
+/** Returns the key, or why it cannot be imported. */
+async function pinned({ key_ops: _operations, ...jwk }: Jwk): Promise<PinnedKey | string> {
   try {
     return { algorithm: pinnedName(jwk.alg) as TokenAlgorithm, key: await importJWK(jwk, jwk.alg) };
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw unusableCredentials(what, source, `key ${jwk.kid}: ${reason}`);
+    return error instanceof Error ? error.message : String(error);
   }
 }
 
