@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { describe, it } from 'node:test';
+import { type GrantedScope, maxScopesLength } from '../contracts/scopes.ts';
 import { ManualClock } from '../ports/clock.ts';
 import { type Audience, type Identity, IdentitySigner, IdentityVerifier } from './identity.ts';
 import { fixedKey } from './identity-keys.fixture.ts';
@@ -22,6 +23,17 @@ describe('an identity header', () => {
   it('vouches for its subject and scopes', () => {
     const clock = new ManualClock();
     assert.deepEqual(new IdentityVerifier(fixedKey(key), 'node', clock).verify(signed(clock)), ada);
+  });
+
+  it('has room for the longest subject together with the most scopes', () => {
+    const clock = new ManualClock();
+    const length = Math.floor(maxScopesLength / 'queues:work:xx '.length);
+    const scopes = Array.from({ length }, (_, at): GrantedScope => `queues:work:${at.toString(36).padStart(2, '0')}`);
+    for (const character of ['a', '語', '\u0001']) {
+      const identity = { subject: character.repeat(256), scopes };
+      const header = new IdentitySigner(fixedKey(key), 'bff', clock).sign(identity);
+      assert.deepEqual(new IdentityVerifier(fixedKey(key), 'bff', clock).verify(header), identity);
+    }
   });
 
   it('counts for one hop alone', () => {

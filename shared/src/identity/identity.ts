@@ -36,10 +36,10 @@ const reuseMs = 10_000;
  */
 const skewMs = 30_000;
 /**
- * Longest accepted header: limits the work for forged ones. The longest list of scopes takes 8,000 characters before it
- * is encoded.
+ * Longest accepted header: limits the work for forged ones. As JSON, the most scopes take about 9,100 bytes and the
+ * longest subject 1,536. Base64 adds a third.
  */
-const maxHeaderLength = 12_288;
+const maxHeaderLength = 16_384;
 
 interface SignedHeader {
   readonly header: string;
