@@ -243,7 +243,7 @@ test('a cell that is down from the start leaves the gateway ready, and the defau
   assert.equal(await outcome(undefined, { to, path: '/console/' }), 'us');
 });
 
-test('a cell that hangs leaves room for the other', async () => {
+test('a cell that hangs leaves room for the other, and for its operators', async () => {
   const load = { maxInFlight: 4, maxLoopDelayMs: 60_000 };
   const to = await startGateway({ eu: eu.config, us: us.config }, { load, revocations: { upstreams: [] } });
   const headers = { authorization: `Bearer ${await token({ cell: 'eu', scope: 'messages:write' })}` };
@@ -253,6 +253,7 @@ test('a cell that hangs leaves room for the other', async () => {
   await until('both hang', () => eu.received.filter(({ url }) => url === '/mobile/v1/hang').length === 2);
   assert.equal(await outcome({ cell: 'eu' }, { to }), 'OVERLOADED');
   assert.equal(await outcome({ cell: 'us' }, { to }), 'us');
+  assert.equal(await outcome({ cell: 'eu', scope: 'messages:read cluster:read' }, { to }), 'eu');
   enough.abort();
   await hanging;
 });

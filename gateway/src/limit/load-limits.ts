@@ -21,7 +21,7 @@ export interface LoadStatus extends LoadOptions {
   readonly shed: Readonly<Record<ShedReason, number>>;
 }
 
-/** Operators may exceed the limit by this factor, so that they can find the cause of an overload. */
+/** Operators may exceed the limits of the process and of a cell by this factor, to find the cause of an overload. */
 const priorityShare = 1.1;
 
 /**
@@ -99,11 +99,9 @@ export class LoadLimits {
   #reason(context: RequestContext, asksForStream: boolean): ShedReason | undefined {
     const { maxInFlight, maxStreams } = this.#options;
     const { route, cell } = context;
-    if (this.#inFlight >= maxInFlight) {
-      if (!isPriority(context) || this.#inFlight >= Math.ceil(maxInFlight * priorityShare)) return 'in-flight';
-    }
+    if (isFull(this.#inFlight, maxInFlight, context)) return 'in-flight';
     if (asksForStream && this.#streams.open >= maxStreams && !isPriority(context)) return 'streams';
-    if (cell !== undefined && (this.#byCell.get(cell.name) ?? 0) >= cell.maxInFlight) return 'cell';
+    if (cell !== undefined && isFull(this.#byCell.get(cell.name) ?? 0, cell.maxInFlight, context)) return 'cell';
     const mostOnRoute = route?.config.maxInFlight;
     if (route !== undefined && mostOnRoute !== undefined && this.#openOn(route, cell) >= mostOnRoute) return 'route';
     return this.#addsToDelay(context) ? 'loop-delay' : undefined;
@@ -136,6 +134,10 @@ export class LoadLimits {
     // constantly.
     this.#byRoute.set(keyIn(cell, route.name), this.#openOn(route, cell) + change);
   }
+}
+
+function isFull(open: number, max: number, context: RequestContext): boolean {
+  return open >= max && (!isPriority(context) || open >= Math.ceil(max * priorityShare));
 }
 
 function isPriority({ route, identity }: RequestContext): boolean {
