@@ -88,3 +88,16 @@ test('a stream ends when its key is removed while those of an issuer are not kno
   await until(() => ended.length > 0);
   assert.deepEqual(ended, ['ada UNAVAILABLE']);
 });
+
+test('a stream ends when its API key is given to another principal', async () => {
+  const entry = { identity: { subject: 'ada', scopes: [] }, expiresMs: Infinity };
+  const streams = new StreamWatch({ apiKeys: { verify: () => entry } }, new ManualClock());
+  let hasEnded = false;
+  streams.watch({ credential: { apiKey: 'key' }, identity: entry.identity, endStream: () => (hasEnded = true) });
+  await turn();
+  assert.equal(hasEnded, false);
+  entry.identity = { subject: 'bob', scopes: [] };
+  streams.checkAll();
+  await turn();
+  assert.equal(hasEnded, true);
+});

@@ -92,7 +92,7 @@ export class StreamWatch {
     try {
       const { identity, expiresMs } = await this.#verify(stream.credential, last);
       last.dueMs = expiresMs;
-      if (!keepsScopes(stream.identity, identity)) this.#end(stream);
+      if (!isStillCaller(stream.identity, identity)) this.#end(stream);
     } catch (error) {
       last.dueMs = 0;
       if (error instanceof GrapevineError && rejections.has(error.code)) this.#end(stream, error);
@@ -123,8 +123,10 @@ export class StreamWatch {
   }
 }
 
-function keepsScopes({ scopes, ownScopes = [], cell }: Caller, now: Caller): boolean {
+/** Whether a credential stands for the same principal as before, with at least the same scopes. */
+function isStillCaller({ subject, scopes, ownScopes = [], cell }: Caller, now: Caller): boolean {
   return (
+    subject === now.subject &&
     cell === now.cell &&
     scopes.every((scope) => includesScope(now.scopes, scope)) &&
     ownScopes.every((scope) => now.ownScopes?.includes(scope))
