@@ -43,6 +43,16 @@ test('until a BFF has responded, credentials are accepted only if revocations ar
   assert.deepEqual(lenient, { status: 200, ready: 200, paths: ['/own'] });
 });
 
+test('a busy proxy in front of a BFF does not count as a service without revocations', async (t) => {
+  const proxy = await startRecordingUpstream();
+  t.after(() => proxy.stop());
+  const settings = { extraRoutes: [own], upstreams: { mobile: [proxy.url] }, revocations: { upstreams: ['mobile'] } };
+  for (const status of [408, 429]) {
+    proxy.respondWith((_request, response) => response.writeHead(status).end());
+    assert.deepEqual(await statusWith(settings), { status: 503, ready: 503, paths: [] });
+  }
+});
+
 test('a reload that adds the first route to a BFF lets no revoked credential pass', async () => {
   await using resources = new AsyncDisposableStack();
   const { path: folder } = resources.use(await temporaryFolder());

@@ -55,7 +55,8 @@ async function callBff<Result>(bff: Bff, call: BffCall<Result>): Promise<Result 
   if (status === 200) return call.response.safeParse(json).data;
   const problem = errorFromProblem(json);
   if (problem !== undefined && problem.code !== 'NOT_FOUND') throw problem;
-  if (status >= 500 && status !== 501) throw new Error(`status ${status}`);
+  // A proxy in front of a BFF may be busy for a moment.
+  if ((status >= 500 && status !== 501) || status === 408 || status === 429) throw new Error(`status ${status}`);
   return undefined;
 }
 
