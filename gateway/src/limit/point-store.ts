@@ -88,7 +88,9 @@ export class CountedPoints implements PointStore {
 async function takeFrom(window: RateLimiterAbstract, key: string, points: number): Promise<PointsTaken> {
   const { consumedPoints, remainingPoints, msBeforeNext } = await window.consume(key, points).catch(unlessFailed);
   const missing = Math.max(0, consumedPoints - window.points);
-  return { granted: Math.max(0, points - missing), remaining: remainingPoints, msBeforeNext };
+  // In memory, a timer ends the window, but the time left is by the wall clock, which may have been set back.
+  const leftMs = Math.min(msBeforeNext, window.duration * 1_000);
+  return { granted: Math.max(0, points - missing), remaining: remainingPoints, msBeforeNext: leftMs };
 }
 
 /** The library rejects with its result when points are missing, and with an Error when it fails. */

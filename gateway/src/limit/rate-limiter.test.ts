@@ -41,3 +41,18 @@ test('a rejected key is not forgotten when it retries', async () => {
     assert.equal((await limiter.charge('a')).allowed, false);
   }
 });
+
+for (const usedBefore of [1, 2]) {
+  test(`a refusal ends with its second if the clock is set back after request ${usedBefore}`, async (t) => {
+    t.mock.timers.enable({ apis: ['setTimeout'] });
+    let wallMs = Date.now();
+    t.mock.method(Date, 'now', () => wallMs);
+    const limiter = new KeyedRateLimiter('x', { perSecond: 1, burst: 1 }, 1);
+    assert.equal(await allowed(limiter, 'a', usedBefore), 1);
+    wallMs -= 3_600_000;
+    assert.deepEqual(await limiter.charge('a'), { allowed: false, remaining: 0, resetSeconds: 1 });
+    wallMs += 1_000;
+    t.mock.timers.tick(1_000);
+    assert.equal(await allowed(limiter, 'a', 2), 1);
+  });
+}

@@ -44,6 +44,8 @@ interface Lease {
   isRefilling: boolean;
   /** Until then the store has no points and is not asked. */
   refusedUntilMs: number;
+  /** When the store was last asked. An earlier time means that the clock was set back. */
+  askedMs: number;
 }
 
 /** Most points that a process takes in advance, and so can leave unused at the end of a second. */
@@ -96,6 +98,7 @@ export class KeyedRateLimiter {
     const lease = this.#leaseOf(key);
     // The store uses this clock too.
     const nowMs = Date.now();
+    if (nowMs < lease.askedMs) lease.endsMs = lease.refusedUntilMs = 0;
     if (lease.endsMs <= nowMs) lease.points = lease.used = 0;
     if (lease.points > 0) return spend(lease, nowMs);
     return lease.refusedUntilMs > nowMs ? this.#refuse(lease.refusedUntilMs - nowMs) : this.#refill(key, lease);
@@ -139,7 +142,7 @@ export class KeyedRateLimiter {
   #leaseOf(key: string): Lease {
     const known = this.#leases.get(key);
     if (known !== undefined) return known;
-    const lease = { points: 0, endsMs: 0, remaining: 0, used: 0, isRefilling: false, refusedUntilMs: 0 };
+    const lease = { points: 0, endsMs: 0, remaining: 0, used: 0, isRefilling: false, refusedUntilMs: 0, askedMs: 0 };
     this.#leases.set(key, lease);
     return lease;
   }
@@ -151,6 +154,7 @@ export class KeyedRateLimiter {
 
   async #refill(key: string, lease: Lease): Promise<RateVerdict> {
     const askedMs = Date.now();
+    lease.askedMs = askedMs;
     const spare = lease.isRefilling ? 0 : spareFor(lease);
     if (spare > 0) lease.isRefilling = true;
     try {
