@@ -5,10 +5,11 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { parseApiKeys } from '@grapevine/gateway/identify/api-keys.ts';
 import { type OpenCredentials, openCredentials } from '@grapevine/gateway/identify/open-credentials.ts';
+import { TokenVerifier } from '@grapevine/gateway/identify/tokens/token-verifier.ts';
 import { type RecordingUpstream, startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
 import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
-import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SignJWT } from 'jose';
 import { pino } from 'pino';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
@@ -128,6 +129,34 @@ test('tokens without aud or kid are accepted only where configured', async () =>
   assert.match(await outcome(Buffer.alloc(32), { iss: 'legacy' }, { alg: 'HS256' }), /^401 .*0 keys have its alg/);
   assert.match(await outcome(keys.partner, { iss: 'partner' }), /^401 .*claim aud/);
   assert.match(await outcome(keys.partner, partner, {}), /^401 .*key id is unknown/);
+});
+
+test('a token without kid causes a fetch of its new key, and needs no URL if its key is in the file', async () => {
+  await using stack = new AsyncDisposableStack();
+  const issuer = stack.adopt(await startRecordingUpstream(), (one) => one.stop());
+  const publish = (key: KeyObject) =>
+    issuer.respondWith((_request, response) => response.end(JSON.stringify({ keys: [jwkOf(key)] })));
+  issuer.respondWith((_request, response) => response.writeHead(503).end());
+  const options = { jwksFile: join(folder, 'main.json'), jwksUrl: issuer.url, requireKeyId: false };
+  const { auth } = configSchema.parse({ gateway: { auth: options } }).gateway;
+  const clock = new ManualClock();
+  const opened = await openCredentials(auth, { clock, logger: pino({ level: 'silent' }) });
+  stack.defer(() => opened.stop());
+  const tokens = new TokenVerifier(opened, auth, clock);
+  const verify = async (key: KeyObject): Promise<string> => {
+    clock.advance(10_000);
+    const jwt = new SignJWT({ ...main, sub: 'ada', exp: 4_000_000_000 }).setProtectedHeader({ alg: 'EdDSA' });
+    return tokens.verify(await jwt.sign(key)).then(
+      () => 'valid',
+      ({ code }) => code,
+    );
+  };
+  const outcomes = [await verify(keys.main), await verify(keys.legacy)];
+  publish(keys.legacy);
+  outcomes.push(await verify(keys.legacy));
+  publish(keys.sso);
+  outcomes.push(await verify(keys.sso), await verify(keys.legacy));
+  assert.deepEqual(outcomes, ['valid', 'UNAVAILABLE', 'valid', 'valid', 'UNAUTHENTICATED']);
 });
 
 test('a revocation applies to the token or principal of one issuer', async () => {

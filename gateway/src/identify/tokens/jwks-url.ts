@@ -18,8 +18,8 @@ export interface JwksUrlOptions {
 }
 
 /**
- * Shortest time between two fetches caused by an unknown `kid`. Such a `kid` may be the issuer's new key, or an
- * invented token.
+ * Shortest time between two fetches caused by a token with an unknown key. That may be the issuer's new key, or an
+ * invented one.
  */
 const cooldownMs = 10_000;
 /** The same while no fetch has succeeded yet, and all of the issuer's tokens wait for one. */
@@ -64,13 +64,20 @@ export class JwksUrl implements KeySource {
   }
 
   find(id: string): PinnedKey | undefined | Promise<PinnedKey | undefined> {
-    return this.#keys.get(id) ?? this.#findAfterFetch(id);
+    return this.#keys.get(id) ?? this.lookForNew().then(() => this.#keys.get(id));
   }
 
-  async all(): Promise<readonly PinnedKey[]> {
-    if (this.#keys.size === 0) await this.#refreshOnDemand();
-    if (this.#keys.size === 0) throw keysUnavailable();
+  all(): readonly PinnedKey[] {
     return [...this.#keys.values()];
+  }
+
+  async lookForNew(): Promise<void> {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (this.#fetching !== undefined || nowMs >= this.#nextForUnknownMs) {
+      this.#nextForUnknownMs = nowMs + (this.#keys.size === 0 ? firstCooldownMs : cooldownMs);
+      await this.reload();
+    }
+    if (this.#isStale) throw keysUnavailable();
   }
 
   onChange(listener: () => void): void {
@@ -89,20 +96,6 @@ export class JwksUrl implements KeySource {
     clearInterval(this.#timer);
     this.#stop.abort();
     await this.#fetching;
-  }
-
-  async #findAfterFetch(id: string): Promise<PinnedKey | undefined> {
-    await this.#refreshOnDemand();
-    const key = this.#keys.get(id);
-    if (key !== undefined || (this.#keys.size > 0 && !this.#isStale)) return key;
-    throw keysUnavailable();
-  }
-
-  async #refreshOnDemand(): Promise<void> {
-    const nowMs = this.#options.clock.monotonicMs();
-    if (this.#fetching === undefined && nowMs < this.#nextForUnknownMs) return;
-    this.#nextForUnknownMs = nowMs + (this.#keys.size === 0 ? firstCooldownMs : cooldownMs);
-    await this.reload();
   }
 
   async #refresh(): Promise<void> {

@@ -36,7 +36,8 @@ export async function signedClaims(
 ): Promise<JWTPayload> {
   // First, because the keys of another issuer would only be reported as unknown.
   if (claimedIssuer(token) !== issuer.issuer) throw invalidToken(unexpected('iss'));
-  const claims = await verifyWithAny(token, await keysFor(token, issuer, keys), options);
+  const claims = await verifySignature(token, issuer, keys, options);
+  if (claims === undefined) throw invalidToken('its signature is invalid');
   // A token that names other audiences is never meant for us (RFC 7519 section 4.1.3).
   const isForUs =
     claims.aud === undefined ? issuer.requireAudience === false : isNamed(issuer.audience, [claims.aud].flat());
@@ -46,7 +47,13 @@ export async function signedClaims(
   return claims;
 }
 
-async function keysFor(token: string, issuer: Issuer, keys: TokenKeys): Promise<readonly PinnedKey[]> {
+/** Returns undefined if the signature is invalid. */
+async function verifySignature(
+  token: string,
+  issuer: Issuer,
+  keys: TokenKeys,
+  options: JWTVerifyOptions,
+): Promise<JWTPayload | undefined> {
   const header = decoded(decodeProtectedHeader, token);
   const { kid, alg } = header;
   const keyMember = keyMembers.find((member) => member in header);
@@ -56,22 +63,36 @@ async function keysFor(token: string, issuer: Issuer, keys: TokenKeys): Promise<
   // The pinned algorithm: an HS256 token "signed" with the bytes of a public key must not be verified (RFC 8725
   // section 2.1).
   const fits = ({ algorithm }: PinnedKey): boolean => algorithm === pinnedName(alg);
-  if (kid === undefined && issuer.requireKeyId === false) {
-    const fitting = (await keys.all()).filter(fits);
-    if (fitting.length > 0 && fitting.length <= maxKeysToTry) return fitting;
-    throw invalidToken(`it has no key id, and ${fitting.length} keys have its alg; expected 1 to ${maxKeysToTry}`);
-  }
+  if (kid === undefined && issuer.requireKeyId === false) return verifyWithoutKeyId(token, keys, fits, options);
   const key = typeof kid === 'string' && kid.length <= maxKeyIdLength ? await keys.find(kid) : undefined;
   if (key === undefined) throw invalidToken('its key id is unknown');
   if (!fits(key)) throw invalidToken('its alg differs from that of its key');
-  return [key];
+  return verifyWithAny(token, [key], options);
+}
+
+/** Only a failed check shows that the token may have a new key of its issuer. */
+async function verifyWithoutKeyId(
+  token: string,
+  keys: TokenKeys,
+  fits: (key: PinnedKey) => boolean,
+  options: JWTVerifyOptions,
+): Promise<JWTPayload | undefined> {
+  const known = keys.all().filter(fits);
+  const claims = known.length <= maxKeysToTry ? await verifyWithAny(token, known, options) : undefined;
+  if (claims !== undefined) return claims;
+  await keys.lookForNew?.();
+  const fitting = keys.all().filter(fits);
+  if (fitting.length === 0 || fitting.length > maxKeysToTry)
+    throw invalidToken(`it has no key id, and ${fitting.length} keys have its alg; expected 1 to ${maxKeysToTry}`);
+  const added = fitting.filter((key) => !known.includes(key));
+  return verifyWithAny(token, added, options);
 }
 
 async function verifyWithAny(
   token: string,
   keys: readonly PinnedKey[],
   options: JWTVerifyOptions,
-): Promise<JWTPayload> {
+): Promise<JWTPayload | undefined> {
   for (const { key } of keys) {
     try {
       return (await jwtVerify(token, key, options)).payload;
@@ -80,7 +101,7 @@ async function verifyWithAny(
       throw error instanceof errors.JOSEError ? invalidToken(reasonOf(error)) : error;
     }
   }
-  throw invalidToken('its signature is invalid');
+  return undefined;
 }
 
 function decoded<Part>(decode: (token: string) => Part, token: string): Part {

@@ -11,11 +11,10 @@ export interface TokenKeys {
    * or query. Rejects with `UNAVAILABLE` if the key is unknown while the issuer's keys cannot be fetched.
    */
   find(id: string): PinnedKey | undefined | Promise<PinnedKey | undefined>;
-  /**
-   * Returns the keys that may have signed a token without `kid`. Rejects with `UNAVAILABLE` while the issuer's were
-   * never fetched.
-   */
-  all(): readonly PinnedKey[] | Promise<readonly PinnedKey[]>;
+  /** Returns the known keys, any of which may have signed a token without `kid`. */
+  all(): readonly PinnedKey[];
+  /** Looks for new keys, as `find` does for an unknown one. Rejects with `UNAVAILABLE` while they cannot be fetched. */
+  lookForNew?(): Promise<void>;
 }
 
 /** Combines two sources. If both have a key with the same id, the one in `first` is used. */
@@ -25,7 +24,11 @@ export function allTokenKeys(first: TokenKeys, second: TokenKeys): TokenKeys {
       return first.version + second.version;
     },
     find: async (id) => (await first.find(id)) ?? second.find(id),
-    all: async () => [...(await first.all()), ...(await second.all())],
+    all: () => [...first.all(), ...second.all()],
+    lookForNew: async () => {
+      await first.lookForNew?.();
+      await second.lookForNew?.();
+    },
   };
 }
 
