@@ -11,10 +11,14 @@ const goingAwayMessage = ': the server goes away\n\n';
 
 /** Forwards a response body to the client, as fast as the client reads. */
 export class ClientStream implements ResponseReader {
+  readonly #body: ResponseStream;
   readonly #response: EdgeResponse;
   #lastChunk: Buffer | undefined = undefined;
+  /** Node emits an error for a write after the end, until a slow client has read everything. */
+  #hasEnded = false;
 
   constructor(body: ResponseStream, response: EdgeResponse) {
+    this.#body = body;
     this.#response = response;
     response.on('drain', () => body.resume());
     body.pipeTo(this);
@@ -28,6 +32,7 @@ export class ClientStream implements ResponseReader {
   }
 
   end(trailers?: IncomingHttpHeaders): void {
+    this.#hasEnded = true;
     if (trailers === undefined) this.#response.end();
     else this.#response.endWithTrailers(returnedHeaders(trailers, []));
   }
@@ -38,6 +43,9 @@ export class ClientStream implements ResponseReader {
 
   /** Ends an event stream early. Clients discard an incomplete event; a comment inside it would complete it. */
   endEvents(): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    this.#body.cancel();
     const tail = this.#lastChunk?.subarray(-longestEventEnd).toString('latin1');
     const isBetweenEvents = tail === undefined || eventEnds.some((end) => tail.endsWith(end));
     this.#response.end(isBetweenEvents ? goingAwayMessage : undefined);
