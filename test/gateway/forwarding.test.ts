@@ -118,6 +118,17 @@ describe('requests', () => {
     assert.equal(gateway.web.received.at(-1)?.headers['x-request-id'], id);
   });
 
+  test('a request id that is the name of a header changes no other header', async () => {
+    const namesWith = async (id: string): Promise<string[]> => {
+      const kept = await gateway.fetch('/web/x', { headers: { 'x-request-id': id } });
+      const refused = await fetch(`${gateway.url}/web/x`, { headers: { 'x-request-id': id } });
+      assert.deepEqual([kept.status, refused.status], [200, 401], id);
+      return [...kept.headers.keys(), ...refused.headers.keys()];
+    };
+    const names = await namesWith('abc');
+    for (const name of ['www-authenticate', 'ratelimit-policy']) assert.deepEqual(await namesWith(name), names, name);
+  });
+
   test('only a valid traceparent is forwarded', async () => {
     const traceparent = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
     const good = await seenAfter('/web/x', { traceparent, tracestate: 'a=1' });

@@ -2,6 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
+import { headerIndex } from '../http/header-index.ts';
 import type { Route } from '../routes/route.ts';
 import type { CacheVerdict } from './cache-verdict.ts';
 import type { Caller } from './caller.ts';
@@ -103,7 +104,7 @@ export class RequestContext {
 
   /** Sets a header for the response, replacing an earlier one with this name. `name` is in lower case. */
   setResponseHeader(name: string, value: string): void {
-    const at = this.responseHeaders.indexOf(name);
+    const at = headerIndex(this.responseHeaders, name);
     if (at === -1) this.responseHeaders.push(name, value);
     else this.responseHeaders[at + 1] = value;
   }

@@ -60,3 +60,9 @@ test('a streamed body is retried only while it is unread and nothing was sent', 
   for (const outcome of [broke, refused, { status: 503 }])
     assert.equal(retryTargetAfter(outcome, options({ body })), 'none');
 });
+
+test('only a header with the name Idempotency-Key allows a retry, not one with that value', () => {
+  const after = (...headers: string[]) => retryTargetAfter(broke, options({ method: 'POST', headers }));
+  assert.equal(after('x-request-id', 'idempotency-key'), 'none');
+  assert.equal(after('x-request-id', 'idempotency-key', 'idempotency-key', '1'), 'any-instance');
+});

@@ -1,3 +1,4 @@
+import { headerIndex } from '../../http/header-index.ts';
 import type { ExchangeOptions } from '../engines/exchange.ts';
 import { RequestNotSent } from '../engines/failures.ts';
 import { StreamedBody } from '../engines/request-body.ts';
@@ -30,5 +31,5 @@ export function retryTargetAfter(
 }
 
 export function isIdempotent({ method, headers }: ExchangeOptions): boolean {
-  return idempotentMethods.has(method) || headers.includes('idempotency-key');
+  return idempotentMethods.has(method) || headerIndex(headers, 'idempotency-key') !== -1;
 }
