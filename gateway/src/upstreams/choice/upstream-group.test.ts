@@ -34,3 +34,19 @@ test('the healthy instance gets all requests even if most are unhealthy', async 
   const unhealthy = ['a', 'b', 'c'].map((name) => instance(t, name, { healthy: false }));
   assert.deepEqual(await chosenOf(...unhealthy, instance(t, 'healthy', {})), ['healthy']);
 });
+
+test('a request that no instance takes is refused once, and uses up no retries', async (t) => {
+  const broken = instance(t, 'broken', {});
+  broken.health.confirm(true);
+  const full = { ...instance(t, 'full', {}), id: 'full', hasCapacity: false };
+  for (const [only, code, affinity] of [
+    [broken, 'UNAVAILABLE'],
+    [full, 'OVERLOADED', { instanceId: 'full' }],
+  ]) {
+    const group = new UpstreamGroup('service', config, { clock: systemClock, random: new SeededRandom(1) });
+    group.setInstances([only], new Map());
+    await assert.rejects(group.send({ tried: [], options: { affinity, deadlineMs: Infinity } }), { code });
+    assert.deepEqual(group.counts, { retries: 0, hedges: 0, withheld: 0 }, code);
+  }
+  assert.equal(broken.health.breaker.window.refused, 1);
+});

@@ -1,10 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
 import type { Exchange } from '../engines/exchange.ts';
-import { ClientDisconnected, RequestNotSent } from '../engines/failures.ts';
+import { ClientDisconnected } from '../engines/failures.ts';
 import { StreamedBody } from '../engines/request-body.ts';
 import type { UpstreamResponse } from '../engines/upstream-response.ts';
 import { FailedCallers } from '../health/failed-callers.ts';
@@ -77,9 +78,11 @@ export class UpstreamGroup {
   async send(exchange: Exchange): Promise<UpstreamResponse> {
     this.#budget.deposit();
     for (;;) {
+      // A refusal is final: it adds no attempt, so retries would repeat it until their budget is empty.
+      const instance = this.#pick(exchange);
       let retryTarget: RetryTarget;
       try {
-        const response = await this.#attempt(exchange);
+        const response = await this.#attempt(exchange, instance);
         if (response.status < 500 || isBackpressure(response)) return response;
         retryTarget = this.#retryTarget(exchange, response);
         if (retryTarget === 'none') return response;
@@ -95,9 +98,8 @@ export class UpstreamGroup {
     }
   }
 
-  /** Throws, or rejects, like `UpstreamInstance.send`. */
-  #attempt(exchange: Exchange): Promise<UpstreamResponse> {
-    const instance = this.#pick(exchange);
+  /** Rejects like `UpstreamInstance.send`. */
+  #attempt(exchange: Exchange, instance: UpstreamInstance): Promise<UpstreamResponse> {
     const { options } = exchange;
     const mayHedge = options.hedgeAfterMs !== undefined && isIdempotent(options) && options.body === undefined;
     return mayHedge ? this.#hedged(exchange, instance) : instance.send(exchange, this.#choice.peers);
@@ -190,11 +192,11 @@ function accepts({ hasCapacity, health }: UpstreamInstance): boolean {
   return hasCapacity && !health.refuses;
 }
 
-function refusal(code: 'UNAVAILABLE' | 'OVERLOADED', message: string, retryAfterSeconds = 1): RequestNotSent {
-  return new RequestNotSent('other-instance', code, message, { retryAfterSeconds });
+function refusal(code: 'UNAVAILABLE' | 'OVERLOADED', message: string, retryAfterSeconds = 1): GrapevineError {
+  return new GrapevineError(code, message, { retryAfterSeconds });
 }
 
-function overloaded(): RequestNotSent {
+function overloaded(): GrapevineError {
   return refusal('OVERLOADED', 'Too many requests are open at the service behind the gateway.');
 }
 

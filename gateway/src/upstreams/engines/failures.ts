@@ -13,7 +13,7 @@ export class RequestNotSent extends GrapevineError {
 
   constructor(
     retryTarget: RequestNotSent['retryTarget'],
-    code: 'UNAVAILABLE' | 'OVERLOADED' | 'INTERNAL_AUTH_FAILED',
+    code: 'UNAVAILABLE' | 'INTERNAL_AUTH_FAILED',
     message: string,
     options: { readonly retryAfterSeconds: number; readonly cause?: unknown },
   ) {
