@@ -78,6 +78,9 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   readonly #owner: AttemptOwner;
   readonly #request: AttemptedRequest;
   readonly #idleTimeoutMs: number;
+  /** Longest time without data until the client's response begins. */
+  readonly #firstTimeoutMs: number;
+  readonly #deadlineTick: number;
   readonly #onWaiting: (() => void) | undefined;
   #outgoing: OutgoingRequest | undefined = undefined;
   /** The response with which `response` settled. */
@@ -97,14 +100,25 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   #onNews: (() => void) | undefined = undefined;
   #unwatchStream: (() => void) | undefined = undefined;
 
-  /** `idleTimeoutMs`: longest time without any data. `onWaiting` is called regularly while the head is overdue. */
-  constructor(owner: AttemptOwner, request: AttemptedRequest, idleTimeoutMs: number, onWaiting?: () => void) {
+  /**
+   * `idleTimeoutMs`: longest time without any data. `leftMs`: time until the request's deadline. `onWaiting` is called
+   * regularly while the head is overdue.
+   */
+  constructor(
+    owner: AttemptOwner,
+    request: AttemptedRequest,
+    idleTimeoutMs: number,
+    leftMs = Infinity,
+    onWaiting?: () => void,
+  ) {
     super();
     this.#owner = owner;
     this.#request = request;
     this.#idleTimeoutMs = idleTimeoutMs;
     this.#onWaiting = onWaiting;
-    this.timeoutTicks = IdleTimeouts.timeoutTicks(idleTimeoutMs);
+    this.#firstTimeoutMs = Math.max(0, Math.ceil(Math.min(idleTimeoutMs, leftMs)));
+    this.#deadlineTick = owner.idleTimeouts.tick + IdleTimeouts.timeoutTicks(leftMs);
+    this.timeoutTicks = IdleTimeouts.timeoutTicks(this.#firstTimeoutMs);
     owner.idleTimeouts.add(this);
     if (request.isLongPoll) this.#countAsStream();
     if (request.body instanceof StreamedBody) {
@@ -121,6 +135,10 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
 
   interim(status: number, headers: ReceivedHeaders): void {
     this.#recordReceived();
+    // Only the progress of an upload postpones the deadline.
+    if (!(this.#request.body instanceof StreamedBody)) {
+      this.timeoutTicks = Math.min(this.timeoutTicks, this.#deadlineTick - this.lastActiveTick);
+    }
     // HTTP defines no other statuses below 200 (RFC 9110 section 15), and the request did not ask for 101.
     if (status >= 102) this.#request.onInterim(status, combinedHeaders(headers));
     else this.#abort(new GrapevineError('UPSTREAM_FAILED', 'The service behind the gateway does not speak HTTP.'));
@@ -252,7 +270,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
         ? new GrapevineError('REQUEST_TIMEOUT', 'The body stopped arriving before it was complete.')
         : new GrapevineError(
             'UPSTREAM_TIMEOUT',
-            `The service behind the gateway did not respond for ${this.#idleTimeoutMs} ms.`,
+            `The service behind the gateway did not respond for ${this.#firstTimeoutMs} ms.`,
           ),
     );
   }

@@ -73,7 +73,7 @@ export class Exchange {
   /** Starts an attempt at an instance. */
   startAttempt(instance: TriedInstance & AttemptOwner, nowMs: number, onWaiting: () => void): Attempt {
     const { idleTimeoutMs, deadlineMs } = this.options;
-    const attempt = new Attempt(instance, this.options, Math.min(idleTimeoutMs, deadlineMs - nowMs), onWaiting);
+    const attempt = new Attempt(instance, this.options, idleTimeoutMs, deadlineMs - nowMs, onWaiting);
     this.tried.push(instance);
     this.#attempts.push(attempt);
     if (this.#cancelled) attempt.cancel();
