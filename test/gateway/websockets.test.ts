@@ -143,6 +143,21 @@ describe('a WebSocket', () => {
     await until('it is logged', () => gateway.logs.some((line) => line['status'] === 101));
   });
 
+  test('ends at the upstream if the client has closed its connection during the handshake', async () => {
+    const raw = connect({ port: gateway.port, host: '127.0.0.1' });
+    const asked = new Promise<Parameters<typeof echoWebSocket>>((resolve) => {
+      gateway.web.upgradeWith((...upgrade) => resolve(upgrade));
+    });
+    raw.write(handshake(`Authorization: Bearer ${await gateway.token()}\r\n`));
+    const [request, upstreamSide] = await asked;
+    await once(raw.end().resume(), 'finish');
+    // The gateway reads the end of that connection before it responds on another one.
+    await (await fetch(`${gateway.adminUrl}/readyz`)).text();
+    echoWebSocket(request, upstreamSide);
+    await until('the upstream knows', () => upstreamSide.destroyed);
+    await until('the gateway has closed its side', () => raw.destroyed);
+  });
+
   test('ends at the client when the upstream dies', async () => {
     let upstreamSide: Duplex | undefined;
     gateway.web.upgradeWith((request, socket) => {

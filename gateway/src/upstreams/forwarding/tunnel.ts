@@ -49,7 +49,10 @@ export class Tunnel {
 
 /** A WebSocket is never half open: `other` ends with `side`. After a clean end, it may still read the last messages. */
 function endTogether(side: Duplex, other: Duplex): void {
-  side.once('end', () => lingeringClose(other.unpipe(side), undefined, true));
+  const onEnd = (): void => lingeringClose(other.unpipe(side), undefined, true);
+  // A client may have gone during the handshake.
+  if (side.readableEnded) onEnd();
+  else side.once('end', onEnd);
   // `close` follows.
   side.on('error', () => {});
   side.once('close', () => side.readableEnded || other.destroy());
