@@ -78,6 +78,12 @@ describe('routes of a configuration', () => {
     assert.equal(gateway.mobile.received.at(-1)?.url, '/mobile/v1/topics/a%20b?x=1');
   });
 
+  test('the link to the replacement of a version is added to those of the upstream', async () => {
+    gateway.mobile.respondWith((_request, response) => response.writeHead(200, { link: '</2>; rel="next"' }).end());
+    const { headers } = await gateway.fetch('/mobile/v1/topics');
+    assert.equal(headers.get('link'), '</2>; rel="next", <https://docs.example/v2>; rel="deprecation"');
+  });
+
   test('headers are set, replaced and removed in both directions', async () => {
     gateway.web.respondWith((_request, response) =>
       response.writeHead(200, { 'x-inner': '1', 'cache-control': 'public', 'x-stays': '1' }).end(),

@@ -146,8 +146,8 @@ export function returnedHeaders(
   }
   for (let index = 0; index < gatewayHeaders.length; index += 2) {
     const [name = '', value] = [gatewayHeaders[index], gatewayHeaders[index + 1]];
-    // `Vary` may have several lines, which are combined.
-    const isMissing = headers[name] === undefined || notReturned.has(name) || name === 'vary';
+    // `Vary` and `Link` may have several lines, which are combined.
+    const isMissing = headers[name] === undefined || notReturned.has(name) || name === 'vary' || name === 'link';
     if (isMissing && rules?.dropped.has(name) !== true) append(returned, name, value);
   }
   if (rules !== undefined) returned.push(...rules.set);
