@@ -119,6 +119,15 @@ describe('routes of a configuration', () => {
     assert.equal((await gateway.fetch('/web/other')).status, 200);
   });
 
+  test('the content type of a call does not lift the limit of size on a route for other requests', async () => {
+    for (const type of ['application/connect+json', 'application/grpc-web']) {
+      // 20 empty messages.
+      const body = new Blob([new Uint8Array(100)]).stream();
+      const init = { method: 'POST', headers: { 'content-type': type }, body, duplex: 'half' } as const;
+      assert.match(await (await gateway.fetch('/web/small', init)).text(), /larger than 10 bytes/, type);
+    }
+  });
+
   test('an encoded slash is allowed in a parameter and ambiguous elsewhere', async () => {
     assert.equal((await gateway.fetch('/web/a%2Fb/c')).status, 200);
     assert.equal(gateway.web.received.at(-1)?.url, '/web/a%2Fb/c');

@@ -61,7 +61,7 @@ export function readBody(request: EdgeRequest, maxBytes: number): RequestBody | 
 export class StreamedBody extends Readable {
   readonly #request: EdgeRequest;
   readonly #maxBytes: number;
-  /** Follows the messages of a call. Their number is not limited, so the limit applies to each of them. */
+  /** Follows the messages on a route for calls. Their number is not limited, so the limit applies to each of them. */
   readonly #messages: FrameBoundary | undefined;
   #bytes = 0;
   #onProgress: (() => void) | undefined;
@@ -70,7 +70,9 @@ export class StreamedBody extends Readable {
     super();
     this.#request = request;
     this.#maxBytes = maxBytes;
-    this.#messages = rpcProtocolOf(request.headers) === undefined ? undefined : new FrameBoundary(rpcMessages);
+    // The client chooses the content type, so that alone must not lift the limit.
+    const isCall = rpcProtocolOf(request.headers) !== undefined && request.context.route?.engine === 'http2';
+    this.#messages = isCall ? new FrameBoundary(rpcMessages) : undefined;
     // It can fail before it has a reader.
     this.on('error', () => {});
     for (const chunk of chunks) this.#onChunk(chunk);
