@@ -22,6 +22,11 @@ import type { Upstream } from './upstream.ts';
  * connection, because all requests on a connection wait while one lost packet is sent again.
  */
 const maxStreams = 100;
+/**
+ * A connection is replaced after this id of a stream. Ids end at 2^31 (RFC 9113 section 5.1.1), and Node would then
+ * keep the connection open and fail all further requests on it.
+ */
+const lastStreamId = 2 ** 30;
 /** A new connection after a pause costs a few milliseconds; an idle one costs both sides memory. */
 const idleMs = 60_000;
 /**
@@ -91,6 +96,7 @@ class Connection {
   readonly session: ClientHttp2Session;
   #open = 0;
   #limit = maxStreams;
+  #isUsedUp = false;
 
   constructor(url: string, { connectMs, tls }: Http2UpstreamOptions) {
     // The options for the connection itself are missing in the type.
@@ -119,7 +125,7 @@ class Connection {
   }
 
   get hasRoom(): boolean {
-    return this.#open < this.#limit && !this.session.closed && !this.session.destroyed;
+    return this.#open < this.#limit && !this.#isUsedUp && !this.session.closed && !this.session.destroyed;
   }
 
   get bytesRead(): number {
@@ -131,7 +137,10 @@ class Connection {
     const list = [':method', method, ':path', path, 'te', 'trailers', ...headers];
     const stream = this.session.request(list, { endStream: body === undefined });
     this.#open++;
-    stream.once('close', () => this.#open--);
+    this.#isUsedUp ||= (stream.id ?? 0) > lastStreamId;
+    stream.once('close', () => {
+      if (--this.#open === 0 && this.#isUsedUp) this.session.close();
+    });
     return stream;
   }
 }

@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { once } from 'node:events';
+import { createServer } from 'node:http2';
+import { test } from 'node:test';
+import { Http2Upstream } from './http2-upstream.ts';
+
+const ignore = () => {};
+
+/** Returns a function that sends a request, and the streams of all requests so far. */
+async function start(t) {
+  const server = createServer((_request, response) => response.end()).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const upstream = new Http2Upstream(`http://127.0.0.1:${server.address().port}`, { connectMs: 60_000 });
+  const streams = [];
+  const onStream = ({ stream }) => streams.push(stream);
+  subscribe('http2.client.stream.created', onStream);
+  t.after(() => {
+    unsubscribe('http2.client.stream.created', onStream);
+    upstream.destroy();
+    server.close();
+  });
+  const send = () =>
+    new Promise((ended, failed) => {
+      upstream.send({ method: 'GET', path: '/', headers: [] }, { started: ignore, received: ignore, ended, failed });
+    });
+  return { send, streams };
+}
+
+test('a connection is replaced before it has used up the ids of its streams', async (t) => {
+  const { send, streams } = await start(t);
+  const first = send();
+  const { session } = streams[0];
+  await first;
+  session.setNextStreamID(2 ** 31 - 3);
+  await Promise.all([send(), send(), send()]);
+  await send();
+  assert.ok(session.closed);
+});
