@@ -37,3 +37,16 @@ test('a connection is replaced before it has used up the ids of its streams', as
   await send();
   assert.ok(session.closed);
 });
+
+test('an idle connection is closed, also if an earlier request on it was quiet for long', async (t) => {
+  const { send, streams } = await start(t);
+  const quiet = send();
+  const [stream] = streams;
+  const { session } = stream;
+  // The timers of sessions cannot be mocked.
+  session.emit('timeout');
+  assert.ok(!session.closed);
+  await Promise.all([quiet, once(stream, 'close')]);
+  session.emit('timeout');
+  assert.ok(session.closed);
+});

@@ -117,7 +117,9 @@ class Connection {
     session.on('remoteSettings', ({ maxConcurrentStreams = maxStreams }) => {
       this.#limit = Math.min(maxStreams, maxConcurrentStreams);
     });
-    session.setTimeout(idleMs, () => {
+    // A callback of `setTimeout` would be called only once.
+    session.setTimeout(idleMs);
+    session.on('timeout', () => {
       if (this.#open === 0) session.close();
     });
     // Each request reports the error too.
