@@ -59,7 +59,7 @@ export interface AttemptedRequest {
   /** Called for interim responses. */
   readonly onInterim: (status: number, headers: IncomingHttpHeaders) => void;
   /** `endStream` asks the client of a stream to reconnect. */
-  readonly client?: { readonly endStream: (() => void) | undefined };
+  readonly client?: { readonly endStream: (() => void) | undefined; readonly responseStartedMs: number | undefined };
 }
 
 const noBytes = Buffer.alloc(0);

@@ -9,10 +9,15 @@ export class OpenStreams extends Set<AttemptedRequest> {
 
   /** Asks their clients to reconnect, as a gateway does that stops. Long polls end soon enough by themselves. */
   dismiss(): void {
-    const streams = [...this].filter((stream) => !stream.isLongPoll && !this.#dismissed.has(stream));
+    const streams = [...this].filter((stream) => !isWaitingPoll(stream) && !this.#dismissed.has(stream));
     for (const [index, stream] of streams.entries()) {
       this.#dismissed.add(stream);
       setTimeout(() => this.has(stream) && stream.client?.endStream?.(), (spreadMs * index) / streams.length).unref();
     }
   }
+}
+
+/** A route for long polls can serve WebSockets and streams too, as that of socket.io does. */
+function isWaitingPoll({ isLongPoll, client }: AttemptedRequest): boolean {
+  return isLongPoll && client?.responseStartedMs === undefined;
 }
