@@ -353,5 +353,5 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
 
 /** Whether a response consists of server-sent events, which may be idle for any time and do not end by themselves. */
 export function isEventStream(headers: IncomingHttpHeaders): boolean {
-  return headers['content-type']?.startsWith('text/event-stream') === true;
+  return /^text\/event-stream/i.test(headers['content-type'] ?? '');
 }

@@ -61,3 +61,8 @@ for (const first of ['upstream', 'gateway']) {
     assert.deepEqual(errors, []);
   });
 }
+
+test('an event stream can be ended however its content type is spelled', async (t) => {
+  const { edge } = await openEvents(t, 'Text/Event-Stream; charset=utf-8');
+  assert.ok(edge.req.context.endStream);
+});
