@@ -116,6 +116,14 @@ test('DNS: a short name is looked up in the search list, after the unchanged nam
   ]);
 });
 
+test('DNS, SRV: an address with several records has the priority of the best', async (t) => {
+  const { registry } = await openSrv(t, ['127.0.0.4:7201 10 5', '127.0.0.5:7201 20 0', '127.0.0.4:7201 30 1']);
+  assert.deepEqual(registry.peers(), [
+    { host: '127.0.0.4', port: gossipPort, priority: 10, weight: 5 },
+    { host: '127.0.0.5', port: gossipPort, priority: 20, weight: 0 },
+  ]);
+});
+
 test("the system's search list is the last one in its file", () => {
   assert.deepEqual(parseSearchList('nameserver 127.0.0.1\n'), []);
   assert.deepEqual(parseSearchList('domain a.test\nsearch  b.test. c.test\noptions ndots:5\n'), ['b.test', 'c.test']);

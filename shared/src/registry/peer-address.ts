@@ -41,9 +41,10 @@ export function parsePeerAddress(text: string, source: string): PeerAddress {
   return checkedAddress(host, Number(port), source);
 }
 
-/** Removes duplicate addresses and keeps the order. Throws `CONFIG_INVALID` for more than `maxPeers`. */
+/** Keeps the first of equal addresses, and the order. Throws `CONFIG_INVALID` for more than `maxPeers`. */
 export function distinctPeers(peers: readonly PeerAddress[], source: string): readonly PeerAddress[] {
-  const byText = new Map(peers.map((peer) => [`${peer.host} ${peer.port}`, peer]));
+  const byText = new Map<string, PeerAddress>();
+  for (const peer of peers) byText.getOrInsert(`${peer.host} ${peer.port}`, peer);
   if (byText.size > maxPeers) throw invalid(`${source}: found ${byText.size} peers, expected at most ${maxPeers}.`);
   return [...byText.values()];
 }
