@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { StaticRegistry } from '@grapevine/cluster-node/replication/registry/static-registry.ts';
 import { DnsRegistry } from '@grapevine/shared/registry/dns-registry.ts';
 import { FileRegistry } from '@grapevine/shared/registry/file-registry.ts';
-import type { PeerAddress } from '@grapevine/shared/registry/peer-address.ts';
+import { type PeerAddress, parsePeerAddress } from '@grapevine/shared/registry/peer-address.ts';
 import { parseSearchList } from '@grapevine/shared/registry/search-list.ts';
 import { DnsServer } from '../fixtures/dns-server.ts';
 import { recordingLog } from '../fixtures/recording-log.ts';
@@ -122,6 +122,15 @@ test('DNS, SRV: an address with several records has the priority of the best', a
     { host: '127.0.0.4', port: gossipPort, priority: 10, weight: 5 },
     { host: '127.0.0.5', port: gossipPort, priority: 20, weight: 0 },
   ]);
+});
+
+test('a host is refused if a URL cannot contain it, or would take it for another address', () => {
+  for (const host of ['127.0.0.256', '127.0.0.1.5', 'node.1', '2130706433', '0x7f.1', '127.0.0.010', '127.0.0.1.']) {
+    assert.throws(() => parsePeerAddress(`${host}:80`, 'the test'), { code: 'CONFIG_INVALID' }, host);
+  }
+  for (const host of ['Node_1.test.', '1.node', '127-0-0-1.pod', '3f2a81c07b11']) {
+    assert.deepEqual(parsePeerAddress(`${host}:80`, 'the test'), { host, port: 80 });
+  }
 });
 
 test("the system's search list is the last one in its file", () => {

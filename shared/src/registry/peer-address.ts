@@ -23,7 +23,7 @@ const hostPattern = /^[A-Za-z0-9._:-]{1,253}$/;
  */
 export function checkedAddress(host: string, port: number, source: string): PeerAddress {
   const family = isIP(host);
-  const isUsable = family === 0 ? !host.includes(':') : isOneMachine(host, family);
+  const isUsable = family === 0 ? isName(host) : isOneMachine(host, family);
   if (!hostPattern.test(host) || !isUsable) {
     throw invalid(`${source}: found the host ${quoted(host)}, expected a host name or the IP address of one machine.`);
   }
@@ -52,6 +52,11 @@ export function distinctPeers(peers: readonly PeerAddress[], source: string): re
 /** Whether both lists have the same peers with the same ranks in the same order. */
 export function samePeers(a: readonly PeerAddress[], b: readonly PeerAddress[]): boolean {
   return a.length === b.length && a.every((peer, i) => isDeepStrictEqual(peer, b[i]));
+}
+
+/** URLs read a host that ends in a number as an IPv4 address, also in octal or as one number, or reject it. */
+function isName(host: string): boolean {
+  return URL.parse(`http://${host}`)?.hostname === host.toLowerCase();
 }
 
 /** Shortens a text and quotes it, so that it fits on one line. */
