@@ -78,6 +78,12 @@ describe('routes of a configuration', () => {
     assert.equal(gateway.mobile.received.at(-1)?.url, '/mobile/v1/topics/a%20b?x=1');
   });
 
+  test('the link to the replacement of a version is added to those of the upstream', async () => {
+    gateway.mobile.respondWith((_request, response) => response.writeHead(200, { link: '</2>; rel="next"' }).end());
+    const { headers } = await gateway.fetch('/mobile/v1/topics');
+    assert.equal(headers.get('link'), '</2>; rel="next", <https://docs.example/v2>; rel="deprecation"');
+  });
+
   test('headers are set, replaced and removed in both directions', async () => {
     gateway.web.respondWith((_request, response) =>
       response.writeHead(200, { 'x-inner': '1', 'cache-control': 'public', 'x-stays': '1' }).end(),
@@ -111,6 +117,15 @@ describe('routes of a configuration', () => {
     const found = await Promise.all([1, 2, 3].map(() => gateway.fetch('/web/seldom')));
     assert.deepEqual(found.map(({ status }) => status).sort(), [200, 200, 429]);
     assert.equal((await gateway.fetch('/web/other')).status, 200);
+  });
+
+  test('the content type of a call does not lift the limit of size on a route for other requests', async () => {
+    for (const type of ['application/connect+json', 'application/grpc-web']) {
+      // 20 empty messages.
+      const body = new Blob([new Uint8Array(100)]).stream();
+      const init = { method: 'POST', headers: { 'content-type': type }, body, duplex: 'half' } as const;
+      assert.match(await (await gateway.fetch('/web/small', init)).text(), /larger than 10 bytes/, type);
+    }
   });
 
   test('an encoded slash is allowed in a parameter and ambiguous elsewhere', async () => {
