@@ -68,7 +68,7 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   opened.defer(() => http2?.close());
   const server = createEdgeServer(app, config, certificates.edge, http2);
   const graceMs = Math.min(idleGraceMs, config.drainMs / 2);
-  handleUpgrades(server, pipelining, app);
+  handleUpgrades(server, app);
   handleProtocolErrors(server, pipelining, logger);
   exposeLoad(metrics, () => current.parts.load.status(), limitConnections(server, config));
   await revocations.follow(current.parts.clusters);

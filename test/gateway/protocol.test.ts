@@ -262,6 +262,20 @@ test('pipelined requests are handled in order', async () => {
   assert.deepEqual(statuses((await responses).text), [200, 200, 200]);
 });
 
+for (const [name, first, handshake] of [
+  ['a request', '', ''],
+  ['a request with an unknown expectation', 'Expect: more\r\n', ''],
+  ['a request, and announces a body,', '', 'Content-Length: 5\r\n'],
+]) {
+  test(`a handshake that is pipelined behind ${name} closes the connection`, async () => {
+    const start = 'GET /web/graphql HTTP/1.1\r\nHost: a\r\n';
+    const upgrade = `Connection: upgrade\r\nUpgrade: websocket\r\n${handshake}`;
+    const { text, end } = await sendRaw(gateway.port, `${start}${first}\r\n${start}${upgrade}\r\n`);
+    assert.notEqual(end, 'open');
+    assert.ok(!statuses(text).includes(101), text);
+  });
+}
+
 for (const accept of ['application/json', 'text/event-stream']) {
   test(`a client that closes its side after a complete request gets its ${accept}`, async () => {
     const received = gateway.web.received.length;

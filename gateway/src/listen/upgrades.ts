@@ -4,7 +4,6 @@ import { lingeringClose } from '../http/linger.ts';
 import type { EdgeApp } from './edge-app.ts';
 import { type Http1Request, Http1Response } from './http1-exchange.ts';
 import type { EdgeServer } from './protocol-errors.ts';
-import type { Pipelining } from './steps/pipelining.ts';
 
 /**
  * Whether a request asks for a WebSocket. The gateway ignores other upgrades, as a server may (RFC 9110 section 7.8).
@@ -17,18 +16,19 @@ export function isWebSocketUpgrade({ method, httpVersion, headers }: IncomingMes
  * Passes upgrade requests through the same steps as all others; Node reports them separately, with a bare socket. If a
  * step rejects the upgrade, the client gets a response and the connection closes.
  */
-export function handleUpgrades(server: EdgeServer, pipelining: Pipelining, app: EdgeApp): void {
+export function handleUpgrades(server: EdgeServer, app: EdgeApp): void {
   server.on('upgrade', (request: Http1Request, socket: Duplex, head: Buffer) => {
-    if (pipelining.latest(socket) !== undefined) {
+    socket.on('error', () => socket.destroy());
+    const response = new Http1Response(request);
+    try {
+      response.assignSocket(request.socket);
+    } catch {
       // It was sent before the previous response had finished. Both cannot use the connection.
       socket.destroy();
       return;
     }
-    socket.on('error', () => socket.destroy());
     if (head.length > 0) socket.unshift(head);
-    const response = new Http1Response(request);
     response.shouldKeepAlive = false;
-    response.assignSocket(request.socket);
     response.once('finish', () => lingeringClose(socket));
     request.context.upgrade = socket;
     app(request, response);
