@@ -162,7 +162,7 @@ export class Http2Connections {
       // `close` follows.
       stream.on('error', () => {});
       // Cancelled before it was handled.
-      if (stream.destroyed) return;
+      if (stream.closed || stream.destroyed) return void stream.destroy();
       const request = new Http2Request(stream, headers, rawHeaders, connection.socket);
       const response = new Http2Response(stream);
       this.#track(connection, { stream, request, response, isAnswered: false, checks: 0 });

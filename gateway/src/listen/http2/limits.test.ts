@@ -4,7 +4,7 @@ import { constants } from 'node:http2';
 import { after, afterEach, before, test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { Http2Client } from '../../testing/http2-client.ts';
-import { frame, frameTypes, openFrames } from '../../testing/http2-frames.ts';
+import { frame, frameTypes, headersFrame, openFrames } from '../../testing/http2-frames.ts';
 import { type RunningGateway, startRunningGateway } from '../../testing/running-gateway.ts';
 
 const calm = constants.NGHTTP2_ENHANCE_YOUR_CALM;
@@ -36,6 +36,19 @@ test('a client that starts and cancels requests without end is disconnected', as
     socket.write(frame(frameTypes.reset, cancel, stream));
   }
   assert.notEqual(await closed, constants.NGHTTP2_NO_ERROR);
+});
+
+test('a request that expects 100 Continue may be reset at once, with any code', async () => {
+  const { socket, closed } = openFrames(gateway.port);
+  const headers = { ':method': 'POST', ':scheme': 'http', ':authority': 'a', ':path': '/', expect: '100-continue' };
+  for (const [index, code] of [constants.NGHTTP2_NO_ERROR, constants.NGHTTP2_CANCEL].entries()) {
+    const stream = 2 * index + 1;
+    socket.write(headersFrame(stream, headers));
+    socket.write(frame(frameTypes.reset, Uint8Array.of(0, 0, 0, code), stream));
+  }
+  await once(socket, 'data');
+  socket.end();
+  await closed;
 });
 
 test('requests that are cancelled while their caller is authenticated do not count as open', async () => {
