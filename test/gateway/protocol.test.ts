@@ -262,6 +262,20 @@ test('pipelined requests are handled in order', async () => {
   assert.deepEqual(statuses((await responses).text), [200, 200, 200]);
 });
 
+test('a connection on which more than 1,000 pipelined requests wait is closed', async () => {
+  const held: (() => void)[] = [];
+  gateway.mobile.respondWith((_request, response) => void held.push(() => response.end()));
+  const first = `GET /mobile/v1/x HTTP/1.1\r\n${authorized}\r\n`;
+  const waiting = (count: number): string => 'GET /none HTTP/1.1\r\nHost: a\r\n\r\n'.repeat(count);
+  const last = `GET /none HTTP/1.1\r\nHost: a\r\n${close}\r\n`;
+  const allowed = sendRaw(gateway.port, first + waiting(999) + last);
+  await until('the first one is held', () => held.length === 1);
+  held[0]?.();
+  assert.equal(statuses((await allowed).text).length, 1_001);
+  const { text, end } = await sendRaw(gateway.port, first + waiting(1_001));
+  assert.deepEqual([text, end === 'open'], ['', false]);
+});
+
 for (const [name, first, handshake] of [
   ['a request', '', ''],
   ['a request with an unknown expectation', 'Expect: more\r\n', ''],

@@ -1,12 +1,20 @@
 import type { Duplex } from 'node:stream';
 import type { EdgeRequest, EdgeResponse, Step } from '../../request/request-context.ts';
 
+/**
+ * Requests that may wait on one connection; as many as HTTP/2 allows at once. Node stops reading only when responses
+ * pile up, and these requests have none yet.
+ */
+const maxWaiting = 1_000;
+
 /** The most recent request on a connection. */
 export interface PipelinedRequest {
   readonly request: EdgeRequest;
   readonly response: EdgeResponse;
   /** Whether it is being handled, or still waits for the responses to earlier requests. */
   started: boolean;
+  /** The number of requests that wait on its connection. All of them share this object. */
+  readonly queue: { waiting: number };
 }
 
 /**
@@ -21,10 +29,13 @@ export class Pipelining {
     if (request.httpVersion === '2.0') return next();
     const { socket } = request;
     const previous = this.#latest.get(socket);
-    const current = { request, response, started: previous === undefined || previous.response.closed };
+    const queue = previous?.queue ?? { waiting: 0 };
+    const current = { request, response, started: previous === undefined || previous.response.closed, queue };
     this.#latest.set(socket, current);
     if (current.started) return next();
+    if (++queue.waiting > maxWaiting) return void socket.destroy();
     previous?.response.once('close', () => {
+      queue.waiting--;
       current.started = true;
       // If the connection has closed meanwhile, there is no client for the response.
       if (!socket.destroyed) next();
