@@ -237,6 +237,30 @@ describe('identical reads', () => {
 });
 
 describe('stale responses', () => {
+  for (const [name, request] of [
+    ['HEAD', { method: 'HEAD' }],
+    ['no-store', { headers: { 'cache-control': 'no-store' } }],
+  ] as const) {
+    test(`are not replaced by the response to a request with ${name}`, async () => {
+      const path = `${gateway.url}/open/refreshed-by-${name}`;
+      const policy = { 'cache-control': 'max-age=10, stale-while-revalidate=60' };
+      gateway.web.respondWith(response(policy, 'one'));
+      await ask(path);
+      gateway.clock.advance(11_000);
+      gateway.web.respondWith((received, sent) => {
+        response(policy, received.headers['cache-control'] ?? 'two')(received, sent);
+      });
+      assert.equal((await ask(path, request)).status, 200);
+      let body = '';
+      const isReplaced = async (): Promise<boolean> => {
+        ({ body } = await ask(path));
+        return body !== 'one';
+      };
+      await until('it is replaced', isReplaced, patientMs);
+      assert.equal(body, 'two');
+    });
+  }
+
   test('are sent immediately while one request fetches a new one', async () => {
     const path = `${gateway.url}/open/while`;
     const policy = { 'cache-control': 'max-age=1, stale-while-revalidate=60' };

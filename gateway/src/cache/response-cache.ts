@@ -76,12 +76,12 @@ export class ResponseCache {
   /**
    * Returns a stored response that can be sent immediately; `uncacheable` when it is known that the response cannot be
    * stored; otherwise undefined, and the caller uses `read`. `refresh` builds the request that replaces a stale
-   * response in the background.
+   * response in the background; undefined if the response to this request cannot do that.
    */
   lookUp(
     query: CacheQuery,
     directives: CacheDirectives,
-    refresh: () => CacheableRead,
+    refresh: (() => CacheableRead) | undefined,
   ): ReadResult | 'uncacheable' | undefined {
     const stored = this.#store.find(query);
     if (stored === undefined) return undefined;
@@ -89,7 +89,7 @@ export class ResponseCache {
     if (stored.policy.sharing === 'none') return stored.leftSeconds(nowMs) > 0 ? 'uncacheable' : undefined;
     const reuse = reuseOf(stored, directives, nowMs);
     if (reuse === 'stale' || reuse === 'requested') return undefined;
-    if (reuse === 'refresh') this.#refresh(refresh(), stored);
+    if (reuse === 'refresh' && refresh !== undefined) this.#refresh(refresh(), stored);
     const status = hitStatus(stored.leftSeconds(nowMs));
     return { verdict: reuse === 'fresh' ? 'hit' : 'stale', status, response: stored };
   }

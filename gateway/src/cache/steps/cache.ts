@@ -51,7 +51,8 @@ export function cacheResponses(cache: ResponseCache, forwarder: Forwarder, clock
     const query = { uri, route: cacheGroup(route, context), principal, read: forwardedHeaderReader(request) };
     const directives = requestDirectives(headers);
     const read = (): CacheableRead => cacheableRead(query, directives, request, response, { forwarder, clock });
-    const cached = cache.lookUp(query, directives, read);
+    const mayRefresh = method === 'GET' && !directives.has('no-store');
+    const cached = cache.lookUp(query, directives, mayRefresh ? read : undefined);
     if (cached !== undefined && cached !== 'uncacheable') return deliver(cached, cache, request, response, clock);
     if (directives.has('only-if-cached')) {
       throw new GrapevineError('NOT_CACHED', 'No cached response is available for this request.');
