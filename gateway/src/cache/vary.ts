@@ -2,11 +2,12 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { Caller } from '../request/caller.ts';
 import type { EdgeRequest } from '../request/request-context.ts';
+import { forwardedHeaders } from '../upstreams/forwarding/forwarded-headers.ts';
 
 /** Names and values of the request headers that selected a response (RFC 9111 section 4.1). */
 export type Selection = readonly (readonly [name: string, value: string])[];
 
-/** Returns the value of a request header as the upstream gets it. */
+/** Returns a text that is equal for requests if the upstream gets the same value of this header. */
 export type HeaderReader = (name: string) => string;
 
 /** Returns the names in `Vary`, in lower case and without duplicates. */
@@ -26,26 +27,26 @@ export function selects(selection: Selection, read: HeaderReader): boolean {
 
 /**
  * Returns a reader for the headers with which a request is forwarded. For headers that the gateway itself sets, it
- * returns the gateway's values: the client's are never forwarded.
+ * returns the gateway's values: the client's are never forwarded. Credentials are represented by their principal.
  */
 export function forwardedHeaderReader({ headers, context }: EdgeRequest): HeaderReader {
+  let lines: readonly string[] | undefined;
+  const forwarded = (name: string): string => {
+    lines ??= forwardedHeaders(headers, context, undefined);
+    return normalized(name, lines);
+  };
   return (name) => {
     switch (name) {
       case identityHeader:
       case 'authorization':
       case 'x-api-key':
         return principalOf(context.identity) ?? '';
+      case 'cookie':
+        return context.hasSession ? `${principalOf(context.identity)}${forwarded(name)}` : forwarded(name);
       case 'host':
-      case 'x-forwarded-host':
         return headers.host ?? '';
-      case 'x-forwarded-for':
-        return context.address;
-      case 'x-forwarded-proto':
-        return context.scheme;
-      case 'x-request-id':
-        return context.requestId;
       default:
-        return normalized(headers[name]);
+        return forwarded(name);
     }
   };
 }
@@ -63,11 +64,14 @@ function principalText({ subject, scopes, ownScopes = [] }: Caller): string {
 }
 
 /**
- * Returns a header's value without the white space around list members. Only that white space is insignificant (RFC
- * 9110 section 5.6.1).
+ * Returns the list members of a header in `lines`, each after a comma, so that only a missing header has an empty text.
+ * The white space around members is insignificant, but no other (RFC 9110 section 5.6.1).
  */
-function normalized(value: string | readonly string[] | undefined): string {
-  if (value === undefined) return '';
-  const text = typeof value === 'string' ? value : value.join(',');
-  return text.replace(/\s*,\s*/g, ',').trim();
+function normalized(name: string, lines: readonly string[]): string {
+  let text = '';
+  for (let index = 0; index < lines.length; index += 2) {
+    if (lines[index] !== name) continue;
+    for (const member of lines[index + 1]?.split(',') ?? []) text += `,${member.trim()}`;
+  }
+  return text;
 }
