@@ -390,8 +390,10 @@ test('waiting for another request is limited', async () => {
   await until('it is held', () => held.length === 1, patientMs);
   gateway.web.respondWith((_request, response) => void response.end('quick'));
   assert.equal((await ask(`${gateway.url}/open/slow`)).body, 'quick');
-  held[0]?.end('slow');
+  await ask(`${gateway.url}/open/slow`, { method: 'POST', body: 'x' });
+  held[0]?.writeHead(200, { 'cache-control': 'max-age=60' }).end('slow');
   assert.equal((await first).body, 'slow');
+  assert.equal((await ask(`${gateway.url}/open/slow`)).body, 'quick', 'a write also outdates a late response');
   await gateway.stop();
 });
 

@@ -17,6 +17,8 @@ export class Flight {
    * Whether the resource has changed since the request was sent. The response was correct then, but must not be stored.
    */
   invalidated = false;
+  /** Whether a request has waited for it in vain, so that no further ones join it. */
+  isLate = false;
   readonly #outcome = Promise.withResolvers<FlightOutcome>();
   readonly outcome = this.#outcome.promise;
   readonly #timeoutMs: number;
@@ -76,14 +78,14 @@ export class Flights {
   readonly #byUri = new Map<string, Flight[]>();
 
   find(uri: string, route: string, read: HeaderReader): Flight | undefined {
-    return this.#byUri.get(uri)?.find((flight) => flight.route === route && selects(flight.selection, read));
+    return this.#byUri.get(uri)?.find((one) => !one.isLate && one.route === route && selects(one.selection, read));
   }
 
   add(flight: Flight): void {
     this.#byUri.getOrInsert(flight.uri, []).push(flight);
   }
 
-  /** Further requests cannot join it. */
+  /** Call it when the flight is settled. Until then, a change of its resource must find it. */
   delete(flight: Flight): void {
     const left = (this.#byUri.get(flight.uri) ?? []).filter((one) => one !== flight);
     if (left.length === 0) this.#byUri.delete(flight.uri);

@@ -109,7 +109,7 @@ export class ResponseCache {
       const outcome = await flight.wait();
       leave();
       if (outcome === 'unshared') break;
-      if (outcome === 'late') this.#flights.delete(flight);
+      if (outcome === 'late') flight.isLate = true;
       else if (outcome === 'failed') {
         const stale = staleIfError(stored, read.directives, this.#clock.monotonicMs(), 'stale', undefined);
         if (stale !== undefined) return stale;
