@@ -94,7 +94,7 @@ export class LeadingRead {
 
   /** The stored response is still valid; its new policy is that of the 304 (RFC 9111 section 4.3.4). */
   #confirmed(stored: StoredResponse, response: UpstreamResponse): ReadResult {
-    const headers = updatedHeaders(stored.headers, response.headers);
+    const headers = updatedHeaders(stored.headers, withDate(response.headers, this.#parts.clock.wallMs()));
     const policy = this.#policy(stored.status, headers);
     const confirmed = this.#storedResponse(stored.status, headers, stored.body, policy);
     this.#save(confirmed);

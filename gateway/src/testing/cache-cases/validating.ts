@@ -22,6 +22,15 @@ const byClient = (
 /** Conditions that the gateway sends, and those of clients (sections 4.3 and 3.2). */
 export const validating: readonly CacheCase[] = [
   {
+    section: '4.3.4',
+    rule: 'a 304 without a date makes the response fresh again',
+    requests: [
+      { upstream: freshFor(10, { etag: '"1"' }), ...anew },
+      { after: 20, upstream: { ...notModified, headers: { date: null } }, expect: 'validated' },
+      again,
+    ],
+  },
+  {
     section: '4.3.1',
     rule: 'a stale answer is checked by its ETag',
     requests: [
