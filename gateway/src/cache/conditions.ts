@@ -78,6 +78,8 @@ const notModifiedNames: ReadonlySet<string> = new Set([
   consistencyHeader,
   'last-modified',
   'link',
+  // Responses with a cookie are not stored, so it was set for this very request.
+  'set-cookie',
   'vary',
 ]);
 

@@ -22,6 +22,19 @@ const byClient = (
 /** Conditions that the gateway sends, and those of clients (sections 4.3 and 3.2). */
 export const validating: readonly CacheCase[] = [
   {
+    section: '4.3.2',
+    rule: 'a 304 has the cookie that the upstream has set for this client',
+    requests: [
+      {
+        headers: { 'if-none-match': '"1"' },
+        upstream: freshFor(10, { etag: '"1"', 'set-cookie': 'a=1' }),
+        ...anew,
+        status: 304,
+        has: { 'set-cookie': /^a=1$/ },
+      },
+    ],
+  },
+  {
     section: '4.3.4',
     rule: 'a 304 without a date makes the response fresh again',
     requests: [
