@@ -237,6 +237,24 @@ describe('identical reads', () => {
 });
 
 describe('stale responses', () => {
+  test('a refresh is cancelled when its body has become too long to store', async () => {
+    const path = `${gateway.url}/open/endless`;
+    const policy = { 'cache-control': 'max-age=1, stale-while-revalidate=60' };
+    gateway.web.respondWith(response(policy, 'one'));
+    await ask(path);
+    gateway.clock.advance(2_000);
+    gateway.web.respondWith(hold);
+    await ask(path);
+    await waitForHeld(1);
+    const [endless = assert.fail()] = held;
+    endless.writeHead(200, policy);
+    const isCancelled = (): boolean => {
+      endless.write('x'.repeat(100 * 1024));
+      return endless.closed;
+    };
+    await until('the upstream sees it', isCancelled, patientMs);
+  });
+
   for (const [name, request] of [
     ['HEAD', { method: 'HEAD' }],
     ['no-store', { headers: { 'cache-control': 'no-store' } }],

@@ -51,7 +51,10 @@ export class CopiedStream implements ResponseStream, ResponseReader {
       if (this.#bytes > this.#maxBytes) this.#settleWith(undefined);
       else this.#chunks.push(chunk);
     }
-    return this.#reader?.write(chunk) ?? true;
+    if (this.#reader !== undefined) return this.#reader.write(chunk);
+    // Neither a client nor the copy needs the rest.
+    if (this.#settled) this.#source.cancel();
+    return !this.#settled;
   }
 
   end(trailers?: IncomingHttpHeaders): void {
