@@ -14,8 +14,9 @@ export class RecentChanges {
     },
   });
 
+  /** Changes may be added in any order. */
   add(uri: string, atMs: number): void {
-    this.#byUri.set(uri, atMs);
+    this.#byUri.set(uri, Math.max(atMs, this.lastChangeMs(uri)));
   }
 
   /** All resources have changed. */

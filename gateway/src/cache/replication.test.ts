@@ -114,6 +114,16 @@ test('a response that was on its way during a purge is not stored', async () => 
   assert.equal(hit(second), undefined);
 });
 
+test('the late notice of an earlier write does not hide a purge', async () => {
+  const earlierMs = clock.wallMs();
+  clock.advance(1);
+  await fetchPage(first, 'public, max-age=60');
+  for (const cache of [first, second]) cache.purge({ url: '/page' });
+  second.receive({ kind: 'changed', uris: [uri], atMs: earlierMs });
+  await deliver();
+  assert.equal(hit(second), undefined);
+});
+
 test('responses of another configuration are ignored', async () => {
   const other = workerCache('other routes', () => second);
   await fetchPage(other, 'public, max-age=60');
