@@ -300,6 +300,14 @@ describe('stale responses', () => {
 });
 
 describe('limits', () => {
+  test('the request headers that select a response count as its bytes', async () => {
+    await fetch(`${gateway.adminUrl}/cache/purge?all=true`, { method: 'POST' });
+    gateway.web.respondWith(response({ 'cache-control': 'max-age=60', vary: 'x-long' }, 'x'));
+    await ask(`${gateway.url}/open/selected`, { headers: { 'x-long': 'x'.repeat(10_000) } });
+    const { bytes } = (await (await fetch(`${gateway.adminUrl}/cache`)).json()) as { bytes: number };
+    assert.ok(bytes > 10_000, `${bytes} bytes`);
+  });
+
   test('bodies that are too long are not stored, with a length and without', async () => {
     const body = 'x'.repeat(200 * 1024 + 1);
     for (const [path, length] of [

@@ -61,7 +61,7 @@ export class StoredResponse extends ListEntry {
     this.body = parts.body;
     this.policy = parts.policy;
     this.storedMs = parts.storedMs;
-    this.bytes = overheadBytes + parts.body.length + parts.key.uri.length + headerBytes(parts.headers);
+    this.bytes = overheadBytes + parts.body.length + keyBytes(parts.key) + headerBytes(parts.headers);
   }
 
   /** Its current age in seconds (RFC 9111 section 4.2.3). */
@@ -73,6 +73,10 @@ export class StoredResponse extends ListEntry {
   leftSeconds(nowMs: number): number {
     return this.policy.lifetimeSeconds - this.ageSeconds(nowMs);
   }
+}
+
+function keyBytes({ uri, route, principal = '', selection }: ResponseKey): number {
+  return selection.reduce((bytes, [, value]) => bytes + value.length, uri.length + route.length + principal.length);
 }
 
 function headerBytes(headers: IncomingHttpHeaders): number {
