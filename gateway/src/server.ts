@@ -109,6 +109,8 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
           current = generation;
           void revocations.follow(current.parts.clusters);
           setRequestTimeouts(server, next);
+          // Writes and purges no longer reach it, but a stream can keep it until a reload returns to it.
+          if (before.parts.cache !== current.parts.cache) before.parts.cache.purge({ all: 'true' });
           before.retire();
         },
         abort: () => generation.retire(),

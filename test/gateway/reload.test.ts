@@ -249,6 +249,34 @@ describe('with one process', () => {
 
   testChanges();
 
+  test('purged responses do not return with an earlier configuration that a stream has kept', async () => {
+    const route = { name: 'own', path: '/own/**', upstream: 'own', scopes: 'public', cache: true };
+    const own = await startRecordingUpstream();
+    const use = async (maxEntries: number): Promise<void> => {
+      const all = { web: [upstreams[0].url], own: [own.url] };
+      replace(JSON.stringify({ gateway: { upstreams: all, extraRoutes: [route], cache: { maxEntries } } }));
+      assert.equal((await reload()).status, 200);
+    };
+    const pageAfter = async (body: string): Promise<string> => {
+      own.respondWith(
+        (_request, response) => void response.writeHead(200, { 'cache-control': 'max-age=600' }).end(body),
+      );
+      return (await fetch(`http://127.0.0.1:${ports.http}/own/page`)).text();
+    };
+    await use(100);
+    const events = await fetch(`http://127.0.0.1:${ports.http}/web/events`, { headers: { authorization } });
+    await pageAfter('old');
+    await use(200);
+    await fetch(`http://127.0.0.1:${ports.admin}/cache/purge?all=true`, { method: 'POST' });
+    await use(100);
+    const page = await pageAfter('new');
+    await events.body?.cancel();
+    replace(section(upstreams[0], '  extraRoutes: []\n'));
+    assert.equal((await reload()).status, 200);
+    await own.stop();
+    assert.equal(page, 'new');
+  });
+
   test('web pages cannot trigger a reload', async () => {
     const headers = { origin: 'https://evil.example' };
     const response = await fetch(`http://127.0.0.1:${ports.admin}/reload`, { method: 'POST', headers });
