@@ -4,8 +4,8 @@ import { z } from 'zod';
 /** What is used of a cluster's `Worker`: the connection between two processes of the gateway over Node's IPC. */
 export interface Channel {
   isConnected(): boolean;
-  /** `onSent` is called when the message has left this process. */
-  send(message: object, onSent?: () => void): unknown;
+  /** `onSent` is called when the message has left this process, or cannot. Without it, that would emit an error. */
+  send(message: object, onSent: () => void): unknown;
   on(event: 'message', listener: (message: unknown) => void): unknown;
 }
 
@@ -19,6 +19,8 @@ const maxWaiting = 50_000;
  * are dropped. Each can have up to 100 KB.
  */
 const maxUnsentNotices = 100;
+
+const ignore = (): void => {};
 
 const messageSchema = z.discriminatedUnion('dialogue', [
   z.object({ dialogue: z.literal('ask'), id: z.int(), question: z.unknown() }),
@@ -80,7 +82,7 @@ export class Dialogue {
   }
 
   /** A process that has just ended cannot get messages. Its end is handled elsewhere. */
-  #send(message: object, onSent?: () => void): void {
+  #send(message: object, onSent = ignore): void {
     if (!this.#over && this.#channel.isConnected()) this.#channel.send(message, onSent);
   }
 

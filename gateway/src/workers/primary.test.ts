@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import cluster, { type Worker } from 'node:cluster';
+import { type TestContext, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { type Config, configSchema } from '@grapevine/shared/config/schema.ts';
+import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
+import { Registry } from 'prom-client';
+import { openMemoryPoints } from '../limit/point-store.ts';
+import { Workers } from './primary.ts';
+
+const patientMs = 60_000;
+const exec = fileURLToPath(new URL('worker.fixture.ts', import.meta.url));
+const configWith = (maxBodyBytes: number): Config => configSchema.parse({ gateway: { maxBodyBytes } });
+const living = (): Worker[] =>
+  Object.values(cluster.workers ?? {}).flatMap((one) => (one?.isDead() === false ? one : []));
+
+/** Workers that reach a point in `holding` wait there, until the test calls the function that is added to `held`. */
+async function startWorkers(t: TestContext, count: number) {
+  const holding = new Set<unknown>();
+  const held: (() => void)[] = [];
+  const onMessage = (worker: Worker, point: unknown): void => {
+    if (typeof point !== 'string') return;
+    if (holding.has(point)) held.push(() => worker.send(point));
+    else worker.send(point);
+  };
+  cluster.on('message', onMessage);
+  cluster.setupPrimary({ exec, execArgv: [], args: [], cwd: process.cwd() });
+  const { log: logger, lines } = recordingLog();
+  const options = { config: configWith(2_000), points: openMemoryPoints, metrics: new Registry(), logger };
+  const workers = await Workers.start(count, options);
+  t.after(async () => {
+    await workers.stop();
+    cluster.off('message', onMessage);
+  });
+  /** Waits until the `maxBodyBytes` of all ready workers add up to `sum`. */
+  const untilSum = (sum: number): Promise<boolean> =>
+    until(`the sum is ${sum}`, async () => (await workers.purge({ all: 'true' }).catch(() => 0)) === sum, patientMs);
+  const untilHeld = (length: number): Promise<boolean> => until('it is held', () => held.length === length, patientMs);
+  return { workers, holding, held, lines, untilSum, untilHeld };
+}
+
+test('a worker is replaced if a message to it fails before its end is noticed', async (t) => {
+  const { workers, untilSum } = await startWorkers(t, 1);
+  const [{ process: child } = assert.fail()] = living();
+  child.kill('SIGKILL');
+  // Blocks the event loop until the worker is a zombie, without threads that keep its connection open.
+  const state = (): string => execFileSync('ps', ['-o', 'stat=', '-p', String(child.pid)], { encoding: 'utf8' });
+  while (!/^Z[^l]*$/.test(state().trim()));
+  await assert.rejects(workers.status(), { code: 'UNAVAILABLE' });
+  await untilSum(2_000);
+});
