@@ -51,3 +51,12 @@ test('a worker is replaced if a message to it fails before its end is noticed', 
   await assert.rejects(workers.status(), { code: 'UNAVAILABLE' });
   await untilSum(2_000);
 });
+
+test('a worker that the system cannot start is tried again', async (t) => {
+  const { lines, untilSum } = await startWorkers(t, 1);
+  cluster.setupPrimary({ cwd: '/absent' });
+  living()[0]?.process.kill('SIGKILL');
+  await until('it has failed', () => JSON.stringify(lines).includes('a worker did not start'), patientMs);
+  cluster.setupPrimary({ cwd: process.cwd() });
+  await untilSum(2_000);
+});

@@ -181,7 +181,8 @@ export class Workers {
       worker.on('message', (message: unknown) => {
         if (readySchema.safeParse(message).success) resolve();
       });
-      void ended.then(() => reject(startFailure(errors)));
+      // `ended` rejects if the system could not start the process.
+      ended.then(() => reject(startFailure(errors)), reject);
     });
     while (sentConfig !== this.#config) {
       sentConfig = this.#config;
