@@ -60,3 +60,32 @@ test('a worker that the system cannot start is tried again', async (t) => {
   cluster.setupPrimary({ cwd: process.cwd() });
   await untilSum(2_000);
 });
+
+test('a worker that becomes ready while the others prepare a configuration gets it too', async (t) => {
+  const { workers, holding, held, untilSum, untilHeld } = await startWorkers(t, 2);
+  holding.add('start').add('prepare');
+  living()[0]?.process.kill('SIGKILL');
+  await untilHeld(1);
+  const applied = workers.apply(configWith(3_000));
+  await untilHeld(2);
+  holding.clear();
+  const isReady = new Promise((resolve) => living().at(-1)?.once('message', resolve));
+  held[0]?.();
+  await isReady;
+  held[1]?.();
+  await applied;
+  await untilSum(6_000);
+});
+
+test('a starting worker that cannot use a newer configuration is stopped', async (t) => {
+  const { workers, holding, held, untilSum, untilHeld } = await startWorkers(t, 1);
+  holding.add('start');
+  process.env['FAILS_TO_PREPARE'] = 'true';
+  living()[0]?.process.kill('SIGKILL');
+  await untilHeld(1).finally(() => delete process.env['FAILS_TO_PREPARE']);
+  holding.clear();
+  await workers.apply(configWith(3_000));
+  held[0]?.();
+  await untilSum(3_000);
+  await until('only its replacement runs', () => living().length === 1, patientMs);
+});

@@ -57,6 +57,8 @@ export class Workers {
   readonly #counters = new CounterTotals<Worker>();
   /** The current configuration. */
   #config: Config;
+  /** Resolves when the change in progress is applied or rejected; undefined if there is none. */
+  #change: Promise<void> | undefined = undefined;
   #restarts = 0;
   #stopping = false;
 
@@ -124,9 +126,20 @@ export class Workers {
 
   /**
    * Applies `config` in all workers or in none: all of them prepare it first. Throws `CONFIG_INVALID` with the error of
-   * a worker that cannot use it.
+   * a worker that cannot use it. Calls must not overlap.
    */
   async apply(config: Config): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#change = promise;
+    try {
+      await this.#prepareAndCommit(config);
+    } finally {
+      this.#change = undefined;
+      resolve();
+    }
+  }
+
+  async #prepareAndCommit(config: Config): Promise<void> {
     const dialogues = [...this.#ready.values()];
     const outcomes = await Promise.allSettled(dialogues.map((dialogue) => prepare(dialogue, config)));
     const failed = outcomes.find((outcome) => outcome.status === 'rejected');
@@ -184,9 +197,16 @@ export class Workers {
       // `ended` rejects if the system could not start the process.
       ended.then(() => reject(startFailure(errors)), reject);
     });
-    while (sentConfig !== this.#config) {
+    // A change in progress does not include this worker.
+    while (this.#change !== undefined || sentConfig !== this.#config) {
+      await this.#change;
+      if (sentConfig === this.#config) continue;
       sentConfig = this.#config;
-      await prepare(dialogue, sentConfig);
+      await prepare(dialogue, sentConfig).catch((error: unknown) => {
+        // It already listens, and would serve clients with the old configuration.
+        child.kill('SIGTERM');
+        throw error;
+      });
       await tell([dialogue], { kind: 'commit' });
     }
     this.#ready.set(worker, dialogue);
