@@ -3,6 +3,7 @@ import type { GatewayStatus } from '../admin/admin.ts';
 import type { RateStatus } from '../limit/rate-limiter.ts';
 import type { UpstreamStatus } from '../upstreams/choice/upstream-pool.ts';
 import { healthStates } from '../upstreams/health/instance-health.ts';
+import type { InstanceStatus } from '../upstreams/health/upstream-instance.ts';
 
 export type MetricsAsJson = MetricObjectWithValues<MetricValue<string>>[];
 
@@ -10,28 +11,33 @@ const breakerOrder = ['closed', 'half-open', 'open'] as const;
 const worst = <State>(order: readonly State[], a: State, b: State): State =>
   order.indexOf(b) > order.indexOf(a) ? b : a;
 
+/**
+ * Merges the entries with equal keys. The lists of two workers can differ: each discovers instances by itself, and they
+ * do not change their configuration at the very same moment.
+ */
+function mergeBy<Entry>(key: keyof Entry, entries: readonly Entry[], merge: (a: Entry, b: Entry) => Entry): Entry[] {
+  return [...Map.groupBy(entries, (entry) => entry[key]).values()].map((equal) => equal.reduce(merge));
+}
+
+function mergeUpstream(a: UpstreamStatus, b: UpstreamStatus): UpstreamStatus {
+  const instances = mergeBy('url', [...a.instances, ...b.instances], mergeInstance);
+  return { ...a, attempts: added(a.attempts, b.attempts), instances };
+}
+
 /** Adds loads and counts, and uses the worst state. */
-function mergeUpstream(a: UpstreamStatus, b: UpstreamStatus | undefined): UpstreamStatus {
-  if (b === undefined) return a;
+function mergeInstance(one: InstanceStatus, other: InstanceStatus): InstanceStatus {
   return {
-    ...a,
-    attempts: added(a.attempts, b.attempts),
-    instances: a.instances.map((one, index) => {
-      const other = b.instances[index] ?? one;
-      return {
-        url: one.url,
-        state: worst(healthStates, one.state, other.state),
-        breaker: worst(breakerOrder, one.breaker, other.breaker),
-        healthy: one.healthy && other.healthy,
-        distrust: one.distrust ?? other.distrust,
-        release: one.release ?? other.release,
-        ejected: one.ejected || other.ejected,
-        ejections: one.ejections + other.ejections,
-        inFlight: one.inFlight + other.inFlight,
-        latencyMs: Math.max(one.latencyMs, other.latencyMs),
-        window: added(one.window, other.window),
-      };
-    }),
+    url: one.url,
+    state: worst(healthStates, one.state, other.state),
+    breaker: worst(breakerOrder, one.breaker, other.breaker),
+    healthy: one.healthy && other.healthy,
+    distrust: one.distrust ?? other.distrust,
+    release: one.release ?? other.release,
+    ejected: one.ejected || other.ejected,
+    ejections: one.ejections + other.ejections,
+    inFlight: one.inFlight + other.inFlight,
+    latencyMs: Math.max(one.latencyMs, other.latencyMs),
+    window: added(one.window, other.window),
   };
 }
 
@@ -53,7 +59,7 @@ function mergeRates(rates: readonly RateStatus[]): readonly RateStatus[] {
 export function mergeStatus(a: GatewayStatus, b: GatewayStatus): GatewayStatus {
   const { inFlight, streams, shed } = added(a.load, b.load);
   return {
-    upstreams: a.upstreams.map((one, index) => mergeUpstream(one, b.upstreams[index])),
+    upstreams: mergeBy('name', [...a.upstreams, ...b.upstreams], mergeUpstream),
     rates: mergeRates([...a.rates, ...b.rates]),
     load: { ...a.load, inFlight, streams, shed, loopDelayMs: Math.max(a.load.loopDelayMs, b.load.loopDelayMs) },
     cache: added(a.cache, b.cache),
