@@ -27,3 +27,12 @@ test('rates of earlier configurations are evicted, and those in use stay', async
   }
   assert.equal(opened, 2_995, 'the first one was opened once');
 });
+
+test('a changed number of keys is applied', async () => {
+  const broker = new PointBroker(openMemoryPoints);
+  // The burst takes long to recover.
+  const all = { ...wish, perSecond: 1, burst: 100, points: 100 };
+  await broker.take({ ...all, maxKeys: 1, key: 'carol' });
+  for (const key of ['alice', 'bob']) await broker.take({ ...all, key });
+  assert.ok((await broker.take(all)).granted < 100, 'alice was forgotten');
+});

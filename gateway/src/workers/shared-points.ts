@@ -35,7 +35,7 @@ export class PointBroker {
   }
 
   take({ name, perSecond, burst, maxKeys, key, points, spare }: PointsQuestion): Promise<PointsTaken> {
-    const id = `${name} ${perSecond} ${burst}`;
+    const id = `${name} ${perSecond} ${burst} ${maxKeys}`;
     const store = this.#stores.get(id) ?? this.#open(name, { perSecond, burst }, maxKeys);
     this.#stores.set(id, store);
     return store.take(key, points, spare);
