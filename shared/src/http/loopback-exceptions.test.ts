@@ -11,3 +11,7 @@ test('adds loopback once to the variable that programs read', () => {
     no_proxy: loopback,
   });
 });
+
+test('leaves the entry for all hosts alone, because fetch ignores it in a list', () => {
+  assert.deepEqual(loopbackExceptions({ NO_PROXY: '*' }), { NO_PROXY: '*' });
+});
