@@ -84,6 +84,12 @@ export class ConfigReload {
     };
   }
 
+  /** Whether the file is invalid now, or has other options for the gateway than the current configuration. */
+  differsFromFile(): boolean {
+    const { config } = checkConfig(this.#options.sources);
+    return config === undefined || configChanges(gatewayPart(this.#current), gatewayPart(config)).length > 0;
+  }
+
   /** Reads the file now. Throws `RELOAD_REFUSED` with every problem; the current configuration then stays. */
   reload(): Promise<ReloadReport> {
     const check = this.#lastCheck.then(() => this.#check());

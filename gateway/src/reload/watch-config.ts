@@ -13,5 +13,7 @@ export async function watchConfig(config: ConfigReload, { file }: ConfigSources,
   const parse = ([text = '']: readonly string[]): string => text;
   const watched = await WatchedFiles.open({ what, paths: [file], parse, onRefused: reload, logger });
   watched.onChange(reload);
+  // The file may have changed while the gateway started.
+  if (config.differsFromFile()) reload();
   return watched;
 }

@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { loadConfig } from '@grapevine/shared/config/load.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
+import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
+import { Registry } from 'prom-client';
+import { ConfigReload } from './config-reload.ts';
+import { watchConfig } from './watch-config.ts';
+
+test('a file that has changed while the gateway started is reloaded', async (t) => {
+  await using folder = await temporaryFolder();
+  const sources = { file: join(folder.path, 'grapevine.yaml'), environment: {} };
+  writeFileSync(sources.file, 'gateway: {maxBodyBytes: 2000}');
+  const config = loadConfig(sources);
+  writeFileSync(sources.file, 'gateway: {maxBodyBytes: 3000}');
+  const { log: logger } = recordingLog();
+  const apply = async (): Promise<void> => {};
+  const reload = new ConfigReload({ sources, config, apply, clock: systemClock, logger, metrics: new Registry() });
+  const watch = await watchConfig(reload, sources, logger);
+  t.after(() => watch.stop());
+  await until('it is applied', () => reload.status().version === 2);
+  assert.equal(reload.current.gateway.maxBodyBytes, 3_000);
+});
