@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { Agent, get } from 'node:http';
+import { connect } from 'node:net';
 import { after, before, test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { type Client, createClient } from 'graphql-ws';
@@ -118,6 +119,20 @@ test('rejects connections without an identity from the gateway, and on other pat
   assert.equal(await statusOf(addressOf(web), {}), 401);
   assert.equal(await statusOf(addressOf(web), { 'grapevine-identity': 'v1.e30.e30' }), 401);
   assert.equal(await statusOf(`${web.url.replace('http', 'ws')}/console`, web.identity()), 404);
+});
+
+test('a rejected handshake does no harm if it announces a body, or follows an open request', async () => {
+  const request = 'GET /web/graphql HTTP/1.1\r\nHost: a\r\n';
+  const handshake = `${request}Connection: upgrade\r\nUpgrade: websocket\r\n`;
+  for (const bytes of [`${handshake}Content-Length: 5\r\n\r\n`, `${request}\r\n${handshake}\r\n`]) {
+    const socket = connect(Number(new URL(web.url).port), '127.0.0.1');
+    socket
+      .on('error', () => {})
+      .resume()
+      .write(bytes);
+    await new Promise((resolve) => socket.once('close', resolve));
+  }
+  assert.equal(await statusOf(addressOf(web), {}), 401);
 });
 
 test("only a gateway can open a link, and each socket on it needs its caller's identity", async (t) => {

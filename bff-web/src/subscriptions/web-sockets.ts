@@ -56,7 +56,7 @@ export class WebSockets {
         if (request.url === linkPath) this.#acceptLink(request, connection, head);
         else this.#acceptClient(request, connection, head);
       } catch (error) {
-        refuse(request, connection, error);
+        refuse(request, error);
       }
     });
   }
@@ -129,10 +129,18 @@ export class WebSockets {
 function ignore(): void {}
 
 /** Responds to a rejected upgrade like to any other request. */
-function refuse(request: IncomingMessage, socket: Socket, error: unknown): void {
+function refuse(request: IncomingMessage, error: unknown): void {
+  // For a request with a body, the event `upgrade` has only a wrapper of it.
+  const { socket } = request;
   const response = new ServerResponse(request);
   response.shouldKeepAlive = false;
-  response.assignSocket(socket);
+  try {
+    response.assignSocket(socket);
+  } catch {
+    // The request was sent before the previous response had finished. Both cannot use the connection.
+    socket.destroy();
+    return;
+  }
   response.once('finish', () => socket.destroySoon());
   sendProblem(request, response, error);
 }
