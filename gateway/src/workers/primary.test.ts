@@ -11,7 +11,7 @@ import { openMemoryPoints } from '../limit/point-store.ts';
 import { Workers } from './primary.ts';
 
 const patientMs = 60_000;
-const exec = fileURLToPath(new URL('worker.fixture.ts', import.meta.url));
+const exec = fileURLToPath(new URL('./worker.fixture.ts', import.meta.url));
 const configWith = (maxBodyBytes: number): Config => configSchema.parse({ gateway: { maxBodyBytes } });
 const living = (): Worker[] =>
   Object.values(cluster.workers ?? {}).flatMap((one) => (one?.isDead() === false ? one : []));
