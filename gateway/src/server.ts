@@ -68,7 +68,7 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   opened.defer(() => http2?.close());
   const server = createEdgeServer(app, config, certificates.edge, http2);
   const graceMs = Math.min(idleGraceMs, config.drainMs / 2);
-  handleUpgrades(server, pipelining, app);
+  handleUpgrades(server, app);
   handleProtocolErrors(server, pipelining, logger);
   exposeLoad(metrics, () => current.parts.load.status(), limitConnections(server, config));
   await revocations.follow(current.parts.clusters);
@@ -109,6 +109,8 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
           current = generation;
           void revocations.follow(current.parts.clusters);
           setRequestTimeouts(server, next);
+          // Writes and purges no longer reach it, but a stream can keep it until a reload returns to it.
+          if (before.parts.cache !== current.parts.cache) before.parts.cache.purge({ all: 'true' });
           before.retire();
         },
         abort: () => generation.retire(),

@@ -237,6 +237,48 @@ describe('identical reads', () => {
 });
 
 describe('stale responses', () => {
+  test('a refresh is cancelled when its body has become too long to store', async () => {
+    const path = `${gateway.url}/open/endless`;
+    const policy = { 'cache-control': 'max-age=1, stale-while-revalidate=60' };
+    gateway.web.respondWith(response(policy, 'one'));
+    await ask(path);
+    gateway.clock.advance(2_000);
+    gateway.web.respondWith(hold);
+    await ask(path);
+    await waitForHeld(1);
+    const [endless = assert.fail()] = held;
+    endless.writeHead(200, policy);
+    const isCancelled = (): boolean => {
+      endless.write('x'.repeat(100 * 1024));
+      return endless.closed;
+    };
+    await until('the upstream sees it', isCancelled, patientMs);
+  });
+
+  for (const [name, request] of [
+    ['HEAD', { method: 'HEAD' }],
+    ['no-store', { headers: { 'cache-control': 'no-store' } }],
+  ] as const) {
+    test(`are not replaced by the response to a request with ${name}`, async () => {
+      const path = `${gateway.url}/open/refreshed-by-${name}`;
+      const policy = { 'cache-control': 'max-age=10, stale-while-revalidate=60' };
+      gateway.web.respondWith(response(policy, 'one'));
+      await ask(path);
+      gateway.clock.advance(11_000);
+      gateway.web.respondWith((received, sent) => {
+        response(policy, received.headers['cache-control'] ?? 'two')(received, sent);
+      });
+      assert.equal((await ask(path, request)).status, 200);
+      let body = '';
+      const isReplaced = async (): Promise<boolean> => {
+        ({ body } = await ask(path));
+        return body !== 'one';
+      };
+      await until('it is replaced', isReplaced, patientMs);
+      assert.equal(body, 'two');
+    });
+  }
+
   test('are sent immediately while one request fetches a new one', async () => {
     const path = `${gateway.url}/open/while`;
     const policy = { 'cache-control': 'max-age=1, stale-while-revalidate=60' };
@@ -258,6 +300,14 @@ describe('stale responses', () => {
 });
 
 describe('limits', () => {
+  test('the request headers that select a response count as its bytes', async () => {
+    await fetch(`${gateway.adminUrl}/cache/purge?all=true`, { method: 'POST' });
+    gateway.web.respondWith(response({ 'cache-control': 'max-age=60', vary: 'x-long' }, 'x'));
+    await ask(`${gateway.url}/open/selected`, { headers: { 'x-long': 'x'.repeat(10_000) } });
+    const { bytes } = (await (await fetch(`${gateway.adminUrl}/cache`)).json()) as { bytes: number };
+    assert.ok(bytes > 10_000, `${bytes} bytes`);
+  });
+
   test('bodies that are too long are not stored, with a length and without', async () => {
     const body = 'x'.repeat(200 * 1024 + 1);
     for (const [path, length] of [
@@ -366,8 +416,10 @@ test('waiting for another request is limited', async () => {
   await until('it is held', () => held.length === 1, patientMs);
   gateway.web.respondWith((_request, response) => void response.end('quick'));
   assert.equal((await ask(`${gateway.url}/open/slow`)).body, 'quick');
-  held[0]?.end('slow');
+  await ask(`${gateway.url}/open/slow`, { method: 'POST', body: 'x' });
+  held[0]?.writeHead(200, { 'cache-control': 'max-age=60' }).end('slow');
   assert.equal((await first).body, 'slow');
+  assert.equal((await ask(`${gateway.url}/open/slow`)).body, 'quick', 'a write also outdates a late response');
   await gateway.stop();
 });
 

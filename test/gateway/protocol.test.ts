@@ -262,6 +262,34 @@ test('pipelined requests are handled in order', async () => {
   assert.deepEqual(statuses((await responses).text), [200, 200, 200]);
 });
 
+test('a connection on which more than 1,000 pipelined requests wait is closed', async () => {
+  const held: (() => void)[] = [];
+  gateway.mobile.respondWith((_request, response) => void held.push(() => response.end()));
+  const first = `GET /mobile/v1/x HTTP/1.1\r\n${authorized}\r\n`;
+  const waiting = (count: number): string => 'GET /none HTTP/1.1\r\nHost: a\r\n\r\n'.repeat(count);
+  const last = `GET /none HTTP/1.1\r\nHost: a\r\n${close}\r\n`;
+  const allowed = sendRaw(gateway.port, first + waiting(999) + last);
+  await until('the first one is held', () => held.length === 1);
+  held[0]?.();
+  assert.equal(statuses((await allowed).text).length, 1_001);
+  const { text, end } = await sendRaw(gateway.port, first + waiting(1_001));
+  assert.deepEqual([text, end === 'open'], ['', false]);
+});
+
+for (const [name, first, handshake] of [
+  ['a request', '', ''],
+  ['a request with an unknown expectation', 'Expect: more\r\n', ''],
+  ['a request, and announces a body,', '', 'Content-Length: 5\r\n'],
+]) {
+  test(`a handshake that is pipelined behind ${name} closes the connection`, async () => {
+    const start = 'GET /web/graphql HTTP/1.1\r\nHost: a\r\n';
+    const upgrade = `Connection: upgrade\r\nUpgrade: websocket\r\n${handshake}`;
+    const { text, end } = await sendRaw(gateway.port, `${start}${first}\r\n${start}${upgrade}\r\n`);
+    assert.notEqual(end, 'open');
+    assert.ok(!statuses(text).includes(101), text);
+  });
+}
+
 for (const accept of ['application/json', 'text/event-stream']) {
   test(`a client that closes its side after a complete request gets its ${accept}`, async () => {
     const received = gateway.web.received.length;
