@@ -3,6 +3,7 @@ import { connect } from 'node:http2';
 import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
+import { timeLeftHeader } from '@grapevine/shared/contracts/headers.ts';
 import { covers, decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
@@ -80,6 +81,13 @@ for (const protocol of ['gRPC', 'connect over HTTP/2'] as const) {
     );
   });
 }
+
+test("a stream stores messages after the gateway's deadline for its begin", async () => {
+  const options = { headers: { [timeLeftHeader]: '0' } };
+  const responses = service.messages('gRPC').publishStream(requestsOf(numbered('late', 2)), options);
+  const results = await Array.fromAsync(responses, ({ result }) => result.value.code ?? result.case);
+  assert.deepEqual(results, ['published', 'published']);
+});
 
 test('an invalid message gets an error in its place, and the stream continues', async () => {
   const limited = { scopes: ['messages:write:open/*', 'messages:read'] } as const;

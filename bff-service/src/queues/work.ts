@@ -30,9 +30,8 @@ export async function* work(
   const writer = writable.getWriter();
   const ended = new AbortController();
   const signals = [ended.signal, closing, ...(caller.signal === undefined ? [] : [caller.signal])];
-  // The gateway's deadline applies only to the begin of the response. Calls with settlements are not cancelled when the
-  // worker leaves: the jobs that they lease could not be handed back.
-  const client = { ...caller, deadlineMs: undefined, signal: undefined };
+  // Calls with settlements are not cancelled when the worker leaves: the jobs that they lease could not be handed back.
+  const client = { ...caller, signal: undefined };
   const worker = { ...client, signal: AbortSignal.any(signals) };
   const credits = new Credits();
   const incoming = new ReadAhead(requests, {

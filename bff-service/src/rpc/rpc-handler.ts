@@ -71,10 +71,12 @@ export function rpcHandler(options: RpcHandlerOptions): (request: IncomingMessag
       const timeoutMs = context.timeoutMs();
       if (timeoutMs !== undefined) call.clientDeadlineMs = clock.monotonicMs() + timeoutMs;
       const deadlines = [deadlineOf(request, clock), call.clientDeadlineMs].filter((one) => one !== undefined);
+      // The gateway's deadline applies only to the begin of a stream, and the client's one aborts the signal.
+      const isStream = context.method.methodKind !== 'unary';
       call.caller = {
         identity: verifyGateway(verifier, request),
         requestId,
-        deadlineMs: deadlines.length === 0 ? undefined : Math.min(...deadlines),
+        deadlineMs: isStream || deadlines.length === 0 ? undefined : Math.min(...deadlines),
         signal: context.signal,
       };
     } catch (error) {
