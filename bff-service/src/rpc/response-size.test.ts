@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect } from 'node:http2';
 import { after, before, test } from 'node:test';
 import { toBinary } from '@bufbuild/protobuf';
 import { MessagesListResponseSchema } from '../generated/grapevine/v1/messages_pb.ts';
@@ -38,4 +40,16 @@ for (const [direction, start] of [
 test('other protocols have no such limit', async () => {
   const { messages } = await service.messages('connect').list({ topic: 'large', limit: 100 });
   assert.equal(messages.length, count);
+});
+
+test('large responses that are not read do not affect other calls on their connection', async (t) => {
+  const session = connect(service.url);
+  t.after(() => session.destroy());
+  const list = async (limit: number) => {
+    const headers = { 'content-type': 'application/json', ...service.identity() };
+    const stream = session.request({ ':method': 'POST', ':path': '/grapevine.v1.Messages/List', ...headers });
+    const [response] = await once(stream.end(JSON.stringify({ topic: 'large', limit })), 'response');
+    return response[':status'];
+  };
+  assert.deepEqual([await list(count), await list(count), await list(1)], [200, 200, 200]);
 });

@@ -9,6 +9,11 @@ import { offerHttp2 } from '@grapevine/shared/http/offer-http2.ts';
  */
 const streamWindowBytes = 256 * 1024;
 const connectionWindowBytes = 4 * 1024 * 1024;
+/**
+ * Megabytes of responses that may wait to be sent on one connection. Above it, Node refuses all further calls there,
+ * and a gateway sends the calls of up to 100 clients on one. So each of them can have the largest page, of 30 MB.
+ */
+const maxSessionMemory = 3_000;
 
 /**
  * Serves HTTP/2, which gRPC needs, on the port of `server` too. The returned function asks clients to use another
@@ -18,7 +23,7 @@ export function serveHttp2(server: Server, app: RequestListener): () => void {
   const sessions = new Set<ServerHttp2Session>();
   // Node's classes for both versions have all members that are used here, but not the same types.
   const listener = app as unknown as (request: Http2ServerRequest, response: Http2ServerResponse) => void;
-  const http2 = createServer({ settings: { initialWindowSize: streamWindowBytes } }, listener);
+  const http2 = createServer({ settings: { initialWindowSize: streamWindowBytes }, maxSessionMemory }, listener);
   http2.on('session', (session) => {
     sessions.add(session);
     session.setLocalWindowSize(connectionWindowBytes);
