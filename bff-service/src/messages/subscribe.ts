@@ -4,6 +4,7 @@ import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import { parseSelection } from '@grapevine/shared/contracts/messages/selection.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { SubscribeRequest, SubscribeResponse } from '../generated/grapevine/v1/messages_pb.ts';
+import { Pending } from '../pending.ts';
 import { givenFilter } from './filter.ts';
 import { readToken } from './list.ts';
 import { messageView } from './message-fields.ts';
@@ -52,12 +53,12 @@ async function* withHeartbeats(
   try {
     // The response begins with it, so that clients know that they are subscribed.
     yield [{ token: since }];
-    let next = events.nextBatch();
+    let next = new Pending(events.nextBatch());
     for (;;) {
       const heartbeat = new Promise<string>((resolve) => {
         wake = resolve;
       });
-      const step = await Promise.race([next, closing.aborted ? since : heartbeat]);
+      const step = closing.aborted ? since : await next.or(heartbeat);
       if (closing.aborted) throw stopping();
       if (typeof step === 'string') {
         yield [{ token: step }];
@@ -65,7 +66,7 @@ async function* withHeartbeats(
       }
       if (step.done === true) return;
       yield step.value;
-      next = events.nextBatch();
+      next = new Pending(events.nextBatch());
     }
   } finally {
     clearInterval(heartbeats);

@@ -5,6 +5,7 @@ import type { JobStatus, PublicJobStatus } from '@grapevine/shared/contracts/que
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { JobStatusSchema, WatchJobsResponseSchema } from '../generated/grapevine/v1/queues_pb.ts';
 import type { StreamPorts } from '../messages/stream-ports.ts';
+import { Pending } from '../pending.ts';
 
 export function statusView({ atMs = 0, ...status }: JobStatus): MessageInitShape<typeof JobStatusSchema> {
   const { id, state, attempts, why = '', reason = '', progress = '', result = '' } = status;
@@ -35,14 +36,14 @@ export async function* watchJobs(
   closing.addEventListener('abort', stop);
   let timer: NodeJS.Timeout | undefined;
   try {
-    for (let next = statuses.next(); !closing.aborted; clearTimeout(timer)) {
+    for (let next = new Pending(statuses.next()); !closing.aborted; clearTimeout(timer)) {
       const heartbeat = new Promise<undefined>((resolve) => {
         timer = setTimeout(() => resolve(undefined), heartbeatMs);
       });
-      const step = await Promise.race([next, heartbeat]);
+      const step = await next.or(heartbeat);
       if (step?.done === true) break;
       yield step === undefined ? {} : { job: statusView(step.value) };
-      if (step !== undefined) next = statuses.next();
+      if (step !== undefined) next = new Pending(statuses.next());
     }
   } finally {
     clearTimeout(timer);

@@ -42,6 +42,7 @@ export async function* work(
   const stopReading = (): void => incoming.stop();
   worker.signal.addEventListener('abort', stopReading);
   if (closing.aborted) stopReading();
+  const fail = (error: unknown): Promise<void> => writer.abort(error).catch(() => undefined);
   const receive = async (): Promise<void> => {
     let group: string | undefined;
     let delivering: Promise<void> | undefined;
@@ -56,9 +57,7 @@ export async function* work(
       const count = credits.open === 0 && settlements.length > 0 ? allowed(granted) : 0;
       credits.add(granted - count);
       const delivery = { worker, group, credits, writer };
-      delivering ??= serve(ports, delivery, waiting[0]?.reportCancellations === true);
-      // The end of the loop reports its error.
-      delivering.catch((error: unknown) => writer.abort(error).catch(() => undefined));
+      delivering ??= serve(ports, delivery, waiting[0]?.reportCancellations === true).catch(fail);
       await passOnProgress(ports, client, group, waiting);
       if (settlements.length === 0) continue;
       const { results, jobs } =
@@ -73,7 +72,7 @@ export async function* work(
     await delivering;
     await writer.close();
   };
-  receive().catch((error: unknown) => writer.abort(error).catch(() => undefined));
+  receive().catch(fail);
   try {
     yield* readable;
     if (closing.aborted) throw new GrapevineError('UNAVAILABLE', 'This instance is stopping. Open the stream again.');
