@@ -16,9 +16,9 @@ type PublishStreamResult = MessageInitShape<typeof PublishStreamResponseSchema>;
 
 /** Messages of one stream that wait while others are being stored: enough for the next two requests to a node. */
 const maxWaiting = 2 * limits.publishBatch;
-/** The same in characters of their bodies. The last one may exceed it. */
+/** The same in characters of their bodies and headers. The last one may exceed it. */
 const maxWaitingLength = 512 * 1024;
-/** Characters of bodies in one request. Each takes up to three bytes, and every node accepts requests of 1 MiB. */
+/** Such characters in one request. Each takes up to three bytes, and every node accepts requests of 1 MiB. */
 const maxRequestLength = 256 * 1024;
 
 /** Errors after which the message is certainly not stored, and whose cause usually passes soon. */
@@ -85,7 +85,9 @@ function publicationOf(request: PublishStreamRequest): Publication | GrapevineEr
 }
 
 function lengthOf(one: Publication | GrapevineError): number {
-  return one instanceof GrapevineError ? 0 : one.draft.body.length;
+  if (one instanceof GrapevineError) return 0;
+  const { body, headers } = one.draft;
+  return Object.entries(headers).reduce((sum, [name, value]) => sum + name.length + value.length, body.length);
 }
 
 /** Returns how many of the waiting messages, from the first, fit into one request. */

@@ -2,12 +2,16 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:http2';
 import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import { create } from '@bufbuild/protobuf';
 import { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
 import { timeLeftHeader } from '@grapevine/shared/contracts/headers.ts';
 import { covers, decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import { PublishStreamRequestSchema } from '../generated/grapevine/v1/messages_pb.ts';
 import { type ServiceUnderTest, startServiceUnderTest } from '../service.fixture.ts';
+import { publishStream } from './publish-stream.ts';
 
 let service: ServiceUnderTest;
 before(async () => {
@@ -144,6 +148,21 @@ test('a client that sends faster than the cluster stores is slowed down, and con
     received++;
   }
   assert.equal(received, count);
+});
+
+test('headers count towards the size of a request to a node', async (t) => {
+  const lengths = [];
+  const ports = { clock: service.clock, closing: new AbortController().signal, cluster: service.client };
+  t.mock.method(service.client, 'publish', async (_caller, { messages }) => {
+    lengths.push(JSON.stringify(messages).length);
+    await turn();
+    return { results: messages.map(() => ({ seq: 0 })), token: '' };
+  });
+  const headers = Object.fromEntries(Array.from({ length: 32 }, (_, i) => [`h${i}`, 'x'.repeat(1_024)]));
+  const request = create(PublishStreamRequestSchema, { message: { topic: 'a', headers } });
+  const responses = await Array.fromAsync(publishStream(ports, { identity: {} }, Array(64).fill(request)));
+  assert.equal(responses.length, 64);
+  assert.ok(Math.max(...lengths) < 300_000, `requests of ${lengths} characters`);
 });
 
 test('with idempotency keys, messages are stored once although the client sends those without a response again', async () => {
