@@ -54,11 +54,11 @@ export async function listMessages(
   const page = (direction === 'forward' ? beginningOf : endOf)(found, context);
   const { start: startCursor = '', end: endCursor = '' } = pageCursors(page, direction);
   const { hasPrevious, hasNext } = page;
+  const [hasMore, further] = direction === 'backward' ? [hasPrevious, startCursor] : [hasNext, endCursor];
   return {
     messages: page.items.map(messageView),
-    ...(direction === 'backward'
-      ? { next: hasPrevious ? startCursor : '' }
-      : { [hasNext ? 'next' : 'resume']: endCursor }),
+    next: hasMore ? further : '',
+    resume: hasNext ? '' : endCursor,
     startCursor,
     endCursor,
     hasPrevious,

@@ -81,9 +81,10 @@ test('pages continue in both directions, and from the end of the topic', async (
   const newest = await messages.list({ topic, limit: 2, before: 'end' });
   const older = await messages.list({ topic, limit: 2, before: newest.next });
   assert.deepEqual([bodies(newest), bodies(older), older.next], ['2 3', '1', '']);
+  assert.deepEqual([first.resume, older.resume], ['', '']);
   const nothing = await messages.list({ topic, after: second.resume });
   await publish('4');
-  assert.equal(bodies(await messages.list({ topic, after: nothing.resume })), '4');
+  for (const { resume } of [nothing, newest]) assert.equal(bodies(await messages.list({ topic, after: resume })), '4');
 });
 
 test('a page says where it starts and ends, and whether there is more on both sides', async () => {
