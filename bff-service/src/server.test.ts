@@ -5,6 +5,9 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import { createClient } from '@connectrpc/connect';
 import { createGrpcTransport } from '@connectrpc/connect-node';
+import { Cluster } from './generated/grapevine/v1/cluster_pb.ts';
+import { Messages } from './generated/grapevine/v1/messages_pb.ts';
+import { Queues } from './generated/grapevine/v1/queues_pb.ts';
 import { Health, HealthCheckResponse_ServingStatus as Status } from './generated/grpc/health/v1/health_pb.ts';
 import { ServerReflection } from './generated/grpc/reflection/v1/reflection_pb.ts';
 import { type ServiceUnderTest, startServiceUnderTest } from './service.fixture.ts';
@@ -67,4 +70,23 @@ test('metrics count calls by method and result', async () => {
       new RegExp(`rpc_duration_seconds_count\\{.*method="grapevine.v1.Messages/Publish",code="${code}"\\} 1`),
     );
   }
+});
+
+test('texts that would not fit into the URL of a request to a node are rejected', async () => {
+  const text = 'x'.repeat(100_000);
+  const [messages, queues, cluster] = [Messages, Queues, Cluster].map((one) => createClient(one, service.transport()));
+  const calls = {
+    list: () => messages.list({ topic: 'a', after: text }),
+    count: () => messages.count({ topic: 'a', after: text }),
+    inspect: () => queues.inspect({ group: 'a', after: text }),
+    listGroups: () => queues.listGroups({ after: text }),
+    listDeadLetters: () => queues.listDeadLetters({ group: 'a', after: text }),
+    compare: () => cluster.compare({ a: 'node-1', b: text }),
+  };
+  const others = [];
+  for (const [name, call] of Object.entries(calls)) {
+    const { message } = await call().catch((error) => error);
+    if (!message?.startsWith('[invalid_argument]')) others.push(`${name}: ${message}`);
+  }
+  assert.deepEqual(others, []);
 });

@@ -5,6 +5,8 @@ import {
   consistencyReport,
   type PairState as PairStateName,
 } from '@grapevine/shared/bff/cluster-client/operators/consistency-report.ts';
+import { nodeNameSchema } from '@grapevine/shared/contracts/cluster/repair.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import type { MemberState as MemberStateName } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Cluster, MemberState, PairState, Verdict } from '../generated/grapevine/v1/cluster_pb.ts';
@@ -54,7 +56,8 @@ export function clusterService(cluster: ClusterClient): ServiceImpl<typeof Clust
       const caller = callerOf(context, 'compare');
       if (a === '' || b === '')
         throw new GrapevineError('INVALID_ARGUMENT', 'Expected the names of two nodes, a and b.');
-      const { verdict, behindBy, aheadBy, origins } = await cluster.callAt(caller, a, 'compare', { peer: b });
+      const peer = parseInput(nodeNameSchema, b, 'b');
+      const { verdict, behindBy, aheadBy, origins } = await cluster.callAt(caller, a, 'compare', { peer });
       return {
         verdict: pairStates[verdict],
         behindBy: BigInt(behindBy),

@@ -42,7 +42,8 @@ import { work } from './work.ts';
 
 const partSchema = z.object({
   limit: z.int().min(1).max(limits.pageSize).default(limits.defaultPageSize),
-  after: z.string().optional(),
+  // Longer ones might not fit into the URL of the request to a node. `next` is a place in a topic, or a name.
+  after: z.string().max(1_024).optional(),
 });
 
 /** The methods of `grapevine.v1.Queues`. Nodes check the permissions for the group and its topics. */
