@@ -3,7 +3,6 @@ import type { HandlerContext } from '@connectrpc/connect';
 import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import type { MessagesResponse } from '@grapevine/shared/contracts/node-api.ts';
 import { requireCursor, requireToken } from '@grapevine/shared/contracts/positions/client-positions.ts';
@@ -13,6 +12,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { z } from 'zod';
 import type { MessagesListRequest, MessagesListResponseSchema } from '../generated/grapevine/v1/messages_pb.ts';
 import { given } from '../given.ts';
+import { countThatFits } from '../rpc/response-size.ts';
 import { callerOf } from '../rpc/rpc-call.ts';
 import { messageView } from './message-fields.ts';
 
@@ -87,18 +87,6 @@ function endOf(page: MessagesResponse, context: HandlerContext): MessagesRespons
     lateCursors: lateCursors.slice(page.items.length - count),
     hasPrevious: true,
   };
-}
-
-/** Returns how many of the messages, from the first one on, fit into one response: at least one. */
-function countThatFits(messages: readonly Message[], { protocolName }: HandlerContext): number {
-  if (protocolName === 'connect') return messages.length;
-  let bytes = 0;
-  for (const [index, { body, headers }] of messages.entries()) {
-    bytes += Buffer.byteLength(body);
-    for (const [name, value] of Object.entries(headers)) bytes += name.length + Buffer.byteLength(value);
-    if (bytes > limits.responseBytes) return Math.max(1, index);
-  }
-  return messages.length;
 }
 
 /** Returns a client's consistency token; undefined if there is none. Throws `INVALID_CURSOR` for an invalid one. */

@@ -31,6 +31,7 @@ import type {
 } from '../generated/grapevine/v1/queues_pb.ts';
 import { given } from '../given.ts';
 import type { StreamPorts } from '../messages/stream-ports.ts';
+import { countThatFits } from '../rpc/response-size.ts';
 import { callerOf, cutterOf } from '../rpc/rpc-call.ts';
 import { waitForCancellations } from './cancellations.ts';
 import { settingsOf, settingsView } from './group-settings.ts';
@@ -129,8 +130,12 @@ export function queuesService(ports: StreamPorts): ServiceImpl<typeof Queues> {
     async listDeadLetters({ group, limit, after }, context) {
       const caller = callerOf(context, 'inspectGroup');
       const part = parseInput(partSchema, { limit: given(limit), after: given(after) }, 'request');
-      const { items, next } = await listDeadLetters(cluster, caller, groupOf(group), part);
-      return { deadLetters: items.map(letterView), next: next ?? '' };
+      for (;;) {
+        const { items, next } = await listDeadLetters(cluster, caller, groupOf(group), part);
+        // Only a node can name the place after a letter, so a page that is too large is read again with fewer.
+        part.limit = countThatFits(items, context);
+        if (part.limit === items.length) return { deadLetters: items.map(letterView), next: next ?? '' };
+      }
     },
     async redriveDeadLetter({ group, id }, context) {
       const caller = callerOf(context, 'leaseDeadLetter');

@@ -3,7 +3,9 @@ import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { after, before, test } from 'node:test';
 import { toBinary } from '@bufbuild/protobuf';
+import { createClient } from '@connectrpc/connect';
 import { MessagesListResponseSchema } from '../generated/grapevine/v1/messages_pb.ts';
+import { ListDeadLettersResponseSchema, Queues } from '../generated/grapevine/v1/queues_pb.ts';
 import { type ServiceUnderTest, startServiceUnderTest } from '../service.fixture.ts';
 
 /** What clients of gRPC accept by default. */
@@ -52,4 +54,15 @@ test('large responses that are not read do not affect other calls on their conne
     return response[':status'];
   };
   assert.deepEqual([await list(count), await list(count), await list(1)], [200, 200, 200]);
+});
+
+test('pages of large dead letters fit into one response by gRPC', async () => {
+  for (const i of numbers.slice(0, 20)) {
+    await service.messages().publish({ message: { topic: 'large.dead', body: `${i}`.padEnd(250_000) } });
+  }
+  const queues = createClient(Queues, service.transport('gRPC'));
+  const first = await queues.listDeadLetters({ group: 'large' });
+  assert.ok(toBinary(ListDeadLettersResponseSchema, first).length < maxBytes);
+  const second = await queues.listDeadLetters({ group: 'large', after: first.next });
+  assert.deepEqual([...first.deadLetters, ...second.deadLetters].map(numberOf), numbers.slice(0, 20));
 });
