@@ -169,6 +169,16 @@ describe('schemas', () => {
     }
   });
 
+  test('the location of a schema leads to it, also for the topics . and ..', async (t) => {
+    const mobile = await startMobile(1);
+    t.after(() => mobile.stop());
+    for (const segment of ['~.', '~..', 'a%2F*']) {
+      await mobile.call(`/schemas/${segment}`, { ...post({ type: 'object' }), method: 'PUT' });
+      const { headers } = await mobile.call(`/schemas/${segment}`);
+      assert.equal(headers.get('content-location'), `/mobile/v1/schemas/${segment}`);
+    }
+  });
+
   test('setting a schema returns its warnings', async () => {
     const mobile = await startMobile();
     try {

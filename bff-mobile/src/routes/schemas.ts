@@ -3,7 +3,7 @@ import { tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { draftSchema } from '@grapevine/shared/contracts/messages/message.ts';
 import { jsonSchemaSchema, type SchemaInfo } from '@grapevine/shared/contracts/messages/message-schema.ts';
-import { nameInSegment } from '@grapevine/shared/contracts/messages/topic-name.ts';
+import { nameInSegment, topicPathSegment } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { patternSegmentSchema, topicPatternSchema } from '@grapevine/shared/contracts/messages/topic-pattern.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -126,7 +126,7 @@ export const schemaEndpoints = [
       if (found === undefined) throw new GrapevineError('NOT_FOUND', `No schema applies to ${pattern}.`);
       const headers = {
         'grapevine-schema-version': String(found.version),
-        'content-location': `${request.baseUrl}/schemas/${encodeURIComponent(found.pattern)}`,
+        'content-location': `${request.baseUrl}/schemas/${topicPathSegment(found.pattern)}`,
       };
       return { headers, body: found.schema };
     },
