@@ -61,6 +61,8 @@ export interface EndpointPorts {
   readonly changes: TopicChanges;
   readonly clock: Clock;
   readonly pages: UnchangedPages;
+  /** Aborted when the service stops, which must not wait for long polls. */
+  readonly closing?: AbortSignal | undefined;
 }
 
 export interface Parameter {

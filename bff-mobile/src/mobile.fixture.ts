@@ -25,6 +25,8 @@ export interface MobileUnderTest {
   publish(topic: string, body: string, more?: Record<string, unknown>): Promise<Published>;
   /** Returns an identity header like that of the gateway. */
   identity(identity?: Partial<Identity>): Record<string, string>;
+  /** Tells long polls that the service stops. */
+  close(): void;
   stop(): Promise<void>;
 }
 
@@ -42,7 +44,8 @@ export async function startMobile(nodes = 3, requestTimeoutMs = 30_000): Promise
   const changes = client.followChanges();
   const { endUsers, bffWeb: graphqlLimits } = configSchema.parse({});
   const shares = new Shares(endUsers, new LimitedPrincipals(parts.registry, parts.clock), parts.clock);
-  const ports = { ...parts, cluster: client, logger: parts.log, changes, shares };
+  const closing = new AbortController();
+  const ports = { ...parts, cluster: client, logger: parts.log, changes, shares, closing: closing.signal };
   const server = createMobileServer({ ...ports, maxRequestBytes, graphqlLimits });
   const http = await listen(server, { name: 'bff-mobile', host: '127.0.0.1', port: 0, portFlag: '-', drainMs: 0 });
   const call = (path: string, init: RequestInit = {}): Promise<Response> =>
@@ -59,6 +62,7 @@ export async function startMobile(nodes = 3, requestTimeoutMs = 30_000): Promise
       if (response.status !== 201) throw new Error(`Expected 201, found ${response.status}: ${await response.text()}`);
       return (await response.json()) as Published;
     },
+    close: () => closing.abort(),
     async stop() {
       client.feeds.stop();
       await changes.stop();

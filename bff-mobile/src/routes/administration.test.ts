@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
+import { QueueCalls } from '@grapevine/shared/bff/cluster-client/queues/queue-calls.ts';
 import type { z } from 'zod';
 import { type MobileUnderTest, post, startMobile } from '../mobile.fixture.ts';
 import { consistencySchema } from './consistency.ts';
@@ -139,6 +140,21 @@ describe('queues', () => {
     const headers = mobile.identity({ subject: 'eve', scopes: ['queues:work', 'messages:read'] });
     const response = await mobile.call('/queues/refunds/redrive', { method: 'POST', headers });
     assert.deepEqual([response.status, ((await response.json()) as { code: string }).code], [403, 'FORBIDDEN']);
+  });
+
+  test('the wait for a job ends with its state when the service stops', { timeout: 15_000 }, async (t) => {
+    const stopping = await startMobile(1);
+    t.after(() => stopping.stop());
+    const id = '0'.repeat(64);
+    const { callOwner } = QueueCalls.prototype;
+    t.mock.method(QueueCalls.prototype, 'callOwner', async function (caller, name, request) {
+      if (name === 'readJobs') return { jobs: [{ id, state: 'waiting', attempts: 0 }] };
+      // The service follows the group once it has the first state.
+      stopping.close();
+      return callOwner.call(this, caller, name, request);
+    });
+    const response = await stopping.call(`/queues/slow/jobs/${id}?wait=20`);
+    assert.deepEqual([response.status, (await response.json()).state], [200, 'waiting']);
   });
 });
 

@@ -72,8 +72,10 @@ export const jobEndpoints = [
     }),
     responses: content('The state of the job.', { name: 'Job', of: jobSchema }),
     errors: [...queueErrors, 'INVALID_TOPIC', 'NO_GROUP', 'NOT_FOUND'],
-    async handle({ request, caller, query: { wait = 0, seenProgress } }, { cluster }) {
-      const status = await cluster.jobs.read(caller, groupOf(request), jobIdOf(request), wait * 1_000, seenProgress);
+    async handle({ request, caller, query: { wait = 0, seenProgress } }, { cluster, closing }) {
+      const ends = [caller.signal, closing].filter((end) => end !== undefined);
+      const reader = wait === 0 ? caller : { ...caller, signal: AbortSignal.any(ends) };
+      const status = await cluster.jobs.read(reader, groupOf(request), jobIdOf(request), wait * 1_000, seenProgress);
       return { body: jobView(status) };
     },
   }),
