@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
+import { QueueCalls } from '@grapevine/shared/bff/cluster-client/queues/queue-calls.ts';
 import type { z } from 'zod';
 import { type MobileUnderTest, post, startMobile } from '../mobile.fixture.ts';
 import { consistencySchema } from './consistency.ts';
@@ -140,6 +141,21 @@ describe('queues', () => {
     const response = await mobile.call('/queues/refunds/redrive', { method: 'POST', headers });
     assert.deepEqual([response.status, ((await response.json()) as { code: string }).code], [403, 'FORBIDDEN']);
   });
+
+  test('the wait for a job ends with its state when the service stops', { timeout: 15_000 }, async (t) => {
+    const stopping = await startMobile(1);
+    t.after(() => stopping.stop());
+    const id = '0'.repeat(64);
+    const { callOwner } = QueueCalls.prototype;
+    t.mock.method(QueueCalls.prototype, 'callOwner', async function (caller, name, request) {
+      if (name === 'readJobs') return { jobs: [{ id, state: 'waiting', attempts: 0 }] };
+      // The service follows the group once it has the first state.
+      stopping.close();
+      return callOwner.call(this, caller, name, request);
+    });
+    const response = await stopping.call(`/queues/slow/jobs/${id}?wait=20`);
+    assert.deepEqual([response.status, (await response.json()).state], [200, 'waiting']);
+  });
 });
 
 describe('schemas', () => {
@@ -166,6 +182,16 @@ describe('schemas', () => {
       }
     } finally {
       await mobile.stop();
+    }
+  });
+
+  test('the location of a schema leads to it, also for the topics . and ..', async (t) => {
+    const mobile = await startMobile(1);
+    t.after(() => mobile.stop());
+    for (const segment of ['~.', '~..', 'a%2F*']) {
+      await mobile.call(`/schemas/${segment}`, { ...post({ type: 'object' }), method: 'PUT' });
+      const { headers } = await mobile.call(`/schemas/${segment}`);
+      assert.equal(headers.get('content-location'), `/mobile/v1/schemas/${segment}`);
     }
   });
 
