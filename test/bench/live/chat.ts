@@ -38,6 +38,6 @@ export async function measureChat(start: (sockets: number) => Promise<LiveServer
     return [(cpuOf(server) - cpu) / count / 1_000, median(latenciesMs), perSecond];
   };
   // Warms up the compilers.
-  await talk(quick ? 6 : 12);
+  await talk(quick ? 6 : 24);
   return await talk(quick ? 4 : 8);
 }
