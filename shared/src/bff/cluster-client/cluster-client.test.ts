@@ -6,6 +6,7 @@ import { until } from '@grapevine/test/fixtures/until.ts';
 import { encodeToken } from '../../contracts/positions/consistency-token.ts';
 import type { ErrorCode } from '../../errors/catalogue.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
+import { sendProblem } from '../../http/problem-handler.ts';
 import { fixedKey } from '../../identity/identity-keys.fixture.ts';
 import { ManualClock, systemClock } from '../../ports/clock.ts';
 import { pause } from '../../resilience/pause.ts';
@@ -471,6 +472,20 @@ test('a call is retried elsewhere if a node rejects it because it is full, publi
     assert.deepEqual([error.code, error.retryAfterSeconds], ['OVERLOADED', 3]);
     return true;
   });
+});
+
+test('the refusal of one node does not hide that another may have stored a publish', async (t) => {
+  let publishes = 0;
+  const handle = (request, response) => {
+    if (++publishes === 1) sendProblem(request, response, new GrapevineError('DISK_FULL', 'Nothing was stored.'));
+    else request.socket.destroy();
+  };
+  await using other = await startScriptedNode(handle);
+  await using node = await startScriptedNode(handle, [other.url]);
+  const client = clientFor([node.url]);
+  t.after(() => client.stop());
+  await assert.rejects(client.publish(ada, { messages: [draft] }), { message: /may or may not have been executed/ });
+  assert.equal(publishes, 2);
 });
 
 test('invalid responses count as a failure of the node and are never passed on', async () => {

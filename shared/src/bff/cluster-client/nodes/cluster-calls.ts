@@ -249,9 +249,9 @@ export class ClusterCalls {
         return await this.#attempt(channel, caller, call, timeoutMs);
       } catch (error) {
         if (!(error instanceof NodeFailure || error instanceof GrapevineError)) throw error;
+        if (!mayRetryElsewhere(error, repeatable)) return error;
         // An error that a node returned, such as `NOT_YET`, is more useful to the caller than a connection failure.
         if (!(last instanceof GrapevineError && error instanceof NodeFailure)) last = error;
-        if (!mayRetryElsewhere(error, repeatable)) break;
         // The connection may have been closed while it was idle. The node gets one more attempt if no better one is
         // left.
         if (error instanceof NodeFailure && error.kind === 'broken' && !broken.has(channel.url)) {
