@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { test } from 'node:test';
+import { until } from '@grapevine/test/fixtures/until.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import { ada, type ClientUnderTest, startClient } from '../cluster-client.fixture.ts';
 import { type ConsistencyReport, consistencyReport } from './consistency-report.ts';
@@ -105,6 +107,37 @@ test('a fork is shown even when another node cannot be reached', async () => {
   node(under, 1).replica.forge(String(results[0]?.origin), 0, 'forged');
   await node(under, 0).stop();
   assert.equal((await reportOf(under)).verdict, 'forked');
+});
+
+test('a node that hangs does not use up the time for comparing the others', async (t) => {
+  await using under = await startClient();
+  const { client } = under;
+  const { results } = await client.publish(ada, { messages: [draft] });
+  node(under, 1).replica.forge(String(results[0]?.origin), 0, 'forged');
+  node(under, 1).connected = false;
+  await client.publish(ada, { messages: [draft] });
+  const timeouts = [];
+  t.mock.method(AbortSignal, 'timeout', () => timeouts[timeouts.push(new AbortController()) - 1].signal);
+  const calls = [];
+  const unlessHung =
+    (ask) =>
+    (caller, name, ...rest) => {
+      if (name !== 'node-3') return calls[calls.push(ask(caller, name, ...rest)) - 1];
+      return once(caller.signal, 'abort').then(() => Promise.reject(caller.signal.reason));
+    };
+  const report = consistencyReport(
+    {
+      call: client.call.bind(client),
+      rootAt: client.rootAt.bind(client),
+      callAt: unlessHung(client.callAt.bind(client)),
+      member: unlessHung(client.member.bind(client)),
+    },
+    ada,
+  );
+  await until(() => calls.length === 4);
+  await Promise.all(calls);
+  for (const timeout of timeouts) timeout.abort(new DOMException('Too late.', 'TimeoutError'));
+  assert.equal(pairsOf(await report)[0], 'node-1 node-2 forked 0');
 });
 
 test('ignores members that have left', async () => {

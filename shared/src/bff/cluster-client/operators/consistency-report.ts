@@ -89,8 +89,8 @@ const maxNodes = limits.acks;
 /** Limit for reasons in characters, because they can contain text from other machines. */
 const maxReasonLength = 300;
 /**
- * Default timeout of the report in milliseconds: a hung node is reported as unreachable instead of delaying the whole
- * report.
+ * Default timeout of each of the report's two steps, in milliseconds: a hung node is reported as unreachable instead of
+ * delaying the whole report.
  */
 const defaultTimeoutMs = 3_000;
 
@@ -120,7 +120,8 @@ export async function consistencyReport(
     Promise.all(counted.map(({ name }) => unlessUnreachable(cluster.member(timed, name)))),
   ]);
   const nodes = counted.map((member, i) => nodeReport(member, responses[i], records[i], reasons.get(i)));
-  const rootAt = cachedRoots(cluster, timed);
+  // The comparisons have their own timeout, because a hung node has used up the first one.
+  const rootAt = cachedRoots(cluster, withTimeout(caller, timeoutMs));
   const pairs: PairReport[] = [];
   for (const [i, a] of counted.entries()) {
     for (const [j, b] of counted.entries()) {
