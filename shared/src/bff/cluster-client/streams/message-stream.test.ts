@@ -4,7 +4,7 @@ import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { pino } from 'pino';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
-import { systemClock } from '../../../ports/clock.ts';
+import { ManualClock, systemClock } from '../../../ports/clock.ts';
 import { ada, clientFor, startClient, startScriptedNode, withStreams } from '../cluster-client.fixture.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 import type { MessageEvent } from '../feeds/subscription.ts';
@@ -124,6 +124,24 @@ test('throws UNAVAILABLE if no stream can be opened within the timeout', async (
     return error instanceof GrapevineError && error.code === 'UNAVAILABLE' && error.retryAfterSeconds === 1;
   });
   await client.stop();
+});
+
+test('another node is tried after one has hung for the whole timeout', async (t) => {
+  const clock = new ManualClock();
+  let streams = 0;
+  const handle = withStreams((_request, response) => {
+    if (++streams > 1) return void response.writeHead(200, { 'content-type': 'text/event-stream' }).flushHeaders();
+    clock.advance(10_000);
+    response.destroy();
+  });
+  await using other = await startScriptedNode(handle, [], () => node.url);
+  await using node = await startScriptedNode(handle, [other.url]);
+  other.others.push(other.url);
+  const client = clientFor([node.url], 10_000, undefined, clock);
+  t.after(() => client.stop());
+  const stream = client.stream(ada, { topics: ['t'], since: await client.currentToken() });
+  await Promise.race([stream.next(), until(() => streams === 2)]);
+  await stream.return();
 });
 
 test('a node that ends every stream immediately is not called in a tight loop', async () => {

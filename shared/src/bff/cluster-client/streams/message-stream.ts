@@ -64,7 +64,7 @@ export async function* followEvents<Event extends { readonly token: string }>(
 
 /**
  * Opens a stream at any node. Retries all nodes, with increasing pauses, until one succeeds or `requestTimeoutMs` is
- * over.
+ * over. That time begins with the first failure, because a node that hangs can take all of it.
  */
 export async function openSomewhere(
   calls: ClusterCalls,
@@ -73,7 +73,7 @@ export async function openSomewhere(
   signal: AbortSignal,
   affinity?: string,
 ): Promise<Readable> {
-  const deadline = calls.clock.monotonicMs() + calls.requestTimeoutMs;
+  let deadline: number | undefined;
   for (let round = 0; ; round++) {
     const tried = new Set<string>();
     const pauseMs = jitteredBackoffMs(reconnects, round, calls.random);
@@ -82,7 +82,10 @@ export async function openSomewhere(
         return await calls.open(caller, path, tried, signal, affinity);
       } catch (error) {
         if (!(error instanceof NodeFailure || error instanceof GrapevineError)) throw error;
-        if (!mayRetryElsewhere(error, true) || calls.clock.monotonicMs() + pauseMs > deadline) {
+        const nowMs = calls.clock.monotonicMs();
+        deadline ??= nowMs + calls.requestTimeoutMs;
+        const nextAttemptMs = calls.hasOthers(tried) ? nowMs : nowMs + pauseMs;
+        if (!mayRetryElsewhere(error, true) || nextAttemptMs > deadline) {
           throw error instanceof GrapevineError ? error : failureAsError(error, true, 'any node of the cluster');
         }
       }
