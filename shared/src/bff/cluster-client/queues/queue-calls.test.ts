@@ -48,6 +48,19 @@ test('a worker continues at the new owner when the one that it knows has lost it
   assert.deepEqual(script, []);
 });
 
+test('two nodes that name each other as the owner are not called in a tight loop', async (t) => {
+  const naming = (owner) => (request, response) =>
+    sendProblem(request, response, new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner } }));
+  await using other = await startScriptedNode(naming('node-0'), [], () => node.url);
+  await using node = await startScriptedNode(naming('node-1'), [other.url]);
+  other.others.push(other.url);
+  const client = clientFor([node.url], 1_500);
+  t.after(() => client.stop());
+  await assert.rejects(client.call(ada, 'lease', { group: 'jobs' }), ({ status }) => status >= 500);
+  const leases = [...node.asked, ...other.asked].filter((path) => path.endsWith('/lease')).length;
+  assert.ok(leases < 20, `${leases} requests`);
+});
+
 test('the owner learns which attempt to lease jobs got no response', async (t) => {
   const [calls, abandoned] = [[], []];
   await using node = await startScriptedNode(async (request, response) => {

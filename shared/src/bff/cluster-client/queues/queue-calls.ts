@@ -131,7 +131,8 @@ export class QueueCalls {
     const deadlineMs = Math.min(waitEndMs + requestTimeoutMs, caller.deadlineMs ?? Number.POSITIVE_INFINITY);
     /** Nodes that do not know the operation: their work queues are off, or they run an earlier release. */
     const avoid = new Set<string>();
-    let lastAsked: string | undefined;
+    /** Names of the nodes that were called as the owner. */
+    const asked = new Set<string>();
     for (;;) {
       const owner = this.#owners.get(group);
       const leftMs = Math.max(0, Math.round(waitEndMs - clock.monotonicMs()));
@@ -152,9 +153,10 @@ export class QueueCalls {
         if (next === undefined && !isGone) throw error;
         this.#owners.set(group, next);
         if (isLate) throw next === undefined ? error : stillChanging(group);
-        // The other nodes name the last owner until they notice that it has stopped.
-        if (isGone || next === lastAsked) await pause(searchMs, caller.signal);
-        lastAsked = next ?? owner;
+        if (owner !== undefined) asked.add(owner);
+        // The other nodes name the last owner until they notice that it has stopped. Nodes that disagree name each
+        // other.
+        if (next === undefined || asked.has(next)) await pause(searchMs, caller.signal);
       }
     }
     throw new GrapevineError('NOT_FOUND', `This needs release ${addedIn} on the node that owns the group ${group}.`);
