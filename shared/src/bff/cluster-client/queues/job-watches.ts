@@ -116,10 +116,10 @@ export class JobWatches {
     const open = new Map<string, string | undefined>(ids.map((id) => [id, undefined]));
     const due = new DueJobs(ids, signal);
     /**
-     * When the owner first reported a job as `unknown`. That can also happen later in a watch, because a new owner can
-     * lack a job that its predecessor had.
+     * Since when the owner has reported each job as `unknown`. That can also happen later in a watch, because a new
+     * owner can lack a job that its predecessor had.
      */
-    let missedMs: number | undefined;
+    const missedMs = new Map<string, number>();
     let unfollow: (() => void) | undefined;
     try {
       while (open.size > 0) {
@@ -128,8 +128,8 @@ export class JobWatches {
         const statuses = await this.#readInTurn(caller, group, () => due.take().filter((id) => open.has(id)));
         for (const status of statuses) {
           const nowMs = this.#clock.monotonicMs();
-          if (status.state === 'unknown') missedMs ??= nowMs;
-          const mayArrive = status.state === 'unknown' && nowMs < (missedMs ?? 0) + arrivalMs;
+          if (status.state !== 'unknown') missedMs.delete(status.id);
+          const mayArrive = status.state === 'unknown' && nowMs < missedMs.getOrInsert(status.id, nowMs) + arrivalMs;
           if (mayArrive || status.why === 'recording') {
             due.addSoon(status.id);
             continue;
@@ -140,7 +140,6 @@ export class JobWatches {
           else open.set(status.id, seen);
           if (isNew) yield status;
         }
-        if (statuses.length > 0 && statuses.every(({ state }) => state !== 'unknown')) missedMs = undefined;
         // Only a caller that may see a job makes this process follow its group.
         const seesAny = open.values().some((seen) => seen !== undefined);
         if (seesAny) unfollow ??= this.#followers.add(caller.identity.subject, group, due);
