@@ -1,4 +1,8 @@
-import { deadLetterHeaders, deadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import {
+  deadAttemptsIn,
+  deadLetterHeaders,
+  deadLetterTopic,
+} from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
@@ -71,8 +75,7 @@ export class StoredResults implements ResultReader {
       const { items } = views.page({ topic: deadLetterTopic(group), limit: 1, direction: 'forward', after, filter });
       return items[0]?.entry.headers;
     });
-    const { reason, attempts } = deadLetterHeaders;
-    return headers && { state: 'dead', attempts: Number(headers[attempts]) || 0, reason: headers[reason] };
+    return headers && { state: 'dead', attempts: deadAttemptsIn(headers), reason: headers[deadLetterHeaders.reason] };
   }
 
   #idOf({ origin, seq }: Place): string {

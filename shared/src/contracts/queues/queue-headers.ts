@@ -193,6 +193,12 @@ export const deadLetterHeaders = {
  */
 export const deadOriginHeader = 'grapevine-dead-origin';
 
+/** Returns the failed attempts of a dead letter; 0 for an invalid header, which any publisher to its topic can set. */
+export function deadAttemptsIn(headers: Headers): number {
+  const text = headers[deadLetterHeaders.attempts] ?? '';
+  return /^\d{1,9}$/.test(text) ? Number(text) : 0;
+}
+
 const deadLetterSuffix = '.dead';
 
 /**

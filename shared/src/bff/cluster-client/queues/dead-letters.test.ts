@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import { ada } from '../cluster-client.fixture.ts';
-import { discardByIds, redrive } from './dead-letters.ts';
+import { discardByIds, listDeadLetters, redrive } from './dead-letters.ts';
 
 const callOn = (handlers) => (_caller, operation, request) => handlers[operation](request);
 
@@ -76,4 +76,15 @@ test('a selection skips letters that are gone or in use, and releases its leases
   assert.deepEqual(await discard('a', 'gone', 'busy', 'a'), { count: 1, refused });
   await assert.rejects(discard('broken', 'b'), { code: 'UNAVAILABLE' });
   assert.deepEqual(settled, ['done a', 'release b']);
+});
+
+test('the attempts of a letter fit every API, whatever its publisher wrote into the header', async () => {
+  const written = ['5', '1.5', '-1', '1e10', 'Infinity', 'many'];
+  const letters = written.map((text) => ({ hlc: '0'.repeat(16), headers: { 'grapevine-dead-attempts': text } }));
+  const call = async () => ({ unsettled: letters, next: null });
+  const { items } = await listDeadLetters({ call, messagesByIds: async () => letters }, ada, 'jobs', { limit: 10 });
+  assert.deepEqual(
+    items.map(({ attempts }) => attempts),
+    [5, 0, 0, 0, 0, 0],
+  );
 });

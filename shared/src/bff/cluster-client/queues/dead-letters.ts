@@ -3,6 +3,7 @@ import type { DraftInput, Message } from '../../../contracts/messages/message.ts
 import type { DeadLetterLease } from '../../../contracts/queues/job-control-api.ts';
 import type { GroupReport, Job, ListPart, SettleRequestInput } from '../../../contracts/queues/queue-api.ts';
 import {
+  deadAttemptsIn,
   deadLetterHeaders,
   deadLetterTopic,
   deadOriginHeader,
@@ -305,7 +306,7 @@ function deadLetterOf(group: string, { id, hlc, key, contentType, body, headers 
     topic: headers[names.topic] ?? group,
     originalId: headers[names.id] ?? null,
     reason: headers[names.reason] ?? '',
-    attempts: Number(headers[names.attempts] ?? 0) || 0,
+    attempts: deadAttemptsIn(headers),
     failedMs: hlcHexMs(hlc),
     key: jobKeyOf({ key, headers }) ?? null,
     contentType,
