@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import { ada } from '../cluster-client.fixture.ts';
-import { discardByIds, listDeadLetters, redrive } from './dead-letters.ts';
+import { discardByIds, listDeadLetters, redrive, redriveByIds, redriveOne } from './dead-letters.ts';
 
 const callOn = (handlers) => (_caller, operation, request) => handlers[operation](request);
 
@@ -87,4 +87,24 @@ test('the attempts of a letter fit every API, whatever its publisher wrote into 
     items.map(({ attempts }) => attempts),
     [5, 0, 0, 0, 0, 0],
   );
+});
+
+test('leased letters are settled although the caller has left or its time is up', async () => {
+  const actions = [redrive, (...args) => redriveOne(...args, 'a'), (...args) => redriveByIds(...args, ['a'])];
+  for (const [expected, action] of ['done', 'release'].flatMap((outcome) => actions.map((one) => [outcome, one]))) {
+    const leave = new AbortController();
+    const job = { receipt: 'a', attempt: 1, message: { id: 'a', key: null, headers: {} } };
+    const settled = [];
+    const call = async ({ signal, deadlineMs }, operation, { settlements }) => {
+      signal?.throwIfAborted();
+      if (operation === 'settle') settled.push([settlements[0].outcome, deadlineMs]);
+      return { group: 'jobs', depth: 1, maxAttempts: 1_000, topics: ['jobs'], job, jobs: [job] };
+    };
+    const publish = async () => {
+      leave.abort();
+      return expected === 'done' ? { results: [] } : Promise.reject(leave.signal.reason);
+    };
+    await action({ call, publish }, { ...ada, signal: leave.signal, deadlineMs: 1 }, 'jobs').catch(() => undefined);
+    assert.deepEqual(settled, [[expected, undefined]]);
+  }
 });

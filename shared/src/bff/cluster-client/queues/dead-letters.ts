@@ -75,6 +75,7 @@ const maxRefusedMs = 10_000;
 type Cluster = Pick<ClusterClient, 'call' | 'messagesByIds' | 'publish'>;
 /** For each of some dead letters, why it could not be published. */
 type Refusals = readonly (GrapevineError | undefined)[];
+type Settlement = SettleRequestInput['settlements'][number];
 type Reader = Pick<GroupReport, 'group' | 'topics'>;
 
 /** Returns the dead letters of a group that were not redriven or discarded, oldest first. */
@@ -109,13 +110,17 @@ export async function redrive(cluster: Cluster, caller: Caller, group: string): 
   await allowAllAttempts(cluster, caller, { group: dead, maxAttempts });
   const { jobs } = await cluster.call(caller, 'lease', { group: dead, count: limits.leasedJobs });
   if (jobs.length === 0) return { redriven: 0, refused: [], remaining: depth };
-  const refusals = await publishAll(cluster, caller, { group, topics }, jobs);
-  const settlements = jobs.map(({ receipt, attempt }, i): SettleRequestInput['settlements'][number] => {
+  const refusals = await publishAll(cluster, caller, { group, topics }, jobs).catch(async (error) => {
+    const releases = jobs.map(({ receipt }): Settlement => ({ outcome: 'release', receipt }));
+    await settle(cluster, caller, dead, releases);
+    throw error;
+  });
+  const settlements = jobs.map(({ receipt, attempt }, i): Settlement => {
     const reason = refusals[i]?.message.slice(0, limits.failureReason);
     if (reason === undefined) return { outcome: 'done', receipt };
     return { outcome: 'retry', receipt, reason, delayMs: Math.min(attempt * 1_000, maxRefusedMs) };
   });
-  await cluster.call(caller, 'settle', { group: dead, settlements });
+  await settle(cluster, caller, dead, settlements);
   const refused = refusedAmong(jobs, refusals);
   const redriven = jobs.length - refused.length;
   // More may have arrived meanwhile.
@@ -132,13 +137,11 @@ export async function redriveOne(cluster: Cluster, caller: Caller, group: string
   const dead = deadLetterTopic(group);
   const report = await cluster.call(caller, 'inspectGroup', { group, limit: 1 });
   const { message, receipt } = await takeDeadLetter(cluster, caller, group, id);
-  const settle = (outcome: 'done' | 'release') =>
-    cluster.call(caller, 'settle', { group: dead, settlements: [{ outcome, receipt }] });
   const { results } = await publishFor(cluster, caller, report, [draftOf(group, message)]).catch(async (error) => {
-    await settle('release');
+    await settle(cluster, caller, dead, [{ outcome: 'release', receipt }]);
     throw error;
   });
-  await settle('done');
+  await settle(cluster, caller, dead, [{ outcome: 'done', receipt }]);
   return results[0]?.id ?? '';
 }
 
@@ -148,7 +151,7 @@ export async function redriveOne(cluster: Cluster, caller: Caller, group: string
  */
 export async function discardDeadLetter(cluster: Cluster, caller: Caller, group: string, id: string): Promise<void> {
   const { receipt } = await takeDeadLetter(cluster, caller, group, id);
-  await cluster.call(caller, 'settle', { group: deadLetterTopic(group), settlements: [{ outcome: 'done', receipt }] });
+  await settle(cluster, caller, deadLetterTopic(group), [{ outcome: 'done', receipt }]);
 }
 
 /** Like `redrive`, for the dead letters with these ids, in their order. */
@@ -210,10 +213,15 @@ async function clear(
       const isCleared = refusals !== undefined && refusals[i] === undefined;
       return { outcome: isCleared ? 'done' : 'release', receipt } as const;
     });
-    if (jobs.length > 0) await cluster.call(caller, 'settle', { group: dead, settlements });
+    if (jobs.length > 0) await settle(cluster, caller, dead, settlements);
   }
   const refused = refusedAmong(jobs, refusals);
   return { count: jobs.length - refused.length, refused: [...inUse, ...refused] };
+}
+
+/** Also settles if the caller has left or its time is up. Otherwise the letters stay in use until their leases end. */
+async function settle(cluster: Cluster, caller: Caller, group: string, settlements: Settlement[]): Promise<void> {
+  await cluster.call({ ...caller, signal: undefined, deadlineMs: undefined }, 'settle', { group, settlements });
 }
 
 function refusedAmong(jobs: readonly Job[], refusals: Refusals): Redrive['refused'] {
