@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { timeBreakersBy } from '@grapevine/test/fixtures/breaker-timers.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
+import { defaultLingerMs } from '../../config/bff-schema.ts';
 import { problemHeaders, problemOf } from '../../contracts/problem.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 import { ManualClock } from '../../ports/clock.ts';
@@ -23,15 +26,17 @@ const published = JSON.stringify({
 
 /**
  * Three nodes. A publish takes `writeMs` of its node on the client's clock, and every list of groups fails. So do
- * three in five publishes at `failing.node`. `publish` returns the node.
+ * three in five publishes at `failing.node`, and `frozen.node` responds to none. `publish` returns the node.
  */
 async function start(t) {
   const clock = new ManualClock();
   timeBreakersBy(clock, t);
   const writeMs = [0, 0, 0];
   const failing = { node: -1, publishes: 0 };
+  const frozen = { node: -1, responses: [] };
   let last = -1;
   const handler = (index) => (request, response) => {
+    if (index === frozen.node) return void frozen.responses.push(response);
     if (request.method === 'GET' || (index === failing.node && failing.publishes++ % 5 < 3)) {
       const error = new GrapevineError('INTERNAL', 'A fault that a caller can cause.');
       return void response.writeHead(500, problemHeaders(error)).end(JSON.stringify(problemOf(error)));
@@ -47,8 +52,8 @@ async function start(t) {
   }
   const client = clientFor([nodes[0].url], 10_000, undefined, clock);
   t.after(() => client.stop());
-  const publish = async () => {
-    await client.publish(ada, { messages: [{ topic: 'news', body: 'x', idempotencyKey: 'k' }] });
+  const publish = async (options = { idempotencyKey: 'k' }) => {
+    await client.publish(ada, { messages: [{ topic: 'news', body: 'x', ...options }] });
     return last;
   };
   const publishTimes = async (count) => {
@@ -56,7 +61,7 @@ async function start(t) {
     while (used.length < count) used.push(await publish());
     return used;
   };
-  return { client, clock, nodes, writeMs, failing, publish, publishTimes };
+  return { client, clock, nodes, writeMs, failing, frozen, publish, publishTimes };
 }
 
 test('publishes leave a slow preferred node, try it rarely, and return when it is quick again', async (t) => {
@@ -115,4 +120,37 @@ test('a node that fails three publishes in five is left out, until that is forgo
   assert.ok([3, 4].includes(await failuresIn(150)));
   clock.advance(25_000);
   assert.ok((await failuresIn(60)) > 0);
+});
+
+test('publishes without keys, which cannot be retried, leave a node that has stopped responding', async (t) => {
+  const { clock, frozen, publish } = await start(t);
+  const preferred = await publish();
+  frozen.node = preferred;
+  const stuck = publish({});
+  await until(() => frozen.responses.length === 1);
+  clock.advance(250);
+  frozen.node = -1;
+  const moved = publish({});
+  await nextTurn();
+  // Ends the lingering at a node that has a batch in progress.
+  clock.advance(defaultLingerMs);
+  assert.notEqual(await moved, preferred);
+  assert.equal(await publish(), preferred, 'those with keys stay');
+  frozen.responses[0].writeHead(201).end(published);
+  await stuck;
+  clock.advance(1_000);
+  assert.equal(await publish({}), preferred);
+});
+
+test('one broken connection does not keep publishes with keys from the node that other BFFs use', async (t) => {
+  const { clock, frozen, publish } = await start(t);
+  const preferred = await publish();
+  frozen.node = preferred;
+  const batch = Array.from({ length: 20 }, () => publish({}));
+  await until(() => frozen.responses.length === 1);
+  frozen.node = -1;
+  frozen.responses[0].destroy();
+  await Promise.allSettled(batch);
+  clock.advance(1_000);
+  assert.equal(await publish(), preferred);
 });

@@ -35,7 +35,7 @@ const secondOpinionMs = 2_000;
 export const publishAffinity = 'keys';
 
 /** What decides among the nodes for a call. */
-export interface Choice extends Pick<CallOptions, 'affinity' | 'prefers'> {
+export interface Choice extends Pick<CallOptions, 'affinity' | 'isLoose' | 'prefers'> {
   readonly operation?: string;
 }
 
@@ -54,9 +54,10 @@ export interface DirectoryOptions extends ChannelOptions {
 /** Failures, beyond what another node would have had, after which a node is left out until they are forgotten. */
 const maxSuspicion = 3;
 
-function withoutMuchWorse(nodes: readonly NodeChannel[], nowMs: number): readonly NodeChannel[] {
-  const sound = nodes.filter(({ health }) => health.record.suspicionAt(nowMs) < maxSuspicion);
-  return sound.length > 0 ? sound : nodes;
+/** Returns the nodes that pass `test`, or all if none does. */
+function preferring(nodes: readonly NodeChannel[], test: (node: NodeChannel) => boolean): readonly NodeChannel[] {
+  const passed = nodes.filter(test);
+  return passed.length > 0 ? passed : nodes;
 }
 
 /** All known nodes: at first the seeds, then the members that the seeds report. Also chooses the node for each call. */
@@ -120,24 +121,25 @@ export class NodeDirectory {
    * its own order of nodes ("rendezvous hashing": Thaler and Ravishankar, 1998), so that the loss of a node only moves
    * the texts that it served.
    */
-  choose(avoid: ReadonlySet<string>, { affinity, prefers, operation }: Choice = {}): NodeChannel | undefined {
+  choose(avoid: ReadonlySet<string>, { affinity, isLoose, prefers, operation }: Choice = {}): NodeChannel | undefined {
     const allowed = [...this.#channels.values()].filter(({ url, state }) => !avoid.has(url) && state !== 'left');
     // A host is `away` if it did not accept the last connection. It is `doubtful` if it is away or a test connection is
     // being opened, which usually takes less than a millisecond. Such a test must not move the calls with an affinity
     // to another node, so they avoid only hosts that are `away`.
     const there = allowed.filter(({ host }) => !(affinity === undefined ? host.doubtful : host.away));
     const alive = there.filter(({ state, health }) => state === 'alive' && health.usable);
-    const connected = alive.some(({ isCutOff }) => !isCutOff) ? alive.filter(({ isCutOff }) => !isCutOff) : alive;
+    const connected = preferring(alive, ({ isCutOff }) => !isCutOff);
     const upToDate = connected.filter(({ catchingUp }) => !catchingUp);
     const best = [upToDate, connected, there].find((some) => some.length > 0) ?? allowed;
-    const suited = operation === undefined ? best : best.filter(({ health }) => health.suits(operation));
-    const candidates = suited.length > 0 ? suited : best;
+    const candidates = operation === undefined ? best : preferring(best, ({ health }) => health.suits(operation));
     const preferred = prefers === undefined ? undefined : candidates.find(({ url }) => url === prefers);
     if (preferred !== undefined) return preferred;
-    const sound = isChosenByCaller({ affinity })
-      ? candidates
-      : withoutMuchWorse(candidates, this.#options.clock.monotonicMs());
-    return affinity === undefined ? this.#lessLoaded(sound) : highestRanked(sound, affinity);
+    if (affinity !== undefined && isLoose !== true) return highestRanked(candidates, affinity);
+    const nowMs = this.#options.clock.monotonicMs();
+    const sound = preferring(candidates, ({ health }) => health.record.suspicionAt(nowMs) < maxSuspicion);
+    if (affinity === undefined) return this.#lessLoaded(sound);
+    const responding = preferring(sound, ({ health }) => !health.hasStalled);
+    return highestRanked(responding, affinity);
   }
 
   #lessLoaded(candidates: readonly NodeChannel[]): NodeChannel | undefined {

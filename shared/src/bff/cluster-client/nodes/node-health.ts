@@ -14,6 +14,11 @@ const skips = { firstMs: 100, maxMs: 5_000 };
 const latencyWeight = 0.2;
 /** Half-life of the measured latency, so that a node that was slow once gets calls again. */
 const latencyHalfLifeMs = 2_000;
+/**
+ * Milliseconds in which none of a node's open publishes has ended, after which it has stalled. A busy node ends some
+ * every few dozen, and other nodes need seconds to notice one that hangs.
+ */
+const stallMs = 250;
 
 /**
  * Health of one node: open calls, latency and failures. The breaker of the whole node affects all callers, so a failed
@@ -28,6 +33,8 @@ export class NodeHealth {
   readonly #breaker: Breaker;
   #inFlight = 0;
   readonly #inFlightByOperation = new Map<string, number>();
+  /** When a publish last ended, or began while no other was open. */
+  #publishedMs = 0;
   #failingSinceMs = 0;
   #connected = false;
   #latencyMs = 0;
@@ -43,11 +50,13 @@ export class NodeHealth {
   }
 
   begin(operation: string): void {
+    if (operation === 'publish' && this.#inFlightOf(operation) === 0) this.#publishedMs = this.#clock.monotonicMs();
     this.#inFlight++;
     this.#inFlightByOperation.set(operation, this.#inFlightOf(operation) + 1);
   }
 
   end(operation: string): void {
+    if (operation === 'publish') this.#publishedMs = this.#clock.monotonicMs();
     this.#inFlight--;
     this.#inFlightByOperation.set(operation, this.#inFlightOf(operation) - 1);
   }
@@ -103,6 +112,11 @@ export class NodeHealth {
     const failing = this.operations.of(operation);
     if (failing !== undefined && !admits(failing.state, this.#inFlightOf(operation))) return false;
     return operation !== 'publish' || admits(this.writes.state, this.#inFlightOf(operation));
+  }
+
+  /** Whether publishes are open, and none has ended for `stallMs`. */
+  get hasStalled(): boolean {
+    return this.#inFlightOf('publish') > 0 && this.#clock.monotonicMs() - this.#publishedMs >= stallMs;
   }
 
   /** Estimated time for one more call; lower is better. */
