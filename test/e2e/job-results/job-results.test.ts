@@ -229,6 +229,7 @@ test('a job may be settled later only if no result, key, limit or further attemp
   assert.deepEqual(await mayWait({ maxInFlight: 1 }, {}), [false]);
   assert.deepEqual(await mayWait({ maxInFlight: 4 }, {}, {}, {}), [true, true, false]);
   assert.deepEqual(await mayWait({ maxDepth: 10 }, {}), [false]);
+  assert.deepEqual(await mayWait({ maxAttempts: 1 }, {}), [false]);
 
   const group = newGroup();
   await operator.publish(group, 'job');

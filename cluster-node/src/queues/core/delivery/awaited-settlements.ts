@@ -14,7 +14,7 @@ export interface DeliveredJob {
 /** Whether something may wait for the success of a job, so that its worker must report it at once. */
 export function isSettlementAwaited(
   job: DeliveredJob,
-  rules: Pick<GroupRules, 'isOrdered' | 'maxInFlight' | 'maxDepth'>,
+  rules: Pick<GroupRules, 'isOrdered' | 'maxInFlight' | 'maxDepth' | 'maxAttempts'>,
 ): boolean {
   return (
     job.keepsResult ||
@@ -23,6 +23,8 @@ export function isSettlementAwaited(
     job.runMs !== undefined ||
     // Suspects are delivered one at a time.
     job.attempt > 1 ||
+    // If its worker crashed, it would become a dead letter although it has succeeded.
+    rules.maxAttempts === 1 ||
     // Other jobs are about to wait for its place.
     job.inFlight > rules.maxInFlight / 2 ||
     // Publishers may wait for room.
