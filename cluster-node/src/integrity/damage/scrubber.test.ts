@@ -7,6 +7,7 @@ import { OriginLog, startHlc, type TestMessage } from '@grapevine/test/fixtures/
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import { Pruner } from '../../storage/pruning/pruner.ts';
 import { postponedAfter, resumeProgress } from '../../storage/retention/progress.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
 import type { KeyValue, Table } from '../../storage/store/key-value.ts';
@@ -153,6 +154,29 @@ describe('the scrub', () => {
     assert.ok(fastest > 10_000 && fastest < 300_000, `found ${fastest} ms`);
     assert.equal(short, fastest);
     assert.ok(hour >= 3_600_000 && hour < 3_600_000 + fastest, `found ${hour} ms`);
+  });
+
+  it('spends the time of a pass on stored entries, and not on pruned ones', async () => {
+    const writer = new OriginLog('pruned');
+    const old = Array.from({ length: 12 }, () => writer.segment(messages(256)));
+    store = await storeWith([...old, ...Array.from({ length: 20 }, () => writer.segment(messages(64)))]);
+    await store.log.maintain((batch, indexes) => {
+      for (const { segment } of old) {
+        const seqs = segment.records.map((_, i) => segment.firstSeq + i);
+        eraseEntries(batch, indexes, nodeTreeHash, segment, seqs);
+      }
+    });
+    const clock = new ManualClock();
+    const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
+    const common = { includes: () => true };
+    const pruner = new Pruner({ afterMs: 1, store: store.log, common, checks, clock, onDamage: assert.fail });
+    for (let round = 0; round < 2; round++, clock.advance(1)) while (await pruner.slice(true));
+
+    const { nextPause, skip, elapsedMs } = startPaced(36_000_000);
+    const pauses = [];
+    while (pauses.push(await nextPause()) && scrubber.counts.passes === 0) await skip();
+    assert.ok(Math.max(...pauses) < 7_200_000, `found a pause of ${Math.max(...pauses)} ms`);
+    assert.ok(elapsedMs() > 35_999_000, `found ${elapsedMs()} ms`);
   });
 
   it('repairs what a reader found damaged while it rests within a pass', async () => {

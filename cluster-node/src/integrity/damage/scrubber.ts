@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
+import { maxSegmentRecords } from '../../replication/wire/segment.ts';
 import type { DamagedPlace, DataDamage } from '../../storage/store/damage.ts';
 import { readHeads } from '../../storage/store/head-record.ts';
 import { seqOfKey, seqsDownFrom } from '../../storage/store/keys.ts';
@@ -80,8 +81,8 @@ export class Scrubber implements Stoppable {
   #looksUpAll = false;
   /** The pause that is owed, and for how many checks. */
   #owed = { ms: 0, checks: 0 };
-  /** The time that each entry of this pass may take, and when the entries checked so far are due. */
-  #schedule = { msPerEntry: 0, dueMs: 0 };
+  /** When the entries checked so far in this pass are due, and what is left of its entries and its time. */
+  #schedule = { dueMs: 0, entriesLeft: 0, msLeft: 0 };
   /** When the position in this pass is saved next. */
   #saveAtMs = 0;
   /** When the last pause began, and the commits until then. */
@@ -165,8 +166,8 @@ export class Scrubber implements Stoppable {
     const resumed = readScrubPosition(store.flushed);
     this.#saveAtMs = clock.monotonicMs() + savePositionMs;
     const heads = readHeads(store.flushed).map(({ head }) => head);
-    const entries = heads.reduce((sum, { size }) => sum + size, 0);
-    this.#schedule = { msPerEntry: options.passMs / Math.max(1, entries), dueMs: clock.monotonicMs() };
+    const entriesLeft = heads.reduce((sum, { size }) => sum + size, 0);
+    this.#schedule = { dueMs: clock.monotonicMs(), entriesLeft, msLeft: options.passMs };
     for (const head of heads) {
       if (resumed !== undefined && head.origin < resumed.origin) continue;
       const from = head.origin === resumed?.origin ? this.#segmentStart(resumed) : 0;
@@ -186,12 +187,23 @@ export class Scrubber implements Stoppable {
       const from = scrub.next;
       const bytes = await this.#checkNext(scrub, looksUpAll || isDue);
       if (bytes === undefined) return;
-      this.#schedule.dueMs += (Math.min(scrub.next, end) - from) * this.#schedule.msPerEntry;
+      this.#advanceSchedule(Math.min(scrub.next, end) - from);
       const hasPaused = await this.#throttle(bytes);
       // A damaged index hides messages from readers, so the search for more of its damage is not spread.
       const hurries = (): boolean => looksUpAll || this.#looksUpAll;
       if (hasPaused) await this.#rest(this.#schedule.dueMs - this.#parts.clock.monotonicMs(), hurries);
     }
+  }
+
+  /**
+   * Gives a check of `entries` its share of the time that is left. A gap can replace millions of pruned entries, and
+   * counts as one full segment.
+   */
+  #advanceSchedule(entries: number): void {
+    const { dueMs, entriesLeft, msLeft } = this.#schedule;
+    const counted = Math.min(entries, maxSegmentRecords);
+    const ms = (msLeft * counted) / Math.max(1, entriesLeft - entries + counted);
+    this.#schedule = { dueMs: dueMs + ms, entriesLeft: entriesLeft - entries, msLeft: msLeft - ms };
   }
 
   async #savePosition(position: ScrubPosition | undefined): Promise<void> {
