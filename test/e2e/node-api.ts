@@ -26,11 +26,11 @@ import {
 import { encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import type { Scope } from '@grapevine/shared/contracts/scopes.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
-import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { type Clock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { z } from 'zod';
 import { readIdentityKey } from '../fixtures/key-files.ts';
 import { until } from '../fixtures/until.ts';
-import { request } from './clients.ts';
+import { type Accepted, type Client, request } from './clients.ts';
 import type { Cluster } from './cluster.ts';
 
 /** Sends requests to one node, with the cluster's key. */
@@ -175,10 +175,22 @@ async function* messagesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Me
 }
 
 /** The APIs of all nodes of a running cluster. */
-export function nodeApis(cluster: Cluster): NodeApi[] {
+export function nodeApis(cluster: Cluster, clock: Clock = systemClock): NodeApi[] {
   const key = readIdentityKey(join(cluster.dataDir, 'secrets/cluster.key'), 'node-identity');
-  const signer = new IdentitySigner(key, 'node', systemClock);
+  const signer = new IdentitySigner(key, 'node', clock);
   return cluster.nodes.map(({ name, http }) => new NodeApi(name, http, signer));
+}
+
+/** Publishes at one node after another, so that every log grows. BFFs send all publishes to one node. */
+export function inTurn(nodes: readonly NodeApi[]): Pick<Client, 'publish'> {
+  let turn = 0;
+  return {
+    async publish({ acks, timeoutMs, ...message }): Promise<Accepted> {
+      const node = nodes[turn++ % nodes.length] ?? assert.fail('there are no nodes');
+      const { results } = await node.publish({ messages: [message], acks, timeoutMs });
+      return results[0] ?? assert.fail('there is no result');
+    },
+  };
 }
 
 /** Waits until all nodes have the same root, and returns it. */

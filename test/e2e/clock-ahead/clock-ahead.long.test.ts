@@ -11,14 +11,14 @@ import { readIdentityKey } from '../../fixtures/key-files.ts';
 import { shiftedClock } from '../../fixtures/shifted-clock.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
-import { WebClient } from '../clients.ts';
-import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
-import { NodeApi, nodeApis, untilRootsEqual } from '../node-api.ts';
+import { startCluster, stopCluster } from '../cluster.ts';
+import { inTurn, NodeApi, nodeApis, untilRootsEqual } from '../node-api.ts';
 import { NodeFamily } from '../node-process.ts';
 
 const dayMs = 86_400_000;
 const aheadMs = 400 * dayMs;
 const ahead = shiftedClock(aheadMs);
+const clockAhead: Clock = { ...systemClock, wallMs: () => Date.now() + aheadMs };
 const topic = 'dates';
 
 /** By how much a node dates its messages ahead of the test's clock, oldest first. */
@@ -29,21 +29,20 @@ async function aheadOf(node: NodeApi): Promise<ReadonlyMap<string, number>> {
 test('after one start with the clock far ahead, new messages have the right date', async () => {
   await using resources = new AsyncDisposableStack();
   const { path: dataDir } = resources.use(await temporaryFolder());
-  const publishAtAll = async (cluster: Cluster, body: string): Promise<void> => {
-    const client = new WebClient(cluster.gateway, cluster.tokens.web);
+  const publishAtAll = async (nodes: readonly NodeApi[], body: string): Promise<void> => {
+    const client = inTurn(nodes);
     for (let count = 0; count < 6; count++) await client.publish({ topic, body: `${body} ${count}` });
-    await untilRootsEqual(nodeApis(cluster));
+    await untilRootsEqual(nodes);
   };
   const wrong = resources.adopt(
     await startCluster({ dataDir, nodes: 2, single: true, environment: ahead }),
     stopCluster,
   );
-  const client = new WebClient(wrong.gateway, wrong.tokens.web);
-  for (let count = 0; count < 6; count++) await client.publish({ topic, body: `wrong ${count}` });
+  await publishAtAll(nodeApis(wrong, clockAhead), 'wrong');
   await wrong.stop();
 
   const right = resources.adopt(await startCluster({ dataDir, nodes: 2, single: true }), stopCluster);
-  await publishAtAll(right, 'right');
+  await publishAtAll(nodeApis(right), 'right');
   for (const node of nodeApis(right)) {
     const dates = await aheadOf(node);
     assert.equal(dates.size, 12);
@@ -61,7 +60,6 @@ test('a node whose clock is set back while it runs continues with a new origin',
   await using family = await NodeFamily.create({ dataDir: folder.path, basePort: await freeBasePort(1) });
   const setBack = join(folder.path, 'set-back');
   const wrong = await family.start(1, { ...ahead, CLOCK_SET_BACK: setBack });
-  const clockAhead: Clock = { ...systemClock, wallMs: () => Date.now() + aheadMs };
   const key = readIdentityKey(join(folder.path, 'cluster.key'), 'node-identity');
   const future = new NodeApi('node-1', wrong.api.url, new IdentitySigner(key, 'node', clockAhead));
   await future.publish({ messages: [{ topic, body: 'wrong' }] });

@@ -7,11 +7,12 @@ import { until } from '../../fixtures/until.ts';
 import { MobileClient, WebClient } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { grapevine } from '../command.ts';
-import { type NodeApi, nodeApis, readSettled, untilRootsEqual } from '../node-api.ts';
+import { inTurn, type NodeApi, nodeApis, readSettled, untilRootsEqual } from '../node-api.ts';
 import { type PublishedMessage, Publisher } from './publishers.ts';
 
 const topic = 'crash';
-const victim = 'node-2';
+/** The node to which BFFs send publishes, and which they follow. */
+const victim = 'node-1';
 const kills = 3;
 /** Messages accepted between two kills: the cluster has to work, not only to stand. */
 const messagesBetweenKills = 100;
@@ -33,7 +34,9 @@ before(async () => {
   const web = new WebClient(gateway, tokens.web);
   const mobile = new MobileClient(gateway, tokens.mobile);
   const subscription = await subscribe(web);
+  const others = inTurn(nodes.filter(({ name }) => name !== victim));
   publishers = [
+    new Publisher({ name: 'other-nodes', client: others, topic, acks: 1, keyed: false }),
     new Publisher({ name: 'web', client: web, topic, acks: 1, keyed: false }),
     new Publisher({ name: 'web-keyed', client: web, topic, acks: 1, keyed: true }),
     new Publisher({ name: 'web-two-acks', client: web, topic, acks: 2, keyed: true }),

@@ -15,7 +15,7 @@ export interface PublishedMessage extends Accepted {
 
 export interface PublisherOptions {
   readonly name: string;
-  readonly client: Client;
+  readonly client: Pick<Client, 'publish'>;
   readonly topic: string;
   readonly acks: number;
   /** Whether each message has an idempotency key. */

@@ -9,7 +9,7 @@ import { until } from '../../fixtures/until.ts';
 import { MobileClient, WebClient } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { grapevine } from '../command.ts';
-import { type NodeApi, nodeApis, untilRootsEqual } from '../node-api.ts';
+import { inTurn, type NodeApi, nodeApis, untilRootsEqual } from '../node-api.ts';
 import { flipBitIn } from './stored-text.ts';
 
 const topic = 'damage';
@@ -25,15 +25,16 @@ let ids: string[];
 before(async () => {
   ({ path: dataDir } = resources.use(await temporaryFolder()));
   await start();
-  const web = new WebClient(cluster.gateway, cluster.tokens.web);
+  const nodes = inTurn(nodeApis(cluster));
   ids = [];
   // One after the other, so that each is a segment of its own.
-  for (const body of bodies) ids.push((await web.publish({ topic, body })).id);
+  for (const body of bodies) ids.push((await nodes.publish({ topic, body })).id);
   await untilRootsEqual(nodeApis(cluster));
 });
 
 async function start(): Promise<void> {
   const environment = {
+    GRAPEVINE_NODE__SCRUB__PASS_MS: '0',
     GRAPEVINE_NODE__SCRUB__PAUSE_MS: '200',
     GRAPEVINE_NODE__SCRUB__BYTES_PER_SECOND: `${64 * 1024 * 1024}`,
   };

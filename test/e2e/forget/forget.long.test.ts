@@ -1,13 +1,16 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
+import { readIdentityKey } from '../../fixtures/key-files.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
-import { MobileClient, WebClient } from '../clients.ts';
+import { MobileClient } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { grapevine } from '../command.ts';
-import { nodeApis } from '../node-api.ts';
+import { inTurn, NodeApi, nodeApis } from '../node-api.ts';
 import { NodeFamily, type NodeProcess } from '../node-process.ts';
 
 /** Short, so that a lost node soon counts as dead. */
@@ -51,8 +54,9 @@ test('a lost node is forgotten by every node and BFF, its messages stay, and it 
   assert.equal(refused.ending, 1, refused.stdout);
   assert.match(refused.stderr, /node-3 does not count as dead.*\[NODE_ALIVE\]/);
 
-  const web = new WebClient(cluster.gateway, cluster.tokens.web);
-  const { id } = await web.publish({ topic: 'kept', body: 'on all three', acks: 3 });
+  const key = readIdentityKey(join(cluster.dataDir, 'secrets/cluster.key'), 'node-identity');
+  const writer = new NodeApi('node-3', third.api.url, new IdentitySigner(key, 'node', systemClock));
+  const { id } = await inTurn([writer]).publish({ topic: 'kept', body: 'on all three', acks: 3 });
   await third.end('SIGKILL');
   await untilThirdIs('dead');
   assert.equal((await run('status')).ending, 2);

@@ -6,9 +6,8 @@ import { after, before, test } from 'node:test';
 import { readKeyRing } from '../../fixtures/key-files.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
-import { WebClient } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
-import { type NodeApi, nodeApis, untilRootsEqual } from '../node-api.ts';
+import { inTurn, type NodeApi, nodeApis, untilRootsEqual } from '../node-api.ts';
 import { HostileDatagrams } from './hostile.ts';
 
 const target = 'node-1';
@@ -27,7 +26,6 @@ after(() => resources.disposeAsync());
 let cluster: Cluster;
 let nodes: readonly NodeApi[];
 let node: NodeApi;
-let web: WebClient;
 let hostile: HostileDatagrams;
 let socket: Socket;
 const received: Buffer[] = [];
@@ -39,7 +37,6 @@ before(async () => {
   const found = nodes.find(({ name }) => name === target);
   assert.ok(found !== undefined);
   node = found;
-  web = new WebClient(cluster.gateway, cluster.tokens.web);
   hostile = new HostileDatagrams(await readKeyRing(join(dataDir, 'secrets/cluster.key')), 11);
   const { udp = '' } = await cluster.process(target);
   socket = createSocket('udp4');
@@ -137,8 +134,9 @@ test('the node sent no response, its memory did not grow, and it still replicate
 
 /** Messages that every node must have on disk before they are acknowledged. */
 async function publishEverywhere(name: string): Promise<void> {
+  const writers = inTurn(nodes);
   for (let number = 0; number < 20; number++) {
-    const { heldBy } = await web.publish({ topic: 'hostile', body: `${name} ${number}`, acks: nodes.length });
+    const { heldBy } = await writers.publish({ topic: 'hostile', body: `${name} ${number}`, acks: nodes.length });
     assert.equal(heldBy, nodes.length);
   }
 }

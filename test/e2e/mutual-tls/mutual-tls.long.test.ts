@@ -60,7 +60,7 @@ test('a cluster whose nodes and BFFs want certificates works through both APIs, 
   const calls = await request(`${gateway}/grapevine.v1.Cluster/Consistency`, { token: tokens.operator, json: {} });
   assert.partialDeepStrictEqual(calls, { status: 200, body: { nodes: [{ reachable: true }, {}, {}] } });
   // A node that comes back is called over new connections, with the new certificates on both sides.
-  await cluster.killAndAwait('node-2');
+  await cluster.killAndAwait('node-1');
   for (const client of Object.values(clients)) {
     const isHeldByAll = async (): Promise<boolean> =>
       (await client.publish({ topic: 'tls', body: 'last', acks: 3, timeoutMs: 2_000 })).heldBy === 3;

@@ -75,6 +75,8 @@ export async function readYourWrites(folder: string, pairs: number): Promise<Pai
     const [writer, reader] = [apis[pair % 2], apis[(pair >> 1) % 2]];
     assert.ok(writer !== undefined && reader !== undefined);
     const topic = `pairs/${pair % 16}`;
+    // BFFs would send all publishes to one node.
+    taps.assign(`node-${nodes[pair % nodes.length]}`, `write-${pair}`);
     const { id, token } = await writer.publish(topic, `pair ${pair}`, `write-${pair}`);
     const wrote = taps.take(`write-${pair}`);
     assert.ok(wrote !== undefined);

@@ -7,13 +7,11 @@ import { everything } from '@grapevine/cluster-node/storage/store/keys.ts';
 import { LmdbKeyValue } from '@grapevine/cluster-node/storage/store/lmdb-key-value.ts';
 import { snapshotFolder } from '../../fixtures/snapshot-folder.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
-import { WebClient } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { grapevine } from '../command.ts';
-import { nodeApis, untilRootsEqual } from '../node-api.ts';
+import { inTurn, nodeApis, untilRootsEqual } from '../node-api.ts';
 
 const topic = 'recovery';
-/** Enough that every node takes some. */
 const messagesPerLife = 30;
 
 const resources = new AsyncDisposableStack();
@@ -39,9 +37,9 @@ async function start(): Promise<void> {
 }
 
 async function publish(): Promise<void> {
-  const web = new WebClient(cluster.gateway, cluster.tokens.web);
+  const nodes = inTurn(nodeApis(cluster));
   for (let number = 0; number < messagesPerLife; number++) {
-    accepted.push((await web.publish({ topic, body: `message ${accepted.length}` })).id);
+    accepted.push((await nodes.publish({ topic, body: `message ${accepted.length}` })).id);
   }
 }
 

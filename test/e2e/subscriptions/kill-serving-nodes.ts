@@ -1,8 +1,10 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
 import { until } from '../../fixtures/until.ts';
 import { WebClient } from '../clients.ts';
 import type { Cluster } from '../cluster.ts';
 import { Publisher } from '../crash/publishers.ts';
+import { inTurn, nodeApis, untilRootsEqual } from '../node-api.ts';
 import { eventsOf, Subscriber, webSocketOf } from './subscribers.ts';
 
 export interface KillReport {
@@ -28,6 +30,7 @@ export async function killServingNodes(cluster: Cluster, kills: number): Promise
   const done = new AbortController();
   const publishers = ['a', 'b'].map((name) => new Publisher({ name, client, topic, acks: 1, keyed: false }));
   const publishing = publishers.map((publisher) => publisher.run(done.signal));
+  publishing.push(publishAtAllNodes(cluster, topic, done.signal));
   for (let kill = 0; kill < kills; kill++) {
     const before = subscribers.map(({ received }) => received.length);
     await until(
@@ -40,6 +43,7 @@ export async function killServingNodes(cluster: Cluster, kills: number): Promise
   }
   done.abort();
   await Promise.all(publishing);
+  await untilRootsEqual(nodeApis(cluster), 60_000);
   const accepted = publishers.flatMap((publisher) => publisher.accepted);
   const held = await until(
     'all that was accepted is readable',
@@ -59,6 +63,15 @@ export async function killServingNodes(cluster: Cluster, kills: number): Promise
     failedPublishes: publishers.reduce((sum, { failures }) => sum + failures.length, 0),
     resumed: Object.fromEntries(subscribers.map(({ name, resumed }) => [name, resumed])),
   };
+}
+
+/** Lets several logs grow at the same time. Publishes at a killed node fail. */
+async function publishAtAllNodes(cluster: Cluster, topic: string, signal: AbortSignal): Promise<void> {
+  const nodes = inTurn(nodeApis(cluster));
+  while (!signal.aborted) {
+    await nodes.publish({ topic, body: 'direct' }).catch(() => undefined);
+    await delay(50);
+  }
 }
 
 /** The number of a node's open streams; undefined while it does not respond. */

@@ -13,7 +13,6 @@ import { pause } from '../../resilience/pause.ts';
 import { ada, clientFor, startClient, startScriptedNode } from './cluster-client.fixture.ts';
 import type { ClusterClient } from './cluster-client.ts';
 
-/** The publishes with idempotency keys of different authors go to different nodes. */
 const author = (i: number) => ({ identity: { ...ada.identity, subject: `author ${i}` } });
 const draft = { topic: 't', body: 'hello' };
 const withCode = (code: ErrorCode) => (error: unknown) => error instanceof GrapevineError && error.code === code;

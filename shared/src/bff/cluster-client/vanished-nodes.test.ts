@@ -57,7 +57,10 @@ test('calls to a vanished host are retried at other nodes, and later calls go th
   while (!hasNoticed)
     await Promise.all(Array.from({ length: 10 }, () => client.find(ada, 'readTopic', { topic: 't' })));
   // Without idempotency keys, a publish that was sent to the vanished node would fail.
-  for (let count = 0; count < 20; count++) await client.publish(ada, { messages: [{ topic: 't', body: 'x' }] });
+  // Some of these affinities prefer it.
+  for (let count = 0; count < 20; count++) {
+    await client.publish(ada, { messages: [{ topic: 't', body: 'x' }] }, `affinity ${count}`);
+  }
   assert.equal(under.cluster.nodes[0]?.replica.count(), 20);
 });
 
