@@ -13,6 +13,7 @@ import type {
   ProofRequest,
   StatementRequest,
 } from '../../../contracts/cluster/audit.ts';
+import { definedOnly } from '../../../contracts/input/defined-only.ts';
 import { limits } from '../../../contracts/limits.ts';
 import type { OperationName, RequestOf, ResponseOf } from '../../../contracts/operations.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
@@ -75,7 +76,12 @@ async function callAt<Name extends OperationName>(
     return await cluster.callAt(asReader(caller), node, name, request);
   } catch (error) {
     if (!(error instanceof GrapevineError) || error.status < 500) throw error;
-    throw new GrapevineError(error.code, error.message, { extensions: { node }, cause: error });
+    const { code, message, retryAfterSeconds } = error;
+    throw new GrapevineError(code, message, {
+      ...definedOnly({ retryAfterSeconds }),
+      extensions: { node },
+      cause: error,
+    });
   }
 }
 
