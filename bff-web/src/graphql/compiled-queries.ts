@@ -1,12 +1,18 @@
-import { directivesOf } from '@grapevine/shared/bff/graphql/document-limits.ts';
 import {
+  type ArgumentNode,
   type DocumentNode,
   type ExecutionArgs,
   type ExecutionResult,
   execute,
   GraphQLError,
+  getNamedType,
   getOperationAST,
+  Kind,
+  type ObjectFieldNode,
   type OperationDefinitionNode,
+  TypeInfo,
+  visit,
+  visitWithTypeInfo,
 } from 'graphql';
 import { type CompiledQuery, compileQuery, isCompiledQuery } from 'graphql-jit';
 import type { Plugin } from 'graphql-yoga';
@@ -29,7 +35,7 @@ export function useCompiledQueries(): Plugin {
     const operation = getOperationAST(args.document, args.operationName);
     if (operation == null) return undefined;
     const entry = known.getOrInsert(operation, { executions: 0 });
-    if (++entry.executions === worthCompiling) entry.run = compile(args);
+    if (++entry.executions === worthCompiling) entry.run = compile(args, operation);
     return entry.run;
   };
   const executeOperation = async (args: ExecutionArgs): Promise<ExecutionResult> => {
@@ -43,11 +49,39 @@ export function useCompiledQueries(): Plugin {
 }
 
 /** Returns undefined for an operation that has to stay with graphql-js. */
-function compile({ schema, document, operationName }: ExecutionArgs): Run | undefined {
-  // The compiler handles `@skip` and `@include` differently if a fragment is spread several times.
-  if (directivesOf(document) > 0) return undefined;
+function compile(args: ExecutionArgs, operation: OperationDefinitionNode): Run | undefined {
+  if (!compilesFaithfully(args, operation)) return undefined;
+  const { schema, document, operationName } = args;
   const compiled = compileQuery(schema, document, operationName ?? undefined, { disablingCapturingStackErrors: true });
   return isCompiledQuery(compiled) ? compiled.query : undefined;
+}
+
+/** Whether an operation has nothing that graphql-jit executes differently from graphql-js. */
+function compilesFaithfully({ schema, document }: ExecutionArgs, operation: OperationDefinitionNode): boolean {
+  const [first, ...others] = operation.selectionSet.selections;
+  // It executes the further fields of a mutation after one has failed, although the client gets none of their results.
+  if (operation.operation === 'mutation' && (first?.kind !== Kind.FIELD || others.length > 0)) return false;
+  let isFaithful = true;
+  const types = new TypeInfo(schema);
+  // It drops the variables inside a JSON value, and members with the name `__proto__`.
+  const checkValue = ({ value }: ArgumentNode | ObjectFieldNode): void => {
+    const hasParts = value.kind === Kind.OBJECT || value.kind === Kind.LIST;
+    if (hasParts && getNamedType(types.getInputType())?.name === 'JSON') isFaithful = false;
+  };
+  const checks = visitWithTypeInfo(types, {
+    Argument: checkValue,
+    ObjectField: checkValue,
+    // It handles `@skip` and `@include` differently if a fragment is spread several times.
+    Directive() {
+      isFaithful = false;
+    },
+    // It ignores the defaults of required variables, turns those of times into text, and reads inherited members.
+    VariableDefinition({ variable, defaultValue }) {
+      if (defaultValue !== undefined || variable.name.value in Object.prototype) isFaithful = false;
+    },
+  });
+  visit(document, checks);
+  return isFaithful;
 }
 
 /** Converts errors of the compiler, which lose their locations when copied, to the form of the executor's. */

@@ -193,6 +193,35 @@ describe('repeated operations', () => {
     }
   });
 
+  const posting = (headers: string) =>
+    `publish(input: { topic: "inputs", body: "x", headers: ${headers} }) { message { headers } }`;
+  const inputs = {
+    'a variable inside a JSON value': `mutation ($v: String!) { ${posting('{ name: $v }')} }`,
+    'the member __proto__ of a JSON value': `mutation { ${posting('{ __proto__: "x" }')} }`,
+    'the default of a required variable': 'query ($n: Int! = 1) { topics(first: $n) { __typename } }',
+    'the default of a time': 'query ($t: DateTime = "2026-01-01T00:00:00Z") { cluster { figures(since: $t) { at } } }',
+    'a variable with the name of a method': 'query ($valueOf: Int) { topics(first: $valueOf) { __typename } }',
+  };
+  for (const [name, document] of Object.entries(inputs)) {
+    test(`${name} means the same in every execution`, async () => {
+      const ask = async () => {
+        const { data, errors } = await web.graph(document, { v: 'value' });
+        return { data, errors };
+      };
+      const first = await ask();
+      for (let i = 0; i < 3; i++) assert.deepEqual(await ask(), first);
+    });
+  }
+
+  test('the fields of a mutation after one that has failed are never executed', async () => {
+    const fields = `bad: publish(input: { topic: "a b", body: "1" }) { heldBy }
+      later: publish(input: { topic: "unreached", body: "2", acks: 3 }) { heldBy }`;
+    for (const document of [`mutation { ${fields} }`, `mutation { ... { ${fields} } }`]) {
+      for (let i = 0; i < 4; i++) assert.equal((await web.graph(document)).data, null);
+    }
+    assert.deepEqual((await web.graph('{ topic(name: "unreached") { count } }')).data, { topic: null });
+  });
+
   test('the cache serves every form of a request, and adds the cost only for clients that ask for it', async () => {
     await publish('forms', 'x');
     const request = { query: page, variables: { topic: 'forms' } };

@@ -95,7 +95,7 @@ function aliasesOf(document: DocumentNode): number {
   return aliases;
 }
 
-export function directivesOf(document: DocumentNode): number {
+function directivesOf(document: DocumentNode): number {
   let directives = 0;
   visit(document, {
     Directive() {
