@@ -23,6 +23,12 @@ import type { Plugin } from 'graphql-yoga';
  */
 const worthCompiling = 3;
 
+/**
+ * Texts that may become part of compiled code. The compiler replaces its placeholders, which begin with `__MAGIC_`,
+ * also in the texts of a document, and runs the rest of such a text as JavaScript.
+ */
+const plainText = /^[a-zA-Z0-9 ./:*-]*$/;
+
 type Run = CompiledQuery['query'];
 
 /**
@@ -71,6 +77,9 @@ function compilesFaithfully({ schema, document }: ExecutionArgs, operation: Oper
   const checks = visitWithTypeInfo(types, {
     Argument: checkValue,
     ObjectField: checkValue,
+    StringValue({ value }) {
+      if (!plainText.test(value)) isFaithful = false;
+    },
     // It handles `@skip` and `@include` differently if a fragment is spread several times.
     Directive() {
       isFaithful = false;

@@ -201,6 +201,9 @@ describe('repeated operations', () => {
     'the default of a required variable': 'query ($n: Int! = 1) { topics(first: $n) { __typename } }',
     'the default of a time': 'query ($t: DateTime = "2026-01-01T00:00:00Z") { cluster { figures(since: $t) { at } } }',
     'a variable with the name of a method': 'query ($valueOf: Int) { topics(first: $valueOf) { __typename } }',
+    'a text that the compiler uses as a placeholder': `mutation {
+      publish(input: { topic: "inputs", body: "__MAGIC_DATE__33a9e76d_02e0_4128_8e92_3530ad3da74d0" }) { message { body } }
+    }`,
   };
   for (const [name, document] of Object.entries(inputs)) {
     test(`${name} means the same in every execution`, async () => {
