@@ -114,6 +114,26 @@ describe('repeated operations', () => {
     assert.equal(edges.map(({ node }) => node.body).join(''), '12'.repeat(5));
   });
 
+  test('a request that is too deep for a key of the cache is no failure of the server', async () => {
+    // With such names, `JSON.stringify` is recursive.
+    const deep = `${'{"0":'.repeat(20_000)}1${'}'.repeat(20_000)}`;
+    const headers = { 'content-type': 'application/json', accept: 'application/graphql-response+json' };
+    const statuses = [];
+    for (const body of [
+      `{"query":"{ __typename }","variables":${deep}}`,
+      `{"query":"query ($h: JSON) { messages(topic: \\"t\\", filter: { headers: $h }) { totalCount } }","variables":{"h":${deep}}}`,
+      `{"query":${deep}}`,
+    ]) {
+      const response = await web.request({ method: 'POST', headers: { ...headers, ...web.identity() }, body });
+      statuses.push([response.status, (await response.json()).errors?.[0].extensions.code]);
+    }
+    assert.deepEqual(statuses, [
+      [200, undefined],
+      [200, 'INVALID_ARGUMENT'],
+      [400, 'BAD_REQUEST'],
+    ]);
+  });
+
   test('cached responses require the same scope', async () => {
     await publish('scoped', 'x');
     assert.equal((await web.graph(page, { topic: 'scoped' })).status, 200);

@@ -3,6 +3,7 @@ import { type CheckedContext, type Cost, withCost } from '@grapevine/shared/bff/
 import { standsWithTopics } from '@grapevine/shared/bff/graphql/operation-cost.ts';
 import type { HttpContext, Transport } from '@grapevine/shared/bff/graphql/transport.ts';
 import { minCompressedBytes } from '@grapevine/shared/bff/http/compress.ts';
+import { isDeeperThan } from '@grapevine/shared/contracts/input/json-depth.ts';
 import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import {
@@ -42,6 +43,8 @@ const maxResponseBytes = 512 * 1024;
 const overheadBytes = 1_000;
 /** Approximate memory of each origin of a page, in its token and its vector. */
 const originBytes = 150;
+/** Levels of arrays and objects in a key. Those of valid queries have four; `JSON.stringify` throws at thousands. */
+const maxKeyDepth = 16;
 
 /**
  * Caches responses until one of the topics changes from which they were built. The least recently used ones are evicted
@@ -97,7 +100,8 @@ export function useResponseCache(
     onParams({ params, context: { transport }, setResult }) {
       const { consistency } = transport;
       const atLeast = consistency === undefined ? undefined : decodeToken(consistency);
-      const cached = cache.get(keyOf(transport, params), atLeast);
+      const key = keyOf(transport, params);
+      const cached = key === undefined ? undefined : cache.get(key, atLeast);
       if (cached === undefined) return;
       metrics.countOperation(OperationTypeNode.QUERY);
       metrics.countLookUp('hit');
@@ -106,9 +110,10 @@ export function useResponseCache(
       setResult(withCost(serializedAs(cached.json, { copies: cached.copies }), params, cached.cost));
     },
     onExecute({ args, context, extendContext }) {
-      if (!isCacheable(args)) return undefined;
+      const key = isCacheable(args) ? keyOf(context, context.params) : undefined;
+      if (key === undefined) return undefined;
       metrics.countLookUp('miss');
-      const { params, cost, reportPage } = context;
+      const { cost, reportPage } = context;
       const { writes } = context.cluster;
       const states: (TopicState & PageSource)[] = [];
       extendContext({
@@ -122,7 +127,7 @@ export function useResponseCache(
           if (isAsyncIterable(result) || result.errors !== undefined) return;
           const json = JSON.stringify({ data: result.data });
           const copies = json.length < minCompressedBytes ? undefined : new CompressedCopies(json.length);
-          cache.keep(keyOf(context, params), { json, copies, cost, states });
+          cache.keep(key, { json, copies, cost, states });
           setResult(serializedAs(json, result));
         },
       };
@@ -130,9 +135,11 @@ export function useResponseCache(
   };
 }
 
-/** Callers that may read the same topics get the same response. */
-function keyOf({ caller }: Transport, { query, operationName, variables }: GraphQLParams): string {
-  return topicAccess(caller.identity, 'messages:read').key + JSON.stringify([query, operationName, variables]);
+/** Callers that may read the same topics get the same response. Undefined for a request that is not cached. */
+function keyOf({ caller }: Transport, { query, operationName, variables }: GraphQLParams): string | undefined {
+  const request = [query, operationName, variables];
+  if (isDeeperThan(maxKeyDepth, request)) return undefined;
+  return topicAccess(caller.identity, 'messages:read').key + JSON.stringify(request);
 }
 
 const cacheable = new WeakMap<DocumentNode, boolean>();
