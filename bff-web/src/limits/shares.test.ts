@@ -69,3 +69,16 @@ test('the paths of errors count for the size of a response', async (t) => {
   const { errors } = await web.graph(query);
   assert.deepEqual([errors.length, errors[0].extensions.code], [1, 'QUERY_TOO_COMPLEX']);
 });
+
+test('a subscription that fails at its start takes nothing from the share of its user', async (t) => {
+  const small = await startWeb(1, {}, { maxSubscriptions: 1 });
+  t.after(() => small.stop());
+  const query =
+    'subscription ($short: Boolean = false) { oldestMessage(topic: "a") { id createdAt @skip(if: $short) } }';
+  const headers = { 'content-type': 'application/json', accept: 'text/event-stream', ...small.identity(userOf('eve')) };
+  const body = JSON.stringify({ query, variables: { short: null } });
+  // The connection stays open, like that of a gateway.
+  for (let i = 0; i < 2; i++) {
+    assert.match(await (await small.request({ method: 'POST', headers, body })).text(), /GRAPHQL_VALIDATION_FAILED/);
+  }
+});

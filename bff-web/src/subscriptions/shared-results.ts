@@ -60,9 +60,10 @@ function subscribeWith(parts: SubscriptionParts) {
     const args = validateSubscriptionArgs({ ...unchecked, contextValue: undefined });
     if (!('schema' in args)) return { errors: args };
     const contextValue = parts.createContext();
+    // It throws for an invalid argument of a directive, and nothing would end a source that has started.
+    const limits = new EventLimits(contextValue.caller.identity, args, parts.maxBytes, parts.shares);
     const events = await createSourceEventStream({ ...args, contextValue });
     if (!isAsyncIterable(events)) return events;
-    const limits = new EventLimits(contextValue.caller.identity, args, parts.maxBytes, parts.shares);
     return new Results(events, args, limits, parts);
   };
 }
