@@ -119,6 +119,7 @@ test('rejects connections without an identity from the gateway, and on other pat
   assert.equal(await statusOf(addressOf(web), {}), 401);
   assert.equal(await statusOf(addressOf(web), { 'grapevine-identity': 'v1.e30.e30' }), 401);
   assert.equal(await statusOf(`${web.url.replace('http', 'ws')}/console`, web.identity()), 404);
+  assert.equal(await statusOf(`${web.url.replace('http', 'ws')}//`, web.identity()), 404);
 });
 
 test('a rejected handshake does no harm if it announces a body, or follows an open request', async () => {

@@ -103,7 +103,8 @@ export class WebSockets {
 
   #callerOf(request: Pick<IncomingMessage, 'url' | 'headers' | 'socket'>): Caller {
     this.#requireRunning();
-    const { pathname } = new URL(request.url ?? '/', 'http://web');
+    const { url = '/' } = request;
+    const pathname = URL.parse(url, 'http://web')?.pathname ?? url;
     if (pathname !== graphqlPath) throw new GrapevineError('NOT_FOUND', `There is no WebSocket at ${pathname}.`);
     return { identity: verifyGateway(this.#options.verifier, request), requestId: requestIdOf(request) };
   }
