@@ -101,3 +101,14 @@ test('in a cell, the series of other cells are ignored', () => {
   const text = 'requests{cell="eu"} 1\nrequests{cell="us"} 2\nrequests 4\n';
   assert.deepEqual([new Exposition(text, 'eu').sum('requests'), new Exposition(text).sum('requests')], [5, 7]);
 });
+
+test('the rate of a route counts its requests with and without a cell', () => {
+  const name = 'grapevine_gateway_request_seconds_count';
+  const scrape = (without: number, within: number) => {
+    const text = `${name}{route="web",status="4xx"} ${without}\n${name}{route="web",status="4xx",cell="eu"} ${within}`;
+    return [{ process: 'a', exposed: new Exposition(text, 'eu') }];
+  };
+  assert.deepEqual(gatewayFigures(scrape(10, 5_000), scrape(12, 5_003), 1)?.requests, [
+    { route: 'web', status: '4xx', perSecond: 5 },
+  ]);
+});

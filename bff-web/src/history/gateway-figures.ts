@@ -75,7 +75,9 @@ function requestRates(pairs: readonly ScrapePair[], seconds: number): RequestRat
   for (const { earlier, later } of pairs) {
     for (const { labels, value } of later.series(name)) {
       const { route = 'none', status = '' } = labels;
-      const last = earlier.series(name).find((one) => one.labels['route'] === route && one.labels['status'] === status);
+      const last = earlier
+        .series(name)
+        .find((one) => ['route', 'status', 'cell'].every((label) => one.labels[label] === labels[label]));
       const key = `${route} ${status}`;
       const perSecond = (rates.get(key)?.perSecond ?? 0) + growth(last?.value ?? 0, value) / seconds;
       rates.set(key, { route, status, perSecond });
