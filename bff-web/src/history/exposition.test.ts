@@ -112,3 +112,9 @@ test('the rate of a route counts its requests with and without a cell', () => {
     { route: 'web', status: '4xx', perSecond: 5 },
   ]);
 });
+
+test('the messages that a node catches up on do not count as published', () => {
+  const scrapes = (...counts: number[]) =>
+    counts.map((count, i) => ({ process: `node-${i}`, exposed: new Exposition(`grapevine_messages ${count}`) }));
+  assert.equal(nodeFigures(scrapes(900_000, 0), scrapes(900_050, 400_000), 5).publishedPerSecond, 10);
+});

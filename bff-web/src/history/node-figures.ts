@@ -6,6 +6,7 @@ import {
   type ProcessScrape,
   pairsOf,
   quantile,
+  type ScrapePair,
 } from './exposition.ts';
 import type { Figures, NodeUsage } from './figures.ts';
 
@@ -39,18 +40,15 @@ export function nodeFigures(
       (total, { earlier, later }) => total + growth(earlier.sum(name, label, value), later.sum(name, label, value)),
       0,
     );
+  // Every node receives all messages, so the highest number of all nodes is the number of published ones.
+  const published = (when: keyof ScrapePair): number =>
+    Math.max(...pairs.map((pair) => pair[when].sum('grapevine_messages')));
   const received = grown('grapevine_segments_received_total');
   const arrivals = pairs
     .map(({ earlier, later }) => bucketGrowth(earlier.buckets(arrivalSeconds), later.buckets(arrivalSeconds)))
     .reduce(joinBuckets, new Map() as Buckets);
   return {
-    // Every node receives all messages, so the highest number of all nodes is the number of published ones.
-    publishedPerSecond:
-      Math.max(
-        ...pairs.map(({ earlier, later }) =>
-          Math.max(0, later.sum('grapevine_messages') - earlier.sum('grapevine_messages')),
-        ),
-      ) / seconds,
+    publishedPerSecond: Math.max(0, published('later') - published('earlier')) / seconds,
     convergenceMs: inMs(quantile(arrivals, 0.5)),
     convergenceHighMs: inMs(quantile(arrivals, 0.99)),
     gossipBytesPerSecond: grown('grapevine_udp_sent_bytes_total') / seconds,
