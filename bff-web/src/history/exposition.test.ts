@@ -24,6 +24,12 @@ test('a counter that has decreased was restarted', () => {
   assert.equal(growth(500, 8), 8);
 });
 
+test('a restart concerns all buckets of a histogram, also those that have grown', () => {
+  const before = new Exposition(histogram('h', 50, 1_000)).buckets('h');
+  const now = new Exposition(histogram('h', 60, 60)).buckets('h');
+  assert.deepEqual(bucketGrowth(before, now), now);
+});
+
 test('quantiles are in the bucket of their rank, and unknown without observations', () => {
   const before = new Exposition(histogram('h', 10, 10)).buckets('h');
   const now = new Exposition(histogram('h', 110, 110)).buckets('h');

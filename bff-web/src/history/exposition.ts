@@ -80,8 +80,10 @@ export function growth(before: number, now: number): number {
   return now >= before ? now - before : now;
 }
 
+/** Like `growth`. One smaller count shows a restart, after which all buckets began at 0. */
 export function bucketGrowth(before: Buckets, now: Buckets): Buckets {
-  return new Map([...now].map(([bound, count]) => [bound, growth(before.get(bound) ?? 0, count)]));
+  const grown = new Map([...now].map(([bound, count]) => [bound, count - (before.get(bound) ?? 0)]));
+  return grown.values().some((count) => count < 0) ? now : grown;
 }
 
 /** Returns the sum of two histograms. */
