@@ -114,6 +114,26 @@ describe('repeated operations', () => {
     assert.equal(edges.map(({ node }) => node.body).join(''), '12'.repeat(5));
   });
 
+  test('a request that is too deep for a key of the cache is no failure of the server', async () => {
+    // With such names, `JSON.stringify` is recursive.
+    const deep = `${'{"0":'.repeat(20_000)}1${'}'.repeat(20_000)}`;
+    const headers = { 'content-type': 'application/json', accept: 'application/graphql-response+json' };
+    const statuses = [];
+    for (const body of [
+      `{"query":"{ __typename }","variables":${deep}}`,
+      `{"query":"query ($h: JSON) { messages(topic: \\"t\\", filter: { headers: $h }) { totalCount } }","variables":{"h":${deep}}}`,
+      `{"query":${deep}}`,
+    ]) {
+      const response = await web.request({ method: 'POST', headers: { ...headers, ...web.identity() }, body });
+      statuses.push([response.status, (await response.json()).errors?.[0].extensions.code]);
+    }
+    assert.deepEqual(statuses, [
+      [200, undefined],
+      [200, 'INVALID_ARGUMENT'],
+      [400, 'BAD_REQUEST'],
+    ]);
+  });
+
   test('cached responses require the same scope', async () => {
     await publish('scoped', 'x');
     assert.equal((await web.graph(page, { topic: 'scoped' })).status, 200);
@@ -191,6 +211,38 @@ describe('repeated operations', () => {
         for (const response of responses) assert.deepEqual(response, responses[0], `${query} ${accept}`);
       }
     }
+  });
+
+  const posting = (headers: string) =>
+    `publish(input: { topic: "inputs", body: "x", headers: ${headers} }) { message { headers } }`;
+  const inputs = {
+    'a variable inside a JSON value': `mutation ($v: String!) { ${posting('{ name: $v }')} }`,
+    'the member __proto__ of a JSON value': `mutation { ${posting('{ __proto__: "x" }')} }`,
+    'the default of a required variable': 'query ($n: Int! = 1) { topics(first: $n) { __typename } }',
+    'the default of a time': 'query ($t: DateTime = "2026-01-01T00:00:00Z") { cluster { figures(since: $t) { at } } }',
+    'a variable with the name of a method': 'query ($valueOf: Int) { topics(first: $valueOf) { __typename } }',
+    'a text that the compiler uses as a placeholder': `mutation {
+      publish(input: { topic: "inputs", body: "__MAGIC_DATE__33a9e76d_02e0_4128_8e92_3530ad3da74d0" }) { message { body } }
+    }`,
+  };
+  for (const [name, document] of Object.entries(inputs)) {
+    test(`${name} means the same in every execution`, async () => {
+      const ask = async () => {
+        const { data, errors } = await web.graph(document, { v: 'value' });
+        return { data, errors };
+      };
+      const first = await ask();
+      for (let i = 0; i < 3; i++) assert.deepEqual(await ask(), first);
+    });
+  }
+
+  test('the fields of a mutation after one that has failed are never executed', async () => {
+    const fields = `bad: publish(input: { topic: "a b", body: "1" }) { heldBy }
+      later: publish(input: { topic: "unreached", body: "2", acks: 3 }) { heldBy }`;
+    for (const document of [`mutation { ${fields} }`, `mutation { ... { ${fields} } }`]) {
+      for (let i = 0; i < 4; i++) assert.equal((await web.graph(document)).data, null);
+    }
+    assert.deepEqual((await web.graph('{ topic(name: "unreached") { count } }')).data, { topic: null });
   });
 
   test('the cache serves every form of a request, and adds the cost only for clients that ask for it', async () => {

@@ -24,6 +24,12 @@ test('a counter that has decreased was restarted', () => {
   assert.equal(growth(500, 8), 8);
 });
 
+test('a restart concerns all buckets of a histogram, also those that have grown', () => {
+  const before = new Exposition(histogram('h', 50, 1_000)).buckets('h');
+  const now = new Exposition(histogram('h', 60, 60)).buckets('h');
+  assert.deepEqual(bucketGrowth(before, now), now);
+});
+
 test('quantiles are in the bucket of their rank, and unknown without observations', () => {
   const before = new Exposition(histogram('h', 10, 10)).buckets('h');
   const now = new Exposition(histogram('h', 110, 110)).buckets('h');
@@ -100,4 +106,21 @@ grapevine_gateway_cache_requests_total{verdict="miss"} ${all * 3}`;
 test('in a cell, the series of other cells are ignored', () => {
   const text = 'requests{cell="eu"} 1\nrequests{cell="us"} 2\nrequests 4\n';
   assert.deepEqual([new Exposition(text, 'eu').sum('requests'), new Exposition(text).sum('requests')], [5, 7]);
+});
+
+test('the rate of a route counts its requests with and without a cell', () => {
+  const name = 'grapevine_gateway_request_seconds_count';
+  const scrape = (without: number, within: number) => {
+    const text = `${name}{route="web",status="4xx"} ${without}\n${name}{route="web",status="4xx",cell="eu"} ${within}`;
+    return [{ process: 'a', exposed: new Exposition(text, 'eu') }];
+  };
+  assert.deepEqual(gatewayFigures(scrape(10, 5_000), scrape(12, 5_003), 1)?.requests, [
+    { route: 'web', status: '4xx', perSecond: 5 },
+  ]);
+});
+
+test('the messages that a node catches up on do not count as published', () => {
+  const scrapes = (...counts: number[]) =>
+    counts.map((count, i) => ({ process: `node-${i}`, exposed: new Exposition(`grapevine_messages ${count}`) }));
+  assert.equal(nodeFigures(scrapes(900_000, 0), scrapes(900_050, 400_000), 5).publishedPerSecond, 10);
 });
