@@ -6,13 +6,15 @@ import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import type { NotifyWorkers } from './cache/replication.ts';
+import type { RefCountedMap } from './collections/ref-counted.ts';
 import type { OpenCredentials } from './identify/open-credentials.ts';
+import type { FetchedKeys } from './identify/tokens/jwks-url.ts';
 import type { OpenPointStore } from './limit/point-store.ts';
 
 export interface GatewayDependencies {
   readonly config: GatewayConfig;
   /** Opens the credentials that callers are checked against. */
-  openCredentials(auth: GatewayConfig['auth']): Promise<OpenCredentials>;
+  openCredentials(auth: GatewayConfig['auth'], fetchedKeys: RefCountedMap<FetchedKeys>): Promise<OpenCredentials>;
   /** Keys that sign callers' identities for the BFFs. */
   readonly edgeKeys: IdentityKeys;
   /** `secrets.rotateAfterMs`, for the edge keys of cells. */

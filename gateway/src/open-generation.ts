@@ -43,7 +43,8 @@ export async function openGeneration(
   const cells = cellsOf(config);
   const assignment = CellAssignment.of(config);
   const openAuthentication = async (): Promise<Authentication> => {
-    const credentials = withAllRevocations(await dependencies.openCredentials(auth), shared.revocations, assignment);
+    const configured = await dependencies.openCredentials(auth, shared.fetchedKeys);
+    const credentials = withAllRevocations(configured, shared.revocations, assignment);
     const tokens = new TokenVerifier(credentials, auth, clock);
     const apiKeys = new ApiKeyVerifier(credentials, clock);
     const signIn = await openSignIn(auth, credentials, dependencies).catch(async (error: unknown) => {

@@ -169,7 +169,7 @@ async function openDependencies(
     dependencies: {
       config: config.gateway,
       tracing,
-      openCredentials: (auth) => openCredentials(auth, { clock: systemClock, logger }),
+      openCredentials: (auth, fetchedKeys) => openCredentials(auth, { clock: systemClock, logger }, fetchedKeys),
       edgeKeys: keys.identityKeys('edge-identity'),
       rotateAfterMs,
       development: isDevelopment(config),

@@ -8,6 +8,7 @@ import type { OpenCredentials } from './identify/open-credentials.ts';
 import { ClusterRevocations } from './identify/revocations/cluster-revocations.ts';
 import type { SignIn } from './identify/sign-in/open-sign-in.ts';
 import type { StreamWatch, Verifiers } from './identify/stream-watch.ts';
+import type { FetchedKeys } from './identify/tokens/jwks-url.ts';
 import type { ApiKeyRates } from './limit/api-key-rates.ts';
 import type { LoadLimits } from './limit/load-limits.ts';
 import type { KeyedRateLimiter } from './limit/rate-limiter.ts';
@@ -48,6 +49,7 @@ export function createSharedParts(
     fleet: new UpstreamFleet({ clock, random, tls }),
     discovery: new Discovery(logger),
     cellKeys: new CellKeys({ rotateAfterMs, clock, logger }),
+    fetchedKeys: new RefCountedMap<FetchedKeys>(),
     revocations: new ClusterRevocations({ clock, logger }),
     authentications: new RefCountedMap<Promise<Authentication>>((authentication) => {
       // If it could not be opened, there is nothing to close, and the error was already reported.

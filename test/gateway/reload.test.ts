@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { Agent, request as httpRequest } from 'node:http';
@@ -42,10 +43,15 @@ function replace(text: string): void {
   renameSync(`${file}.new`, file);
 }
 
-async function start(workers: number): Promise<void> {
-  writeFileSync(file, section(upstreams[0]));
+async function start(workers: number, more = ''): Promise<void> {
+  writeFileSync(file, section(upstreams[0], more));
   gateway = await startWorkers(workers, {}, ['--config', file]);
   ports = await readyPorts(gateway);
+}
+
+async function stop(): Promise<void> {
+  gateway.child.kill('SIGKILL');
+  await gateway.exit;
 }
 
 before(async () => {
@@ -101,10 +107,7 @@ function ask(agent?: Agent): Promise<string> {
 /** One gateway for all tests of a `describe`. Each test starts with the first upstream. */
 function share(workers: number): void {
   before(() => start(workers));
-  after(async () => {
-    gateway.child.kill('SIGKILL');
-    await gateway.exit;
-  });
+  after(stop);
   beforeEach(async () => {
     replace(section(upstreams[0]));
     assert.equal((await reload()).status, 200);
@@ -281,6 +284,43 @@ describe('with one process', () => {
     const headers = { origin: 'https://evil.example' };
     const response = await fetch(`http://127.0.0.1:${ports.admin}/reload`, { method: 'POST', headers });
     assert.equal(response.status, 403);
+  });
+});
+
+describe('with protections that a reload cannot remove', () => {
+  const maxConnections = 20;
+  const limit = `  maxConnectionsPerAddress: ${maxConnections}\n`;
+  const options = { auth: {}, ipAccess: {} };
+  before(() => start(1, limit));
+  after(stop);
+
+  /** Adds options to those of the earlier calls. */
+  async function add(name: keyof typeof options, more: object): Promise<void> {
+    Object.assign(options[name], more);
+    const lines = Object.entries(options).map(([key, value]) => `  ${key}: ${JSON.stringify(value)}\n`);
+    replace(section(upstreams[0], limit + lines.join('')));
+    const response = await reload();
+    assert.equal(response.status, 200, await response.text());
+  }
+  const get = (token: string, path = '/web/x'): Promise<Response> =>
+    fetch(`http://127.0.0.1:${ports.http}${path}`, { headers: { authorization: `Bearer ${token}` } });
+
+  test('the keys of an issuer that is down outlast a change of auth', async (t) => {
+    const { publicKey, privateKey } = generateKeyPairSync('ed25519');
+    const issuer = await startRecordingUpstream();
+    t.after(() => issuer.stop());
+    const keys = [{ ...publicKey.export({ format: 'jwk' }), kid: 'u' }];
+    issuer.respondWith((_request, response) => void response.end(JSON.stringify({ keys })));
+    await add('auth', { jwksUrl: issuer.url });
+    const claims = { iss: 'grapevine', aud: 'grapevine', sub: 'ada', exp: 4e9, scope: 'messages:read' };
+    const token = await new SignJWT(claims).setProtectedHeader({ alg: 'EdDSA', kid: 'u' }).sign(privateKey);
+    issuer.respondWith((_request, response) => void response.writeHead(503).end());
+    for (const change of [{ cacheEntries: 77 }, { jwksRefreshMs: 77_000 }]) {
+      await add('auth', change);
+      assert.equal((await get(token)).status, 200);
+    }
+    await add('auth', { jwksUrl: `${issuer.url}/other` });
+    assert.equal((await get(token)).status, 503);
   });
 });
 

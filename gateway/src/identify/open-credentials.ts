@@ -3,9 +3,11 @@ import { WatchedFiles } from '@grapevine/shared/files/watched-files.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
+import { RefCountedMap } from '../collections/ref-counted.ts';
 import { parseApiKeys } from './api-keys.ts';
 import type { ApiKeySet, Credentials } from './credentials.ts';
 import { noRevocations, parseRevocations } from './revocations/revocations.ts';
+import type { FetchedKeys } from './tokens/jwks-url.ts';
 import { openTokenKeys } from './tokens/open-token-keys.ts';
 
 /**
@@ -25,13 +27,17 @@ export interface OpenCredentials extends Credentials, Stoppable {
 
 const noApiKeys: ApiKeySet = new Map();
 
-/** Throws `CONFIG_INVALID`, naming the file, when a file cannot be read or used. */
+/**
+ * Throws `CONFIG_INVALID`, naming the file, when a file cannot be read or used. Configurations share `fetchedKeys`, so
+ * that a reload keeps the keys of an issuer that is down.
+ */
 export async function openCredentials(
   auth: GatewayConfig['auth'],
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+  fetchedKeys = new RefCountedMap<FetchedKeys>(),
 ): Promise<OpenCredentials> {
   await using opened = new AsyncDisposableStack();
-  const { tokenKeys, issuerKeys, sources } = await openTokenKeys(auth, { clock, logger }, opened);
+  const { tokenKeys, issuerKeys, sources } = await openTokenKeys(auth, { clock, logger }, fetchedKeys, opened);
   const openFile = async <Value>(
     what: string,
     path: string | undefined,

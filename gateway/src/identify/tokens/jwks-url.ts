@@ -5,6 +5,12 @@ import { discoverJwksUrl, fetchDocument } from './issuer-documents.ts';
 import { type KeySet, type PinnedKey, parseForeignKeySet } from './key-set.ts';
 import type { KeySource } from './token-keys.ts';
 
+/** What was last fetched from a URL, under any configuration. */
+export interface FetchedKeys {
+  text: string;
+  keys: KeySet;
+}
+
 export interface JwksUrlOptions {
   /** URL of the key set, or with `discover` that of its issuer. */
   readonly url: string;
@@ -13,6 +19,8 @@ export interface JwksUrlOptions {
   readonly requireKeyId?: boolean;
   /** Milliseconds between two fetches. */
   readonly refreshMs: number;
+  /** Applies until a fetch succeeds, and is updated then. */
+  readonly last?: FetchedKeys;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -35,8 +43,8 @@ export class JwksUrl implements KeySource {
   readonly #stop = new AbortController();
   readonly #timer: NodeJS.Timeout;
   readonly #listeners: (() => void)[] = [];
-  #keys: KeySet = new Map();
-  #text = '';
+  #keys: KeySet;
+  #text: string;
   #version = 0;
   #isStale = false;
   #fetching: Promise<void> | undefined;
@@ -44,6 +52,8 @@ export class JwksUrl implements KeySource {
 
   private constructor(options: JwksUrlOptions) {
     this.#options = options;
+    this.#keys = options.last?.keys ?? new Map();
+    this.#text = options.last?.text ?? '';
     this.#timer = setInterval(() => void this.reload(), options.refreshMs).unref();
   }
 
@@ -99,7 +109,7 @@ export class JwksUrl implements KeySource {
   }
 
   async #refresh(): Promise<void> {
-    const { url, discover, requireKeyId, logger } = this.#options;
+    const { url, discover, requireKeyId, last, logger } = this.#options;
     const { signal } = this.#stop;
     try {
       const text = await fetchDocument(discover === true ? await discoverJwksUrl(url, signal) : url, signal);
@@ -108,6 +118,7 @@ export class JwksUrl implements KeySource {
       const onLeftOut = (reason: string): void => logger.warn({ url, reason }, 'a token key is skipped');
       this.#keys = await parseForeignKeySet(text, url, onLeftOut, requireKeyId);
       this.#text = text;
+      if (last !== undefined) Object.assign(last, { text, keys: this.#keys });
       this.#version++;
       logger.info({ url, keys: this.#keys.size }, 'the token keys of the issuer have changed');
       for (const listener of this.#listeners) listener();

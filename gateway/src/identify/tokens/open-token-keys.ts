@@ -1,7 +1,8 @@
 import type { IssuerConfig } from '@grapevine/shared/config/issuers-schema.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
+import type { RefCountedMap } from '../../collections/ref-counted.ts';
 import type { Credentials } from '../credentials.ts';
-import { JwksUrl, type JwksUrlOptions } from './jwks-url.ts';
+import { type FetchedKeys, JwksUrl, type JwksUrlOptions } from './jwks-url.ts';
 import { allTokenKeys, type KeySource, openJwksFile, type TokenKeys } from './token-keys.ts';
 
 /** The keys of all issuers. */
@@ -17,6 +18,7 @@ export interface OpenTokenKeys extends Required<Pick<Credentials, 'tokenKeys' | 
 export async function openTokenKeys(
   auth: GatewayConfig['auth'],
   { clock, logger }: Pick<JwksUrlOptions, 'clock' | 'logger'>,
+  fetchedKeys: RefCountedMap<FetchedKeys>,
   opened: AsyncDisposableStack,
 ): Promise<OpenTokenKeys> {
   const sources: Record<string, KeySource> = {};
@@ -30,8 +32,10 @@ export async function openTokenKeys(
   ): Promise<TokenKeys> => {
     const file = path === undefined ? undefined : keep(`${section}jwksFile`, await openJwksFile(path, logger));
     if (file !== undefined && url === undefined) return file;
-    const options = { url: url ?? issuer, discover: url === undefined, requireKeyId, refreshMs: auth.jwksRefreshMs };
-    const remote = keep(`${section}jwksUrl`, await JwksUrl.open({ ...options, clock, logger }));
+    const source = { url: url ?? issuer, discover: url === undefined, requireKeyId };
+    const last = opened.use(fetchedKeys.acquire(JSON.stringify(source), () => ({ text: '', keys: new Map() }))).value;
+    const options = { ...source, last, refreshMs: auth.jwksRefreshMs, clock, logger };
+    const remote = keep(`${section}jwksUrl`, await JwksUrl.open(options));
     return file === undefined ? remote : allTokenKeys(file, remote);
   };
 
