@@ -44,7 +44,7 @@ export async function openGeneration(
   const assignment = CellAssignment.of(config);
   const openAuthentication = async (): Promise<Authentication> => {
     const configured = await dependencies.openCredentials(auth, shared.fetchedKeys);
-    const credentials = withAllRevocations(configured, shared.revocations, assignment);
+    const credentials = withAllRevocations(configured, shared.revocations, shared.revocationFile, assignment);
     const tokens = new TokenVerifier(credentials, auth, clock);
     const apiKeys = new ApiKeyVerifier(credentials, clock);
     const signIn = await openSignIn(auth, credentials, dependencies).catch(async (error: unknown) => {

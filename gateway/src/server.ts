@@ -107,6 +107,7 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
         commit: () => {
           const before = current;
           current = generation;
+          current.parts.credentials.makeCurrent();
           void revocations.follow(current.parts.clusters);
           setRequestTimeouts(server, next);
           // Writes and purges no longer reach it, but a stream can keep it until a reload returns to it.

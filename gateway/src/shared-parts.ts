@@ -4,8 +4,9 @@ import type { ResponseCache } from './cache/response-cache.ts';
 import { RefCountedMap } from './collections/ref-counted.ts';
 import type { GatewayDependencies } from './dependencies.ts';
 import { CellKeys } from './identify/cell-keys.ts';
-import type { OpenCredentials } from './identify/open-credentials.ts';
+import type { GenerationCredentials } from './identify/revocations/all-revocations.ts';
 import { ClusterRevocations } from './identify/revocations/cluster-revocations.ts';
+import { CurrentRevocationFile } from './identify/revocations/current-file.ts';
 import type { SignIn } from './identify/sign-in/open-sign-in.ts';
 import type { StreamWatch, Verifiers } from './identify/stream-watch.ts';
 import type { FetchedKeys } from './identify/tokens/jwks-url.ts';
@@ -25,7 +26,7 @@ export type SharedParts = Readonly<ReturnType<typeof createSharedParts>>;
 
 /** Credentials, with the verifiers and their caches. */
 export interface Authentication extends Verifiers {
-  readonly credentials: OpenCredentials;
+  readonly credentials: GenerationCredentials;
   readonly streams: StreamWatch;
   readonly signIn: SignIn | undefined;
 }
@@ -51,6 +52,7 @@ export function createSharedParts(
     cellKeys: new CellKeys({ rotateAfterMs, clock, logger }),
     fetchedKeys: new RefCountedMap<FetchedKeys>(),
     revocations: new ClusterRevocations({ clock, logger }),
+    revocationFile: new CurrentRevocationFile(),
     authentications: new RefCountedMap<Promise<Authentication>>((authentication) => {
       // If it could not be opened, there is nothing to close, and the error was already reported.
       closeAuthentication(authentication).catch((error: unknown) =>

@@ -322,6 +322,24 @@ describe('with protections that a reload cannot remove', () => {
     await add('auth', { jwksUrl: `${issuer.url}/other` });
     assert.equal((await get(token)).status, 503);
   });
+
+  test('a revocation file that is added ends the open streams that it names, also later', async () => {
+    const ended: string[] = [];
+    for (const subject of ['mallory', 'eve']) {
+      const stream = await get(await signWithHmac(subject), '/web/events');
+      stream.text().then(
+        () => ended.push(subject),
+        () => {},
+      );
+    }
+    const revocationsFile = join(folder, 'revoked.json');
+    writeFileSync(revocationsFile, '{"subjects":["mallory"]}');
+    await add('auth', { revocationsFile });
+    await until('the first stream has ended', () => ended.length > 0);
+    assert.deepEqual(ended, ['mallory']);
+    writeFileSync(revocationsFile, '{"subjects":["mallory","eve"]}');
+    await until('the second stream has ended', () => ended.length === 2);
+  });
 });
 
 describe('with two workers', () => {

@@ -1,5 +1,5 @@
 import type { ResponseCache } from '../cache/response-cache.ts';
-import type { OpenCredentials } from '../identify/open-credentials.ts';
+import type { GenerationCredentials } from '../identify/revocations/all-revocations.ts';
 import type { FollowedClusters } from '../identify/revocations/cluster-revocations.ts';
 import type { LoadLimits } from '../limit/load-limits.ts';
 import type { RateStatus } from '../limit/rate-limiter.ts';
@@ -18,7 +18,7 @@ export interface GenerationParts {
   readonly readiness: () => Readiness;
   readonly load: LoadLimits;
   readonly cache: ResponseCache;
-  readonly credentials: Pick<OpenCredentials, 'reload' | 'staleSources'>;
+  readonly credentials: Pick<GenerationCredentials, 'reload' | 'staleSources' | 'makeCurrent'>;
 }
 
 /**

@@ -1,17 +1,25 @@
 import type { CellAssignment } from '../cell-assignment.ts';
 import type { OpenCredentials } from '../open-credentials.ts';
 import type { ClusterRevocations } from './cluster-revocations.ts';
+import type { CurrentRevocationFile } from './current-file.ts';
+
+export interface GenerationCredentials extends OpenCredentials {
+  /** Applies their revocation file to the open streams of earlier configurations too. */
+  makeCurrent(): void;
+}
 
 /**
- * Returns credentials whose revocations are those of their file and those of their cluster, which `cells` says if there
- * are several.
+ * Returns credentials whose revocations are those of their file, of the current configuration's file, and of their
+ * cluster, which `cells` says if there are several.
  */
 export function withAllRevocations(
   credentials: OpenCredentials,
   followed: ClusterRevocations,
+  currentFile: CurrentRevocationFile,
   cells: CellAssignment | undefined,
-): OpenCredentials {
+): GenerationCredentials {
   const listeners = new DisposableStack();
+  credentials.onChange(() => currentFile.changed(credentials));
   return {
     ...credentials,
     cells,
@@ -19,13 +27,18 @@ export function withAllRevocations(
       return credentials.apiKeys;
     },
     revocations: {
-      covers: (credential) => credentials.revocations.covers(credential) || followed.covers(credential),
+      covers: (credential) =>
+        credentials.revocations.covers(credential) ||
+        currentFile.covers(credentials, credential) ||
+        followed.covers(credential),
       isIncomplete: (credential) => followed.isIncomplete(credential),
     },
     onChange: (listener) => {
       credentials.onChange(listener);
       listeners.defer(followed.onChange(listener));
+      listeners.defer(currentFile.onChange(credentials, listener));
     },
+    makeCurrent: () => currentFile.use(credentials),
     stop: () => {
       listeners.dispose();
       return credentials.stop();

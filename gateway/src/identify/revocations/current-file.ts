@@ -1,0 +1,36 @@
+import type { Revocable } from '../../request/credential.ts';
+import type { Credentials } from '../credentials.ts';
+
+type FileOwner = Pick<Credentials, 'revocations'>;
+
+/**
+ * The revocation file of the current configuration, for the streams of earlier ones, which may have another file or
+ * none. `own` are the credentials of the configuration that asks; if they are the current ones, nothing is added.
+ */
+export class CurrentRevocationFile {
+  #current: FileOwner | undefined;
+  readonly #listeners = new Map<() => void, FileOwner>();
+
+  /** Must be called when a reload has made `credentials` the current ones. */
+  use(credentials: FileOwner): void {
+    if (credentials === this.#current) return;
+    this.#current = credentials;
+    this.changed(credentials);
+  }
+
+  /** Must be called after every change of `credentials`. */
+  changed(credentials: FileOwner): void {
+    if (credentials !== this.#current) return;
+    for (const [listener, own] of this.#listeners) if (own !== credentials) listener();
+  }
+
+  covers(own: FileOwner, credential: Revocable): boolean {
+    return own !== this.#current && this.#current?.revocations.covers(credential) === true;
+  }
+
+  /** Calls `listener` when the file may cover further credentials, until the returned function is called. */
+  onChange(own: FileOwner, listener: () => void): () => void {
+    this.#listeners.set(listener, own);
+    return () => void this.#listeners.delete(listener);
+  }
+}
