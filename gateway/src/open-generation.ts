@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { allRoutes } from '@grapevine/shared/config/all-routes.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
+import type { KeyFile } from '@grapevine/shared/identity/key-file.ts';
 import { ResponseCache } from './cache/response-cache.ts';
 import type { RefCountedMap } from './collections/ref-counted.ts';
 import type { GatewayDependencies } from './dependencies.ts';
@@ -43,19 +44,21 @@ export async function openGeneration(
   const cells = cellsOf(config);
   const assignment = CellAssignment.of(config);
   const openAuthentication = async (): Promise<Authentication> => {
+    await using opened = new AsyncDisposableStack();
     const configured = await dependencies.openCredentials(auth, shared.fetchedKeys);
     const credentials = withAllRevocations(configured, shared.revocations, shared.revocationFile, assignment);
+    opened.defer(() => credentials.stop());
     const tokens = new TokenVerifier(credentials, auth, clock);
     const apiKeys = new ApiKeyVerifier(credentials, clock);
-    const signIn = await openSignIn(auth, credentials, dependencies).catch(async (error: unknown) => {
-      await credentials.stop();
-      throw error;
-    });
+    const openKeyFile = (path: string): Promise<KeyFile> => opened.use(shared.signInKeys.acquire(path)).value;
+    const signIn = await openSignIn(auth, credentials, dependencies, openKeyFile);
     const returned = new ReturnedIdentities(credentials, dependencies.edgeKeys, clock);
     const verifiers = { tokens, apiKeys, returned, sessions: signIn?.sessions };
     const streams = new StreamWatch(verifiers, clock);
-    for (const source of [credentials, signIn?.keyFile]) source?.onChange(() => streams.checkAll());
-    return { ...verifiers, credentials, streams, signIn };
+    credentials.onChange(() => streams.checkAll());
+    if (signIn !== undefined) opened.defer(signIn.keyFile.onChange(() => streams.checkAll()));
+    const running = opened.move();
+    return { ...verifiers, credentials, streams, signIn, close: () => running.disposeAsync() };
   };
   const identify = await kept(shared.authentications, [auth, assignment?.id], openAuthentication);
   const { credentials, signIn } = identify;

@@ -4,10 +4,11 @@ import type { ResponseCache } from './cache/response-cache.ts';
 import { RefCountedMap } from './collections/ref-counted.ts';
 import type { GatewayDependencies } from './dependencies.ts';
 import { CellKeys } from './identify/cell-keys.ts';
+import { KeyFiles } from './identify/key-files.ts';
 import type { GenerationCredentials } from './identify/revocations/all-revocations.ts';
 import { ClusterRevocations } from './identify/revocations/cluster-revocations.ts';
 import { CurrentRevocationFile } from './identify/revocations/current-file.ts';
-import type { SignIn } from './identify/sign-in/open-sign-in.ts';
+import { type SignIn, signInRotateAfterMs } from './identify/sign-in/open-sign-in.ts';
 import type { StreamWatch, Verifiers } from './identify/stream-watch.ts';
 import type { FetchedKeys } from './identify/tokens/jwks-url.ts';
 import type { ApiKeyRates } from './limit/api-key-rates.ts';
@@ -29,6 +30,7 @@ export interface Authentication extends Verifiers {
   readonly credentials: GenerationCredentials;
   readonly streams: StreamWatch;
   readonly signIn: SignIn | undefined;
+  readonly close: () => Promise<void>;
 }
 
 /** Creates the parts that all generations share. `currentApp` passes a request to the newest one. */
@@ -37,10 +39,6 @@ export function createSharedParts(
   tls: MutualTls | undefined,
   currentApp: EdgeApp,
 ) {
-  const closeAuthentication = async (authentication: Promise<Authentication>): Promise<void> => {
-    const { credentials, signIn } = await authentication;
-    await Promise.all([credentials.stop(), signIn?.keyFile.stop()]);
-  };
   return {
     pipelining: new Pipelining(),
     drain: new Drain(),
@@ -50,14 +48,15 @@ export function createSharedParts(
     fleet: new UpstreamFleet({ clock, random, tls }),
     discovery: new Discovery(logger),
     cellKeys: new CellKeys({ rotateAfterMs, clock, logger }),
+    signInKeys: new KeyFiles({ rotateAfterMs: signInRotateAfterMs, clock, logger }),
     fetchedKeys: new RefCountedMap<FetchedKeys>(),
     revocations: new ClusterRevocations({ clock, logger }),
     revocationFile: new CurrentRevocationFile(),
     authentications: new RefCountedMap<Promise<Authentication>>((authentication) => {
       // If it could not be opened, there is nothing to close, and the error was already reported.
-      closeAuthentication(authentication).catch((error: unknown) =>
-        logger.debug({ err: error }, 'could not close the credentials'),
-      );
+      authentication
+        .then(({ close }) => close())
+        .catch((error: unknown) => logger.debug({ err: error }, 'could not close the credentials'));
     }),
     limiters: new RefCountedMap<KeyedRateLimiter>(),
     apiKeyRates: new RefCountedMap<ApiKeyRates>(),

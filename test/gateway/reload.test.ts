@@ -17,7 +17,9 @@ import {
 import { type RecordingUpstream, startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
 import { signWithHmac } from '@grapevine/gateway/testing/running-gateway.ts';
 import { SignJWT } from 'jose';
+import { CookieJar } from '../fixtures/cookie-jar.ts';
 import { initWith, openWaiting } from '../fixtures/graphql-socket.ts';
+import { startOpenIdProvider } from '../fixtures/openid-provider.ts';
 import { until } from '../fixtures/until.ts';
 
 /** Processes start and file changes are noticed in these tests, also on busy machines. */
@@ -339,6 +341,22 @@ describe('with protections that a reload cannot remove', () => {
     assert.deepEqual(ended, ['mallory']);
     writeFileSync(revocationsFile, '{"subjects":["mallory","eve"]}');
     await until('the second stream has ended', () => ended.length === 2);
+  });
+
+  test('a change of auth does not interrupt the rotation of the key of sessions', async () => {
+    const publicUrl = 'https://chat.example.org';
+    await using provider = await startOpenIdProvider(publicUrl);
+    const { signIn } = provider;
+    const claims = { everyone: ['messages:read:{sub}'] };
+    await add('auth', { issuers: { id: { issuer: provider.url, audience: 'api', claims } }, signIn });
+    const url = `http://127.0.0.1:${ports.http}`;
+    const jar = new CookieJar(url, publicUrl);
+    assert.equal((await jar.signIn('ada')).status, 303);
+    writeFileSync(signIn.keyFile, 'another passphrase of more than thirty-two characters');
+    await until('the file is read again', () => gateway.output().includes('keys that open'), patientMs);
+    await add('auth', { cacheEntries: 78 });
+    const headers = { 'grapevine-session': 'any', cookie: jar.header };
+    assert.equal((await fetch(`${url}/auth/user`, { headers })).status, 200);
   });
 });
 

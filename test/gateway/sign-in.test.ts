@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http2';
 import { after, before, describe, test } from 'node:test';
-import { openSignIn } from '@grapevine/gateway/identify/sign-in/open-sign-in.ts';
 import { echoWebSocket } from '@grapevine/gateway/testing/echo-websockets.ts';
 import { Http2Client } from '@grapevine/gateway/testing/http2-client.ts';
 import { sendRaw } from '@grapevine/gateway/testing/raw-connection.ts';
@@ -298,8 +297,7 @@ describe('signing in', () => {
     );
     const wrong = { clientSecretFile: missing, keyFile: missing };
     for (const [option, value] of Object.entries(wrong)) {
-      const { auth } = configSchema.parse({ gateway: { auth: authOf({ [option]: value }) } }).gateway;
-      await assert.rejects(openSignIn(auth, {}, gateway), { code: 'CONFIG_INVALID', message: new RegExp(value) });
+      await assert.rejects(startGateway({ [option]: value }), { code: 'CONFIG_INVALID', message: new RegExp(value) });
     }
   });
 

@@ -1,21 +1,10 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
-import { KeyFile, type KeyFileOptions } from '@grapevine/shared/identity/key-file.ts';
-import { RefCountedMap } from '../collections/ref-counted.ts';
+import { KeyFiles } from './key-files.ts';
 
-/** The edge keys of cells. Configurations share a file, so that a reload does not interrupt a rotation. */
-export class CellKeys {
-  readonly #options: Omit<KeyFileOptions, 'path'>;
-  readonly #files = new RefCountedMap<Promise<KeyFile>>((opening) => {
-    // If it could not be opened, there is nothing to stop.
-    opening.then((file) => file.stop()).catch(() => {});
-  });
-
-  constructor(options: Omit<KeyFileOptions, 'path'>) {
-    this.#options = options;
-  }
-
+/** The edge keys of cells. */
+export class CellKeys extends KeyFiles {
   /**
    * Returns the keys by cell, and adds the references to `resources`. Throws `CONFIG_INVALID` for a file that cannot be
    * used, and if two cells have the same key: a wrong address in one's upstreams would then lead its callers into the
@@ -28,7 +17,7 @@ export class CellKeys {
     const byCell = new Map<string, IdentityKeys>();
     const owners = new Map<string, string>();
     for (const [cell, { edgeKeyFile: path }] of Object.entries(cells)) {
-      const file = await resources.use(this.#files.acquire(path, () => KeyFile.open({ ...this.#options, path }))).value;
+      const file = await resources.use(this.acquire(path)).value;
       const keys = file.identityKeys('edge-identity');
       for (const key of keys.verifying) {
         const owner = owners.getOrInsert(key.toHex(), cell);
@@ -39,11 +28,6 @@ export class CellKeys {
       byCell.set(cell, keys);
     }
     return byCell;
-  }
-
-  /** Checks the files for changes immediately. */
-  async reload(): Promise<void> {
-    await Promise.allSettled([...this.#files.values()].map(async (opening) => (await opening).reload()));
   }
 }
 

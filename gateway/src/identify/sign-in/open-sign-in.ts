@@ -1,6 +1,6 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import type { SignInConfig } from '@grapevine/shared/config/sign-in-schema.ts';
-import { KeyFile } from '@grapevine/shared/identity/key-file.ts';
+import type { KeyFile } from '@grapevine/shared/identity/key-file.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Logger } from 'pino';
 import type { Credentials } from '../credentials.ts';
@@ -21,7 +21,6 @@ export interface SignIn {
   readonly sessions: Sessions;
   readonly hints: LogoutHints;
   readonly logger: Logger;
-  /** Must be stopped. */
   readonly keyFile: KeyFile;
 }
 
@@ -29,13 +28,14 @@ export interface SignIn {
  * A new key seals only after this time, in which its file must reach all gateways. Kubernetes takes up to two minutes
  * for a secret.
  */
-const rotateAfterMs = 5 * 60_000;
+export const signInRotateAfterMs = 5 * 60_000;
 
 /** Returns undefined if sign-in is off. Throws `CONFIG_INVALID` for files that cannot be used. */
 export async function openSignIn(
   auth: GatewayConfig['auth'],
   credentials: Credentials,
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+  openKeyFile: (path: string) => Promise<KeyFile>,
 ): Promise<SignIn | undefined> {
   const { signIn: config, cacheEntries } = auth;
   if (config === undefined) return undefined;
@@ -43,7 +43,7 @@ export async function openSignIn(
   if (issuer === undefined) throw new Error(`the configuration has no issuer ${config.issuer}`);
   // Loaded on demand, with openid-client.
   const provider = await (await import('./provider.ts')).Provider.open(config);
-  const keyFile = await KeyFile.open({ path: config.keyFile, rotateAfterMs, clock, logger });
+  const keyFile = await openKeyFile(config.keyFile);
   const keys = keyFile.identityKeys('sign-in');
   const cookies = new Cookies(config.publicUrl);
   const logins = new PendingLogins(cookies, keys, clock);
