@@ -5,6 +5,7 @@ import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { GatewayStatus } from './admin/admin.ts';
 import type { ResponseCache } from './cache/response-cache.ts';
 import type { GatewayDependencies } from './dependencies.ts';
+import { AddressLimit } from './limit/address-limit.ts';
 import { limitConnections } from './limit/connection-limit.ts';
 import type { EdgeApp } from './listen/edge-app.ts';
 import { createEdgeServer, setRequestTimeouts } from './listen/edge-server.ts';
@@ -64,13 +65,14 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   exposeCredentials(metrics, () => current.parts.credentials.staleSources(), revocations);
   exposeCache(metrics, () => current.parts.cache.status());
 
-  const http2 = config.http2 ? new Http2Connections(app, problemSender(logger), config) : undefined;
+  const perAddress = { connections: new AddressLimit(config), requests: new AddressLimit(config) };
+  const http2 = config.http2 ? new Http2Connections(app, problemSender(logger), perAddress.requests) : undefined;
   opened.defer(() => http2?.close());
   const server = createEdgeServer(app, config, certificates.edge, http2);
   const graceMs = Math.min(idleGraceMs, config.drainMs / 2);
   handleUpgrades(server, app);
   handleProtocolErrors(server, pipelining, logger);
-  exposeLoad(metrics, () => current.parts.load.status(), limitConnections(server, config));
+  exposeLoad(metrics, () => current.parts.load.status(), limitConnections(server, perAddress.connections));
   await revocations.follow(current.parts.clusters);
   const http = await listen(server, {
     name: 'gateway',
@@ -110,6 +112,7 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
           current.parts.credentials.makeCurrent();
           void revocations.follow(current.parts.clusters);
           setRequestTimeouts(server, next);
+          for (const limit of Object.values(perAddress)) limit.trust(next);
           // Writes and purges no longer reach it, but a stream can keep it until a reload returns to it.
           if (before.parts.cache !== current.parts.cache) before.parts.cache.purge({ all: 'true' });
           before.retire();

@@ -3,6 +3,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { Agent, request as httpRequest } from 'node:http';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, beforeEach, describe, test } from 'node:test';
@@ -357,6 +358,17 @@ describe('with protections that a reload cannot remove', () => {
     await add('auth', { cacheEntries: 78 });
     const headers = { 'grapevine-session': 'any', cookie: jar.header };
     assert.equal((await fetch(`${url}/auth/user`, { headers })).status, 200);
+  });
+
+  test('a proxy that becomes trusted may exceed maxConnectionsPerAddress', async (t) => {
+    await add('ipAccess', { trustedProxies: ['127.0.0.1'] });
+    for (let count = 0; count <= maxConnections; count++) {
+      const socket = connect(ports.http, '127.0.0.1');
+      t.after(() => socket.destroy());
+      socket.write('GET /healthz HTTP/1.1\r\nhost: localhost\r\n\r\n');
+      const [data] = await Promise.race([once(socket, 'data'), once(socket, 'close')]);
+      assert.match(String(data), /^HTTP/);
+    }
   });
 });
 

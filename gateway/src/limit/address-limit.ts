@@ -10,13 +10,18 @@ const nothing = (): void => {};
  * what is meant for all. Trusted proxies serve many clients and are not limited.
  */
 export class AddressLimit {
-  readonly #trusted: AddressList;
   readonly #max: number;
   readonly #open = new Counts();
+  #trusted: AddressList;
 
   constructor({ ipAccess, maxConnectionsPerAddress }: GatewayConfig) {
     this.#trusted = new AddressList(ipAccess.trustedProxies);
     this.#max = maxConnectionsPerAddress;
+  }
+
+  /** Replaces the trusted proxies. What is already open stays counted as it was. */
+  trust({ ipAccess }: GatewayConfig): void {
+    this.#trusted = new AddressList(ipAccess.trustedProxies);
   }
 
   /** Returns a function to call when it is closed; undefined if the address already has the maximum. */

@@ -1,13 +1,11 @@
 import type { Server } from 'node:http';
-import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
-import { AddressLimit } from './address-limit.ts';
+import type { AddressLimit } from './address-limit.ts';
 
 /**
  * Closes new connections of an address that already has the maximum number. Returns a function with the number of
  * closed connections, including those over the limit for all clients together.
  */
-export function limitConnections(server: Server, config: GatewayConfig): () => number {
-  const limit = new AddressLimit(config);
+export function limitConnections(server: Server, limit: AddressLimit): () => number {
   let closed = 0;
   server.on('drop', () => void closed++);
   server.on('connection', (socket) => {

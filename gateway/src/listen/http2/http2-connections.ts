@@ -1,9 +1,8 @@
 import type { Server } from 'node:http';
 import { constants, createServer, type Http2Server, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
-import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { AddressLimit } from '../../limit/address-limit.ts';
+import type { AddressLimit } from '../../limit/address-limit.ts';
 import { rpcProtocolOf } from '../../rpc/rpc-protocol.ts';
 import type { EdgeApp, ErrorHandler } from '../edge-app.ts';
 import { Http2Request, Http2Response } from './http2-exchange.ts';
@@ -100,10 +99,10 @@ export class Http2Connections {
   #timers: readonly NodeJS.Timeout[] = [];
   #isDraining = false;
 
-  constructor(app: EdgeApp, onError: ErrorHandler, config: GatewayConfig) {
+  constructor(app: EdgeApp, onError: ErrorHandler, requests: AddressLimit) {
     this.#app = app;
     this.#onError = onError;
-    this.#requests = new AddressLimit(config);
+    this.#requests = requests;
     const settings = { ...limits.settings, initialWindowSize: streamWindowBytes };
     this.#server = createServer({ ...limits, settings, strictSingleValueFields: false });
   }
