@@ -126,7 +126,9 @@ describe('requests', () => {
       return [...kept.headers.keys(), ...refused.headers.keys()];
     };
     const names = await namesWith('abc');
-    for (const name of ['www-authenticate', 'ratelimit-policy']) assert.deepEqual(await namesWith(name), names, name);
+    for (const name of ['www-authenticate', 'ratelimit-policy', 'ratelimit']) {
+      assert.deepEqual(await namesWith(name), names, name);
+    }
   });
 
   test('only a valid traceparent is forwarded', async () => {

@@ -1,5 +1,6 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { LRUCache } from 'lru-cache';
+import { headerIndex } from '../http/header-index.ts';
 import type { Rate } from '../request/rate.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { type OpenPointStore, openMemoryPoints, type PointStore, stockSeconds, upTo } from './point-store.ts';
@@ -121,7 +122,7 @@ export class KeyedRateLimiter {
   /** Charges `key` with a request, and throws `RATE_LIMITED` if it is refused. Synchronous if `charge` is. */
   admit(key: string, context: RequestContext, { whose, isWider, onRefused }: Admission): void | Promise<void> {
     const settle = (verdict: RateVerdict): void => {
-      if (!(isWider && verdict.allowed && context.responseHeaders.includes('ratelimit')))
+      if (!(isWider && verdict.allowed && headerIndex(context.responseHeaders, 'ratelimit') !== -1))
         this.announce(verdict, context);
       if (verdict.allowed) return;
       onRefused?.(context);
