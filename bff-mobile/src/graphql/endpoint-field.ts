@@ -3,6 +3,7 @@ import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import type { HttpContext, Transport } from '@grapevine/shared/bff/graphql/transport.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { EndpointPorts } from '../endpoint.ts';
 import { endpoints } from '../endpoints.ts';
 import { bodyOf, noQuerySchema } from '../serve-endpoint.ts';
@@ -29,7 +30,7 @@ export function endpointField<Result>(id: string, headerNames: Readonly<Record<s
       const header = headerNames[name];
       if (value == null) continue;
       if (header !== undefined) headers[header] = String(value);
-      else if (name in querySchema.shape) texts[name] = textOf(value);
+      else if (name in querySchema.shape) texts[name] = textOf(name, value);
       else members[name] = value;
     }
     const baseUrl = '/mobile/v1';
@@ -50,6 +51,9 @@ export function endpointField<Result>(id: string, headerNames: Readonly<Record<s
 }
 
 /** A query has lists with commas, and objects as JSON. */
-function textOf(value: unknown): string {
+function textOf(name: string, value: unknown): string {
+  if (Array.isArray(value) && value.some((item) => String(item).includes(','))) {
+    throw new GrapevineError('INVALID_ARGUMENT', `${name}: expected items without commas.`);
+  }
   return typeof value === 'object' && !Array.isArray(value) ? JSON.stringify(value) : String(value);
 }

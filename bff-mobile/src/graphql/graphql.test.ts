@@ -107,6 +107,7 @@ test('errors have the codes and limits of the web API', async () => {
     ['QUERY_TOO_COMPLEX', many(5, 'overview(limit: 100) { next }')],
     ['FORBIDDEN', '{ sync { more } }', writer],
     ['INVALID_ARGUMENT', '{ sync(limit: -1) { more } }'],
+    ['INVALID_ARGUMENT', '{ sync(topics: ["a,b"]) { more } }'],
     ['INVALID_ARGUMENT', '{ overview(topics: []) { next } }'],
     ['INVALID_ARGUMENT', '{ messages(topic: "a", after: "x", before: "end") { next } }'],
     ['INVALID_TOPIC', '{ messages(topic: "a b") { next } }'],
