@@ -10,6 +10,7 @@ import { ClientDisconnected } from '../../upstreams/engines/failures.ts';
 import type { UpstreamResponse } from '../../upstreams/engines/upstream-response.ts';
 import { deliverInterim, deliverResponse } from '../../upstreams/forwarding/deliver-response.ts';
 import type { Forwarder } from '../../upstreams/forwarding/forwarder.ts';
+import { awaitLongPoll } from '../../upstreams/forwarding/long-poll.ts';
 import { chargeCost } from '../../upstreams/forwarding/response-cost.ts';
 import { type CacheDirectives, requestDirectives } from '../cache-control.ts';
 import { type ForwardReason, forwardedStatus } from '../cache-status.ts';
@@ -84,7 +85,8 @@ async function readShared(
   clock: Clock,
 ): Promise<void> {
   try {
-    const result = await cache.read(read);
+    const pending = cache.read(read);
+    const result = await (request.context.route?.config.longPoll ? awaitLongPoll(request, response, pending) : pending);
     const { response: upstreamResponse } = result;
     request.context.responseStartedMs = clock.monotonicMs();
     if (response.closed) return;

@@ -32,26 +32,31 @@ async function gatewayWithPolls(t, options = {}) {
   return { gateway, polls, ask, poll };
 }
 
-test('a long poll ends when its token expires, also at the upstream', async (t) => {
-  const { gateway, polls, poll } = await gatewayWithPolls(t);
-  const { response } = await poll();
-  gateway.clock.advance(3_600_000);
-  const { status, headers } = await response;
-  assert.deepEqual([status, headers.has('www-authenticate')], [401, true]);
-  await until('the upstream knows', () => polls.open === 0);
-});
+for (const cache of [false, true]) {
+  const where = cache ? 'with a cache' : 'without a cache';
+  const options = { routes: routes.map((route) => ({ ...route, cache })) };
 
-test('a long poll does not delay the stop of the gateway, and its client is told to retry', async (t) => {
-  const { gateway, poll } = await gatewayWithPolls(t, { drainMs: 30_000 });
-  const { response } = await poll();
-  const stopped = gateway.stop();
-  assert.equal((await (await response).json()).code, 'UNAVAILABLE');
-  await stopped;
-  assert.deepEqual(
-    gateway.logs.filter(({ level }) => level === 'warn'),
-    [],
-  );
-});
+  test(`a long poll ${where} ends when its token expires, also at the upstream`, async (t) => {
+    const { gateway, polls, poll } = await gatewayWithPolls(t, options);
+    const { response } = await poll();
+    gateway.clock.advance(3_600_000);
+    const { status, headers } = await response;
+    assert.deepEqual([status, headers.has('www-authenticate')], [401, true]);
+    await until('the upstream knows', () => polls.open === 0);
+  });
+
+  test(`a long poll ${where} does not delay the stop of the gateway, and is told to retry`, async (t) => {
+    const { gateway, poll } = await gatewayWithPolls(t, { ...options, drainMs: 30_000 });
+    const { response } = await poll();
+    const stopped = gateway.stop();
+    assert.equal((await (await response).json()).code, 'UNAVAILABLE');
+    await stopped;
+    assert.deepEqual(
+      gateway.logs.filter(({ level }) => level === 'warn'),
+      [],
+    );
+  });
+}
 
 test('a client that resets its connection during a long poll is not logged as a bad request', async (t) => {
   const { gateway, polls } = await gatewayWithPolls(t);

@@ -1,8 +1,6 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { challenge } from '../../identify/challenge.ts';
 import type { EdgeRequest, EdgeResponse } from '../../request/request-context.ts';
-import type { UpstreamResponse } from '../engines/upstream-response.ts';
-import type { Forwarding } from './forwarder.ts';
 
 /**
  * Time for a response that is on its way, in milliseconds. The jobs in a lost one would wait until their leases end.
@@ -10,14 +8,14 @@ import type { Forwarding } from './forwarder.ts';
 const graceMs = 1_000;
 
 /**
- * Returns the upstream's response to a long poll. Like a stream, the poll ends early if its credential becomes invalid
- * or the gateway stops.
+ * Returns the `pending` response to a long poll. Like a stream, the poll ends early if its credential becomes invalid
+ * or the gateway stops. The caller must cancel its request to the upstream when the client's has finished.
  */
-export async function awaitLongPoll(
+export async function awaitLongPoll<Result>(
   { context, headers }: EdgeRequest,
   response: EdgeResponse,
-  { exchange, response: pending }: Forwarding,
-): Promise<UpstreamResponse> {
+  pending: Promise<Result>,
+): Promise<Result> {
   const ended = Promise.withResolvers<never>();
   let grace: NodeJS.Timeout | undefined;
   let isWaiting = true;
@@ -25,7 +23,6 @@ export async function awaitLongPoll(
     if (refusal !== undefined) context.setResponseHeader('www-authenticate', challenge(headers));
     const message = 'The gateway ended this long poll. Repeat it.';
     ended.reject(refusal ?? new GrapevineError('UNAVAILABLE', message, { retryAfterSeconds: 1 }));
-    exchange.cancel();
   };
   context.beginStream((refusal) => {
     if (context.isStopping) response.shouldKeepAlive = false;

@@ -29,7 +29,7 @@ export function forward(forwarder: Forwarder, clock: Clock): Step {
       context.tried = exchange.tried;
       context.sentMs = clock.monotonicMs();
       const upstreamResponse = await (exchange.options.isLongPoll
-        ? awaitLongPoll(request, response, forwarding)
+        ? awaitLongPoll(request, response, forwarding.response)
         : forwarding.response);
       context.responseStartedMs = clock.monotonicMs();
       context.isBackpressure = isBackpressure(upstreamResponse);
