@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { claims } from '@grapevine/shared/config/claims-schema.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { decodeJwt, generateKeyPair, SignJWT } from 'jose';
+import { RevocationIndex } from '../revocations/revocation-index.ts';
 import { noRevocations } from '../revocations/revocations.ts';
 import { fixedTokenKeys } from './fixed-token-keys.fixture.ts';
 import type { PinnedKey } from './key-set.ts';
@@ -147,4 +148,20 @@ test('a cached token is checked once more when the keys have changed', async () 
   assert.equal(tokens.lookUp(token), undefined);
   await tokens.verify(token);
   assert.equal(keys.lookups, 2);
+});
+
+test('a token with an iat in milliseconds does not escape the revocation of its principal', async () => {
+  const { clock, keys } = setUp();
+  const revocations = new RevocationIndex();
+  const tokens = new TokenVerifier({ tokenKeys: keys, revocations }, rules, clock);
+  const nowMs = clock.wallMs();
+  const verify = async (iat: number) => {
+    const jwt = new SignJWT({ iss: 'grapevine', aud: 'grapevine', sub: 'eve', exp: 4e9, iat });
+    return tokens.verify(await jwt.setProtectedHeader({ alg: 'HS256', kid: 'hs' }).sign(secret));
+  };
+  await verify(nowMs);
+  revocations.add({ kind: 'principal', id: 'eve', issuedUntilMs: nowMs, expiresMs: nowMs + 60_000 });
+  await assert.rejects(verify(nowMs), { code: 'REVOKED' });
+  // The issuer's clock is ahead.
+  await verify(Math.floor(nowMs / 1_000) + 3_600);
 });

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
+import { latestMs } from '@grapevine/shared/contracts/edge/revocation.ts';
 import { tokenDigest } from '@grapevine/shared/identity/token-digest.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { LRUCache } from 'lru-cache';
@@ -104,7 +105,8 @@ export class TokenVerifier {
     const identity = callerOf(claims, issuer, cell);
     const { exp = Number.NaN, iat } = claims;
     if (!Number.isFinite(exp)) throw invalidToken('its exp must be a finite number');
-    const issuedAtMs = iat === undefined ? undefined : iat * 1_000;
+    // No revocation could cover a later time, such as an `iat` that was written in milliseconds.
+    const issuedAtMs = iat === undefined || iat * 1_000 > latestMs ? undefined : iat * 1_000;
     const revocable = { subject: identity.subject, tokenId, tokenDigest: tokenDigest(token), issuedAtMs, cell };
     rejectRevoked(this.#credentials.revocations, revocable);
     return { identity, revocable, expiresMs: (exp + clockSkewSeconds) * 1_000, keys, keysVersion };
