@@ -96,6 +96,10 @@ test('limits the cost of a document, which depends on its page sizes', async () 
   assert.match(await refusal(variable), /found 701/);
   assert.match(await refusal(variable, { n: 90 }), /found 631/);
   assert.deepEqual((await web.graph(variable, { n: 5 })).errors, []);
+  const withoutFirst = `query ($n: Int = 1) {
+    messages(topic: "t", first: $n, last: 100) { edges { node { inclusionProof { entry } } } }
+  }`;
+  assert.match(await refusal(withoutFirst, { n: null }), /found 1301/);
   const proofs = '{ messages(topic: "t", last: 100) { edges { node { inclusionProof { entry } } } } }';
   assert.match(await refusal(proofs), /found 1301/);
 });

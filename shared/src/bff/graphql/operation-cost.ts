@@ -54,9 +54,13 @@ export function costOf(planned: PlannedOperation): number {
   return cost;
 }
 
-/** A list stands for its length. GraphQL takes a single object for a list of one. */
-function sizeIn(value: unknown): unknown {
-  return typeof value === 'object' && value !== null ? [value].flat().length : value;
+/**
+ * A list stands for its length. GraphQL takes a single object for a list of one. Texts are no sizes, and must not stay
+ * in `knownCosts`.
+ */
+function sizeIn(value: unknown): number | null | undefined {
+  if (value === null || typeof value === 'number') return value;
+  return typeof value === 'object' ? [value].flat().length : undefined;
 }
 
 function sizeOfLiteral(value: ValueNode | undefined): number | undefined {
@@ -168,6 +172,8 @@ function itemsOf(
     const value = node.arguments?.find(({ name }) => name.value === argument)?.value;
     if (value?.kind !== Kind.VARIABLE) return sizeOfLiteral(value);
     const given = variable(value.name.value);
+    // The default of a variable does not replace null.
+    if (given === null) return undefined;
     return typeof given === 'number' ? given : defaultOf(value.name.value, operation);
   };
   // The field itself rejects sizes out of range, with a better message.
