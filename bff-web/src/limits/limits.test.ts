@@ -139,4 +139,6 @@ test('introspection works in development but not in production', async () => {
 test('rejected operations report no cost', async () => {
   assert.equal((await web.graph('{ nothing }')).headers.get('grapevine-cost'), null);
   assert.equal((await web.graph(nested)).headers.get('grapevine-cost'), null);
+  const invalid = await web.graph('query ($n: Int) { topics(first: $n) { edges { cursor } } }', { n: 1.25 });
+  assert.equal(invalid.headers.get('grapevine-cost'), null);
 });

@@ -42,8 +42,10 @@ export function useOperationChecks(
     const planned = { schema, document, operation, variables: variableValues ?? {} };
     try {
       const cost = allowedCost(planned, caller.identity, maxCost);
+      const invalid = firstInvalidVariable(planned);
+      if (invalid !== undefined) return invalid;
       reportCost(cost);
-      return firstInvalidVariable(planned) ?? cost;
+      return cost;
     } catch (error) {
       if (error instanceof GrapevineError) return graphQLErrorOf(error);
       throw error;
