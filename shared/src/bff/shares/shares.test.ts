@@ -69,6 +69,13 @@ test('of many reads at once, only a few run after the share is used up', async (
   assert.equal(await read(), 'ok');
 });
 
+test('a read counts with its bytes, not its characters', async (t) => {
+  const { shares } = start(t, { responseBytesPer10Seconds: 2_000 });
+  const read = () => shares.read('eve', async () => '€'.repeat(700));
+  await read();
+  await assert.rejects(read(), { code: 'RATE_LIMITED' });
+});
+
 test('a read that has waited too long for its turn is refused, and another user does not wait', async (t) => {
   const { shares } = start(t, {});
   const slow = Promise.withResolvers();

@@ -100,7 +100,7 @@ export class Shares {
         await this.responseBytes.take(principal, 0);
         if (this.#clock.monotonicMs() > latestMs) throw this.#waitedTooLong(principal);
         const result = await read();
-        await this.responseBytes.add(principal, JSON.stringify(result ?? null).length);
+        await this.responseBytes.add(principal, Buffer.byteLength(JSON.stringify(result ?? null)));
         return result;
       })
       .finally(release);
