@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import { isIP } from 'node:net';
 import type { ClientTlsConfig } from '../config/schema.ts';
 import { decodeText } from '../files/decode-text.ts';
 import { type ClientCertificates, readClientCertificates } from '../service/client-certificates.ts';
@@ -33,6 +34,7 @@ export interface RedisOptions {
   readonly pingInterval: number;
   readonly socket: ClientCertificates & {
     readonly tls?: true;
+    readonly servername?: string;
     readonly connectTimeout: number;
     readonly socketTimeout: number;
     readonly reconnectStrategy: false;
@@ -52,6 +54,8 @@ export async function redisOptions(
   // The client would sign in a user from the URL without the password.
   server.username = '';
   const current = passwordFile === undefined ? password : decodeText(await readFile(passwordFile)).trim();
+  // Neither the client nor Node sends the name of the host (SNI) by itself. An address is not allowed there.
+  const name = isIP(server.hostname.replace(/^\[|\]$/g, '')) === 0 ? { servername: server.hostname } : {};
   return {
     url: server.href,
     ...(username === '' ? {} : { username }),
@@ -64,7 +68,7 @@ export async function redisOptions(
     commandsQueueMaxLength: maxCommands,
     pingInterval: pingMs,
     socket: {
-      ...(server.protocol === 'rediss:' ? { tls: true, ...(await readClientCertificates(tls ?? {})) } : {}),
+      ...(server.protocol === 'rediss:' ? { tls: true, ...name, ...(await readClientCertificates(tls ?? {})) } : {}),
       connectTimeout: connectMs,
       socketTimeout: 3 * pingMs,
       reconnectStrategy: false,
