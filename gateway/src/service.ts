@@ -61,6 +61,7 @@ async function startAlone(config: Config, logger: Logger, sources: ConfigSources
   const running = opened.move();
   return {
     parts: [{ name: serviceName, stop: () => running.disposeAsync() }],
+    drainMs: config.gateway.drainMs,
     ports: { http: gateway.port, admin: gateway.adminPort },
     reload: async () => void (await Promise.all([keys.reload(), gateway.reload()])),
   };
@@ -84,6 +85,7 @@ async function startWorker(primary: Primary, config: Config, logger: Logger): Pr
   const running = opened.move();
   return {
     parts: [{ name: serviceName, stop: () => running.disposeAsync() }],
+    drainMs: config.gateway.drainMs,
     ports: { http: gateway.port },
     reload: async () => void (await Promise.all([keys.reload(), gateway.reloadFiles()])),
   };
@@ -117,6 +119,7 @@ async function startPrimary(config: Config, logger: Logger, sources: ConfigSourc
   return {
     // Stopped in reverse order, so that operators can watch the workers drain.
     parts: [admin, { name: 'gateway workers', stop: () => running.disposeAsync() }],
+    drainMs: config.gateway.drainMs,
     ports: { http: port, admin: admin.port },
     reload: async () => {
       workers.reload();

@@ -21,6 +21,8 @@ export interface ProcessPort extends ParentPort {
  * (10 s).
  */
 const stopDeadlineMs = 9_000;
+/** If open requests may take longer, the deadline is this many milliseconds after theirs. */
+const afterDrainMs = 4_000;
 
 /**
  * Exit code of a process that asks for a restart, such as a node that changes to a new origin (EX_TEMPFAIL of
@@ -31,14 +33,17 @@ export const restartCode = 75;
 /**
  * Runs a service until SIGTERM, SIGINT or the end of its supervisor. Then stops its parts in the reverse order of their
  * start and exits with 0. Exits with 1 after an uncaught error, or if stopping fails or takes too long. If the service
- * needs a restart, `ended` resolves with the reason, and the exit code is `restartCode`.
+ * needs a restart, `ended` resolves with the reason, and the exit code is `restartCode`. `drainMs` is the time that
+ * its parts give open requests.
  */
 export function runUntilSignalled(
   parts: readonly Stoppable[],
   logger: Logger,
   port: ProcessPort,
   ended?: Promise<string>,
+  drainMs = 0,
 ): void {
+  const deadlineMs = Math.max(stopDeadlineMs, drainMs + afterDrainMs);
   let stopping = false;
   const exit = (code: number): void => void flushLog(logger).finally(() => port.exit(code));
   const stop = (reason: string, code: number): void => {
@@ -46,9 +51,9 @@ export function runUntilSignalled(
     stopping = true;
     logger.info({ reason }, 'stopping');
     const timer = setTimeout(() => {
-      logger.error({ deadlineMs: stopDeadlineMs }, 'did not stop in time');
+      logger.error({ deadlineMs }, 'did not stop in time');
       exit(1);
-    }, stopDeadlineMs);
+    }, deadlineMs);
     timer.unref();
     stopAll(parts, logger).then(
       (clean) => exit(clean ? code : 1),

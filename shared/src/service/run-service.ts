@@ -17,6 +17,8 @@ export interface StartedService {
   readonly reload?: () => Promise<void>;
   /** Resolves with a reason when the service needs a restart. */
   readonly ended?: Promise<string>;
+  /** Time that the parts give open requests when they stop, if it can be configured. */
+  readonly drainMs?: number;
   /** Ports by use, such as `{ http: 8081 }`; reported to the supervisor. */
   readonly ports: Readonly<Record<string, number>>;
 }
@@ -54,15 +56,16 @@ export async function runService(service: Service, port: ServiceProcess): Promis
     const config = (await service.loadConfig?.()) ?? loadConfig(sources);
     name = service.instance?.(config) ?? name;
     const logger = createLogger({ name, level: config.log.level });
-    const { parts, ports, reload, ended } = await service.start(config, logger, sources).catch((error: unknown) => {
+    const started = await service.start(config, logger, sources).catch((error: unknown) => {
       throw misplacedFileError(error, config, sources) ?? error;
     });
+    const { parts, ports, reload, ended, drainMs } = started;
     // A child reports to its supervisor, which reports to systemd.
     const systemd = new SystemdNotifier(port.connected === undefined ? port.env : {}, (reason) => logger.error(reason));
     // Parts are stopped in reverse order.
     const lastPart = { name: 'messages to systemd', stop: () => systemd.sent() };
     const firstPart = { name: 'systemd', stop: async () => systemd.notify('STOPPING=1') };
-    runUntilSignalled([lastPart, ...parts, firstPart], logger, port, ended);
+    runUntilSignalled([lastPart, ...parts, firstPart], logger, port, ended, drainMs);
     if (reload !== undefined) {
       port.on('SIGHUP', () => {
         systemd.notify('RELOADING=1');
