@@ -16,7 +16,9 @@ const hints: readonly (readonly [RegExp, string])[] = [
 
 /** Returns why the Redis server at `url` cannot be used, for logs. */
 export function redisFailure(error: unknown, url: string): string {
-  const { message, code = '', reason } = error as Error & { readonly code?: string; readonly reason?: string };
+  // A connection to a host with several addresses fails with one error per address, and has no message itself.
+  const first: unknown = error instanceof AggregateError ? (error.errors[0] ?? error) : error;
+  const { message, code = '', reason } = first as Error & { readonly code?: string; readonly reason?: string };
   // OpenSSL's messages name lines of its source.
   const text = code.startsWith('ERR_SSL_') && reason !== undefined ? reason : message;
   const all = `${message} ${new URL(url).protocol} ${code}`;
