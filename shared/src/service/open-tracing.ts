@@ -83,6 +83,7 @@ export async function openTracing(
         },
       };
     },
-    stop: () => provider.shutdown(),
+    // It rejects if the last export fails, which must not change the exit code of the process.
+    stop: () => provider.shutdown().catch((error: unknown) => report(String(error))),
   };
 }
