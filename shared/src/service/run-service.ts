@@ -6,7 +6,7 @@ import type { Config } from '../config/schema.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { loopbackExceptions } from '../http/loopback-exceptions.ts';
 import { type ProcessPort, runUntilSignalled, type Stoppable } from '../process/lifecycle.ts';
-import { createLogger } from '../process/logging.ts';
+import { createLogger, flushLog } from '../process/logging.ts';
 import { SystemdNotifier } from './systemd.ts';
 
 /** A running service. */
@@ -49,6 +49,7 @@ export interface Service {
  */
 export async function runService(service: Service, port: ServiceProcess): Promise<void> {
   let { name } = service;
+  let flush = async (): Promise<void> => {};
   Object.assign(port.env, loopbackExceptions(port.env));
   try {
     const { values } = parseArgs({ args: port.argv.slice(2), options: { config: { type: 'string' } } });
@@ -56,6 +57,7 @@ export async function runService(service: Service, port: ServiceProcess): Promis
     const config = (await service.loadConfig?.()) ?? loadConfig(sources);
     name = service.instance?.(config) ?? name;
     const logger = createLogger({ name, level: config.log.level });
+    flush = () => flushLog(logger);
     const started = await service.start(config, logger, sources).catch((error: unknown) => {
       throw misplacedFileError(error, config, sources) ?? error;
     });
@@ -77,6 +79,7 @@ export async function runService(service: Service, port: ServiceProcess): Promis
     if (port.connected === true) port.send?.({ type: 'ready', ports });
   } catch (error) {
     port.stderr.write(`${name}: ${describe(error)}\n`);
+    await flush();
     port.exit(1);
   }
 }
