@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
+import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { Agent, request as httpRequest } from 'node:http';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, beforeEach, describe, test } from 'node:test';
@@ -16,7 +18,9 @@ import {
 import { type RecordingUpstream, startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
 import { signWithHmac } from '@grapevine/gateway/testing/running-gateway.ts';
 import { SignJWT } from 'jose';
+import { CookieJar } from '../fixtures/cookie-jar.ts';
 import { initWith, openWaiting } from '../fixtures/graphql-socket.ts';
+import { startOpenIdProvider } from '../fixtures/openid-provider.ts';
 import { until } from '../fixtures/until.ts';
 
 /** Processes start and file changes are noticed in these tests, also on busy machines. */
@@ -42,10 +46,15 @@ function replace(text: string): void {
   renameSync(`${file}.new`, file);
 }
 
-async function start(workers: number): Promise<void> {
-  writeFileSync(file, section(upstreams[0]));
+async function start(workers: number, more = ''): Promise<void> {
+  writeFileSync(file, section(upstreams[0], more));
   gateway = await startWorkers(workers, {}, ['--config', file]);
   ports = await readyPorts(gateway);
+}
+
+async function stop(): Promise<void> {
+  gateway.child.kill('SIGKILL');
+  await gateway.exit;
 }
 
 before(async () => {
@@ -101,10 +110,7 @@ function ask(agent?: Agent): Promise<string> {
 /** One gateway for all tests of a `describe`. Each test starts with the first upstream. */
 function share(workers: number): void {
   before(() => start(workers));
-  after(async () => {
-    gateway.child.kill('SIGKILL');
-    await gateway.exit;
-  });
+  after(stop);
   beforeEach(async () => {
     replace(section(upstreams[0]));
     assert.equal((await reload()).status, 200);
@@ -281,6 +287,88 @@ describe('with one process', () => {
     const headers = { origin: 'https://evil.example' };
     const response = await fetch(`http://127.0.0.1:${ports.admin}/reload`, { method: 'POST', headers });
     assert.equal(response.status, 403);
+  });
+});
+
+describe('with protections that a reload cannot remove', () => {
+  const maxConnections = 20;
+  const limit = `  maxConnectionsPerAddress: ${maxConnections}\n`;
+  const options = { auth: {}, ipAccess: {} };
+  before(() => start(1, limit));
+  after(stop);
+
+  /** Adds options to those of the earlier calls. */
+  async function add(name: keyof typeof options, more: object): Promise<void> {
+    Object.assign(options[name], more);
+    const lines = Object.entries(options).map(([key, value]) => `  ${key}: ${JSON.stringify(value)}\n`);
+    replace(section(upstreams[0], limit + lines.join('')));
+    const response = await reload();
+    assert.equal(response.status, 200, await response.text());
+  }
+  const get = (token: string, path = '/web/x'): Promise<Response> =>
+    fetch(`http://127.0.0.1:${ports.http}${path}`, { headers: { authorization: `Bearer ${token}` } });
+
+  test('the keys of an issuer that is down outlast a change of auth', async (t) => {
+    const { publicKey, privateKey } = generateKeyPairSync('ed25519');
+    const issuer = await startRecordingUpstream();
+    t.after(() => issuer.stop());
+    const keys = [{ ...publicKey.export({ format: 'jwk' }), kid: 'u' }];
+    issuer.respondWith((_request, response) => void response.end(JSON.stringify({ keys })));
+    await add('auth', { jwksUrl: issuer.url });
+    const claims = { iss: 'grapevine', aud: 'grapevine', sub: 'ada', exp: 4e9, scope: 'messages:read' };
+    const token = await new SignJWT(claims).setProtectedHeader({ alg: 'EdDSA', kid: 'u' }).sign(privateKey);
+    issuer.respondWith((_request, response) => void response.writeHead(503).end());
+    for (const change of [{ cacheEntries: 77 }, { jwksRefreshMs: 77_000 }]) {
+      await add('auth', change);
+      assert.equal((await get(token)).status, 200);
+    }
+    await add('auth', { jwksUrl: `${issuer.url}/other` });
+    assert.equal((await get(token)).status, 503);
+  });
+
+  test('a revocation file that is added ends the open streams that it names, also later', async () => {
+    const ended: string[] = [];
+    for (const subject of ['mallory', 'eve']) {
+      const stream = await get(await signWithHmac(subject), '/web/events');
+      stream.text().then(
+        () => ended.push(subject),
+        () => {},
+      );
+    }
+    const revocationsFile = join(folder, 'revoked.json');
+    writeFileSync(revocationsFile, '{"subjects":["mallory"]}');
+    await add('auth', { revocationsFile });
+    await until('the first stream has ended', () => ended.length > 0);
+    assert.deepEqual(ended, ['mallory']);
+    writeFileSync(revocationsFile, '{"subjects":["mallory","eve"]}');
+    await until('the second stream has ended', () => ended.length === 2);
+  });
+
+  test('a change of auth does not interrupt the rotation of the key of sessions', async () => {
+    const publicUrl = 'https://chat.example.org';
+    await using provider = await startOpenIdProvider(publicUrl);
+    const { signIn } = provider;
+    const claims = { everyone: ['messages:read:{sub}'] };
+    await add('auth', { issuers: { id: { issuer: provider.url, audience: 'api', claims } }, signIn });
+    const url = `http://127.0.0.1:${ports.http}`;
+    const jar = new CookieJar(url, publicUrl);
+    assert.equal((await jar.signIn('ada')).status, 303);
+    writeFileSync(signIn.keyFile, 'another passphrase of more than thirty-two characters');
+    await until('the file is read again', () => gateway.output().includes('keys that open'), patientMs);
+    await add('auth', { cacheEntries: 78 });
+    const headers = { 'grapevine-session': 'any', cookie: jar.header };
+    assert.equal((await fetch(`${url}/auth/user`, { headers })).status, 200);
+  });
+
+  test('a proxy that becomes trusted may exceed maxConnectionsPerAddress', async (t) => {
+    await add('ipAccess', { trustedProxies: ['127.0.0.1'] });
+    for (let count = 0; count <= maxConnections; count++) {
+      const socket = connect(ports.http, '127.0.0.1');
+      t.after(() => socket.destroy());
+      socket.write('GET /healthz HTTP/1.1\r\nhost: localhost\r\n\r\n');
+      const [data] = await Promise.race([once(socket, 'data'), once(socket, 'close')]);
+      assert.match(String(data), /^HTTP/);
+    }
   });
 });
 

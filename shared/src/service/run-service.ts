@@ -6,7 +6,7 @@ import type { Config } from '../config/schema.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { loopbackExceptions } from '../http/loopback-exceptions.ts';
 import { type ProcessPort, runUntilSignalled, type Stoppable } from '../process/lifecycle.ts';
-import { createLogger } from '../process/logging.ts';
+import { createLogger, flushLog } from '../process/logging.ts';
 import { SystemdNotifier } from './systemd.ts';
 
 /** A running service. */
@@ -17,6 +17,8 @@ export interface StartedService {
   readonly reload?: () => Promise<void>;
   /** Resolves with a reason when the service needs a restart. */
   readonly ended?: Promise<string>;
+  /** Time that the parts give open requests when they stop, if it can be configured. */
+  readonly drainMs?: number;
   /** Ports by use, such as `{ http: 8081 }`; reported to the supervisor. */
   readonly ports: Readonly<Record<string, number>>;
 }
@@ -47,6 +49,7 @@ export interface Service {
  */
 export async function runService(service: Service, port: ServiceProcess): Promise<void> {
   let { name } = service;
+  let flush = async (): Promise<void> => {};
   Object.assign(port.env, loopbackExceptions(port.env));
   try {
     const { values } = parseArgs({ args: port.argv.slice(2), options: { config: { type: 'string' } } });
@@ -54,15 +57,17 @@ export async function runService(service: Service, port: ServiceProcess): Promis
     const config = (await service.loadConfig?.()) ?? loadConfig(sources);
     name = service.instance?.(config) ?? name;
     const logger = createLogger({ name, level: config.log.level });
-    const { parts, ports, reload, ended } = await service.start(config, logger, sources).catch((error: unknown) => {
+    flush = () => flushLog(logger);
+    const started = await service.start(config, logger, sources).catch((error: unknown) => {
       throw misplacedFileError(error, config, sources) ?? error;
     });
+    const { parts, ports, reload, ended, drainMs } = started;
     // A child reports to its supervisor, which reports to systemd.
     const systemd = new SystemdNotifier(port.connected === undefined ? port.env : {}, (reason) => logger.error(reason));
     // Parts are stopped in reverse order.
     const lastPart = { name: 'messages to systemd', stop: () => systemd.sent() };
     const firstPart = { name: 'systemd', stop: async () => systemd.notify('STOPPING=1') };
-    runUntilSignalled([lastPart, ...parts, firstPart], logger, port, ended);
+    runUntilSignalled([lastPart, ...parts, firstPart], logger, port, ended, drainMs);
     if (reload !== undefined) {
       port.on('SIGHUP', () => {
         systemd.notify('RELOADING=1');
@@ -74,6 +79,7 @@ export async function runService(service: Service, port: ServiceProcess): Promis
     if (port.connected === true) port.send?.({ type: 'ready', ports });
   } catch (error) {
     port.stderr.write(`${name}: ${describe(error)}\n`);
+    await flush();
     port.exit(1);
   }
 }
