@@ -170,7 +170,8 @@ test('a node that does not respond delays later publishes only briefly', async (
 
 /**
  * Runs a combiner for a second of simulated time, at a node that responds after 3 ms. `arrivals` returns how many
- * independent callers publish in a millisecond; each of `loops` callers publishes again 1 to `loops` ms after a response.
+ * independent callers publish in a millisecond; each of `loops` callers publishes again 1 to `loops` ms after its
+ * response.
  */
 async function simulate(lingerMs: number, { arrivals = (_ms: number) => 0, loops = 0 }) {
   const clock = new ManualClock();
