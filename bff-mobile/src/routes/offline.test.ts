@@ -168,6 +168,13 @@ describe('outbox', () => {
     return page.items.map(({ body }) => body);
   }
 
+  test('an item with an object as its key gets its own error', async () => {
+    const items = [{ topic: 'a', body: '', idempotencyKey: { length: { toString: 1 } } }];
+    const response = await mobile.call('/outbox', post({ items }));
+    assert.equal(response.status, 200);
+    assert.equal(outboxSchema.parse(await response.json()).results[0].error.code, 'INVALID_ARGUMENT');
+  });
+
   test('an atomic outbox is stored as a whole or not at all', async () => {
     const send = async (items: readonly unknown[]) => {
       const init = post(

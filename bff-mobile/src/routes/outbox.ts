@@ -196,6 +196,7 @@ function errorResult(idempotencyKey: string | undefined, error: unknown): Result
 
 /** Returns the key of an invalid item, if it has one, so that the client can recognize the item. */
 function keyOf(input: unknown): string | undefined {
-  const parsed = z.object({ idempotencyKey: z.string().max(128) }).safeParse(input);
+  // Without the pipe, zod would also compare the `length` of an object, which can throw.
+  const parsed = z.object({ idempotencyKey: z.string().pipe(z.string().max(128)) }).safeParse(input);
   return parsed.success ? parsed.data.idempotencyKey : undefined;
 }

@@ -56,3 +56,26 @@ test('an error message for a query parameter does so too, but does not repeat lo
   ] as const;
   for (const [input, message] of refused) assert.throws(() => parseInput(query, input, 'query'), { message });
 });
+
+test('an object in place of another value is refused, also if it cannot be compared or printed', () => {
+  const schema = z.object({ text: z.string().min(1).max(9), list: z.array(z.int()).max(9), flag: z.literal(true) });
+  const nested = (open, close) => JSON.parse(`${open.repeat(20_000)}1${close.repeat(20_000)}`);
+  const objects = [
+    { length: 99, toString: 1 },
+    { length: 0, toString: 1 },
+    { length: { toString: 1 } },
+    { length: nested('[', ']') },
+    nested('{"0":', '}'),
+  ];
+  for (const name of Object.keys(schema.shape)) {
+    for (const object of objects) {
+      const input = { text: 'a', list: [], flag: true, [name]: object };
+      assert.throws(() => parseInput(schema, input, 'input'), { code: 'INVALID_ARGUMENT', message: /found an object/ });
+    }
+  }
+});
+
+test('a defect of a schema is not reported as invalid input', () => {
+  const schema = z.array(z.object({ length: z.int() })).transform((items) => items[1].length);
+  assert.throws(() => parseInput(schema, [{ length: 1 }], 'input'), TypeError);
+});

@@ -30,7 +30,7 @@ export function issueMessage(issue: RawIssue): string | undefined {
     case 'too_big':
       return `expected at most ${countOf(issue.maximum, issue.origin)}, found ${measureOf(issue.input)}`;
     case 'invalid_value':
-      return `expected ${issue.values.map((value) => JSON.stringify(value)).join(' or ')}, found ${JSON.stringify(issue.input)}`;
+      return `expected ${issue.values.map((value) => JSON.stringify(value)).join(' or ')}, found ${shown(issue.input)}`;
     case 'unrecognized_keys':
       return `expected no member called ${issue.keys.map((key) => JSON.stringify(key)).join(' or ')}`;
     case 'invalid_union':
@@ -53,8 +53,7 @@ function unionMessage(alternatives: readonly (readonly z.core.$ZodIssue[])[], in
   if (inside !== undefined) return `${inside.path.map(String).join('.')}: ${inside.message}`;
   const expected = firsts.map(({ message }) => /^expected (.+?)(?:, found .*)?$/.exec(message)?.[1]);
   if (expected.length === 0 || expected.includes(undefined)) return undefined;
-  const found = typeof input === 'string' ? JSON.stringify(input) : typeOf(input);
-  return `expected ${[...new Set(expected)].join(' or ')}, found ${found}`;
+  return `expected ${[...new Set(expected)].join(' or ')}, found ${shown(input)}`;
 }
 
 function countOf(count: number | bigint, origin: string): string {
@@ -69,6 +68,11 @@ function typeOf(input: unknown): string {
   return typeof input === 'object' ? 'an object' : `a ${typeof input}`;
 }
 
+/** Objects and lists are not printed, because that can throw. */
+function shown(input: unknown): string {
+  return typeof input === 'string' ? JSON.stringify(input) : typeOf(input);
+}
+
 function measureOf(input: unknown): string {
-  return typeof input === 'string' || Array.isArray(input) ? String(input.length) : String(input);
+  return typeof input === 'string' || Array.isArray(input) ? String(input.length) : typeOf(input);
 }
