@@ -86,3 +86,12 @@ test('invalid publishes are rejected', () => {
     assert.equal(publishRequestSchema.safeParse(request).success, false, JSON.stringify(request));
   }
 });
+
+test('a header that is too long is refused without being interpreted', () => {
+  const headers = { 'grapevine-cron': `${'1-0,'.repeat(300)}61 * * * *` };
+  const { issues } = draftSchema.safeParse({ topic: 'a', body: '', headers }).error;
+  assert.deepEqual(
+    issues.map(({ message }) => message),
+    ['found 1210 bytes of UTF-8, expected 0 to 1024'],
+  );
+});

@@ -30,6 +30,8 @@ export const fewHeaders = z.custom<Record<string, unknown>>(
 const headersSchema = fewHeaders
   .pipe(z.record(z.string().regex(headerName, expected('a lower-case header name')), fieldText(0, maxHeaderValue)))
   .superRefine((headers, context) => {
+    // zod also calls this after it has found a value that is too long. Reading that as cron would take seconds.
+    if (context.issues.length > 0) return;
     const problem = deliveryProblem(headers);
     if (problem !== undefined) context.addIssue({ code: 'custom', message: problem });
   })
