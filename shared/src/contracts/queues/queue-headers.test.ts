@@ -48,6 +48,10 @@ describe('the headers for work queues', () => {
       [{ cron: 'daily' }, /^grapevine-cron: .*five.* are required$/],
       [{ cron: '0 0 31 2 *' }, /^grapevine-cron: this time never comes$/],
       [{ cron: '2040-01-01T00:00:00' }, /^grapevine-cron: expected a cron expression such as 0 8 \* \* \*, found /],
+      [
+        { cron: `0 0 8 * * * ${'1/1,'.repeat(9)}1/1` },
+        /^grapevine-cron: expected at most 4 ranges of years, found 10$/,
+      ],
       [{ timezone: 'Berlin' }, /^grapevine-timezone: expected a name such as Europe\/Berlin, found "Berlin"$/],
     ] as const;
     for (const [invalid, expected] of problems) {

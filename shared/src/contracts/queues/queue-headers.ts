@@ -120,6 +120,9 @@ export function idOfRun(id: string, headers: Headers): string {
   return Number.isNaN(runMs) ? id : `${id}-${runMs}`;
 }
 
+/** The library takes a seventh field with years, and needs a millisecond for each range or step in it. */
+const maxYearRanges = 4;
+
 function repetitionProblem(headers: Headers): string | undefined {
   const repetition = repetitionOf(headers);
   if (repetition === undefined) return undefined;
@@ -127,6 +130,9 @@ function repetitionProblem(headers: Headers): string | undefined {
   if (repetition.cron.includes(':')) {
     return `${cronHeader}: ${expected('a cron expression such as 0 8 * * *').error({ input: repetition.cron })}`;
   }
+  const ranges = (repetition.cron.split(/\s+/)[6] ?? '').split(',').filter((item) => /\D/.test(item)).length;
+  if (ranges > maxYearRanges)
+    return `${cronHeader}: expected at most ${maxYearRanges} ranges of years, found ${ranges}`;
   const zoneProblem = timezoneProblem(repetition.timezone);
   if (zoneProblem !== undefined) return `${timezoneHeader}: ${zoneProblem}`;
   try {

@@ -1,4 +1,5 @@
-import { Cron } from 'croner';
+import { Cron, CronPattern } from 'croner';
+import { yearsWithRuns } from './cron-years.ts';
 
 /** When a job repeats. */
 export interface Repetition {
@@ -12,14 +13,32 @@ export interface Repetition {
   readonly series?: string;
 }
 
+const syntax = { fixedTimeRule: 'no-wildcard', sloppyRanges: true } as const;
+
 /**
  * Returns the first time after `afterMs`, in milliseconds since 1970; infinite if there is none. Throws if it cannot be
  * read. When the clocks change, times of day without `*` or a step come once: a skipped one at the end of the gap.
  * Others follow the clock.
  */
 export function nextRunMs({ cron, timezone }: Repetition, afterMs: number): number {
-  const schedule = new Cron(withoutWrapping(cron), { timezone, fixedTimeRule: 'no-wildcard', sloppyRanges: true });
-  return schedule.nextRun(new Date(afterMs))?.getTime() ?? Number.POSITIVE_INFINITY;
+  const pattern = new CronPattern(withoutWrapping(cron), undefined, syntax);
+  const years = yearsWithRuns(pattern, afterMs);
+  if (years.length === 0) return Number.POSITIVE_INFINITY;
+  const fields = pattern.pattern.trim().split(/\s+/);
+  const [seconds = '0', ...others] = fields.length === 5 ? ['0', ...fields] : fields.slice(0, 6);
+  const search = (second: string, fromMs: number): number => {
+    // The library keeps a formatter for each spelling of a zone, for ever.
+    const options = { ...syntax, timezone: timezone.toLowerCase() };
+    const schedule = new Cron([second, ...others, years.join(',')].join(' '), options);
+    return schedule.nextRun(new Date(fromMs))?.getTime() ?? Number.POSITIVE_INFINITY;
+  };
+  if (pattern.isFixedTime) return search(seconds, afterMs);
+  // The library tries each time in an hour that the clocks skip, so it gets only whole minutes. As a step, they still
+  // follow the clock.
+  const minuteMs = Math.floor(afterMs / 60_000) * 60_000;
+  const laterSecond = pattern.second.indexOf(1, Math.floor((afterMs - minuteMs) / 1_000) + 1);
+  const foundMs = search('0/60', laterSecond === -1 ? minuteMs : minuteMs - 1_000);
+  return foundMs + 1_000 * (foundMs === minuteMs ? laterSecond : pattern.second.indexOf(1));
 }
 
 /** The values of a field. */
@@ -54,11 +73,12 @@ function unwrapField(field: string, cycle: Cycle | undefined): string {
   const { first, length, last, names = [] } = cycle;
   const numberOf = (text: string): number => (names.includes(text) ? first + names.indexOf(text) : Number(text));
   const ranges = /(?<=^|[,+])(\d+|[a-z]+)-(\d+|[a-z]+)(?:\/([1-9]\d*))?(?=,|$)/gi;
-  return field.replace(ranges, (range, start: string, end: string, step = '1') => {
+  const list = field.replace(ranges, (range, start: string, end: string, step = '1') => {
     const [from, to] = [numberOf(start.toLowerCase()), numberOf(end.toLowerCase())];
     if (!(first <= to && to < from && from <= last)) return range;
     const values: number[] = [];
     for (let value = from; value <= to + length; value += Number(step)) values.push(first + ((value - first) % length));
     return values.join(',');
   });
+  return [...new Set(list.split(','))].join(',');
 }
