@@ -17,7 +17,8 @@ const timeMs = z.int().max(253_402_300_799_999);
 /** A group that is not defined reads the topic with its own name. */
 export const groupNameSchema = readableTopicSchema;
 
-export const receiptPattern = /^[0-9a-f]{32}(\.\d{1,15}){4}$/;
+/** Records have 48 bits for each of the first three numbers. */
+const receiptPattern = /^[0-9a-f]{32}(\.\d{1,14}){3}\.\d{1,15}$/;
 /** Identifies one delivery of a message. Clients send it back as they received it. */
 export const receiptSchema = z
   .string()

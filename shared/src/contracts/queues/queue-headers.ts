@@ -45,6 +45,9 @@ const priorities = new Map(Object.entries({ high: 0, normal: 1, low: 2 } as cons
 /** Up to 31 years. */
 const milliseconds = /^\d{1,12}$/;
 
+/** In the year 10889. The records of work queues have 48 bits for a time. */
+const latestStoredMs = 2 ** 48 - 1;
+
 type Headers = Readonly<Record<string, string>>;
 
 /** What a header has to contain to be published. */
@@ -181,7 +184,8 @@ export function deliveryOf(
   const delayMs = milliseconds.test(delay) ? Number(delay) : 0;
   const delayedUntilMs = delayMs > 0 ? publishedMs + delayMs : 0;
   const priority = priorities.get(headers[priorityHeader]?.trim().toLowerCase() ?? '') ?? 1;
-  return { priority, deliverAtMs: Math.max(storedTimeMs(headers[deliverAtHeader]?.trim() ?? ''), delayedUntilMs) };
+  const atMs = Math.min(storedTimeMs(headers[deliverAtHeader]?.trim() ?? ''), latestStoredMs);
+  return { priority, deliverAtMs: Math.max(atMs, delayedUntilMs) };
 }
 
 /** Headers of a dead letter. They say where it comes from and why it failed. */
