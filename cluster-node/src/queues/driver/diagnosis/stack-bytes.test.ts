@@ -13,7 +13,8 @@ test('a stack has fixed bytes, which readers of results skip', () => {
 });
 
 test('the longest texts fit', () => {
-  const [worker, reason, stack] = [256, 200, 4_000].map((length) => '€'.repeat(length));
+  // Schemas count code points, which take up to four bytes.
+  const [worker, reason, stack] = [256, 200, 4_000].map((length) => '🍇'.repeat(length));
   const longest = { ...record, group: 'g'.repeat(200), worker, reason, stack };
   assert.deepEqual(decodeStack(encodeStack(longest)), longest);
 });

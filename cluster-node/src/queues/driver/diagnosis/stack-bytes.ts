@@ -9,6 +9,7 @@
  * The key of the entry names the job. Results have their version in the second byte, so their readers skip these.
  */
 import { ByteReader, ByteWriter } from '@grapevine/shared/encoding/bytes.ts';
+import { entryLimits } from '@grapevine/shared/log/entry.ts';
 import { recordMark } from '@grapevine/shared/log/internal-topics.ts';
 import type { Token } from '../../core/records/records.ts';
 
@@ -24,8 +25,8 @@ export interface StackRecord {
 
 const kind = 0x81;
 
-// The longest texts take 14 kB. One writer is enough for all calls, because encoding is synchronous.
-const writer = new ByteWriter(16 * 1024);
+// One writer is enough for all calls, because encoding is synchronous.
+const writer = new ByteWriter(entryLimits.body);
 
 export function encodeStack({ group, token, attempt, worker, reason, stack }: StackRecord): Uint8Array {
   writer.reset();
