@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { revocationLimits } from '@grapevine/shared/contracts/edge/revocation.ts';
+import { revocationLimits, revokeRequestSchema } from '@grapevine/shared/contracts/edge/revocation.ts';
 import { packHlc } from '@grapevine/shared/log/hlc.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { LoggedRevocations } from '../storage/views/logged-revocations.ts';
@@ -104,4 +104,15 @@ test('a user who signs out too often prevents no other revocation', async () => 
   assert.deepEqual(idsIn(one.revocations.list({ limit: 2 })), ['other', 'hers']);
   one.clock.advance(2 * hourMs);
   await one.revocations.revoke('mallory', { sessionId: 'later' });
+});
+
+test('an id is refused if it becomes too long by its normalization, because its record could not be read', async () => {
+  const one = node();
+  // This letter becomes two.
+  const [longest, tooLong] = [150, 151].map((count) =>
+    revokeRequestSchema.safeParse({ tokenId: '\u0958'.repeat(count) }),
+  );
+  await one.revocations.revoke('operator', longest.data);
+  assert.deepEqual(idsIn(await follow(one, {})), [longest.data.tokenId]);
+  assert.equal(tooLong.success, false);
 });

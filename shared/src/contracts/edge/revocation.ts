@@ -29,8 +29,11 @@ export function isObsolete({ expiresMs }: Pick<Revocation, 'expiresMs'>, nowMs: 
 /** The end of the year 9999, the last that ISO 8601 writes with four digits. */
 export const latestMs = 253_402_300_799_999;
 const timeSchema = z.int().min(0).max(latestMs);
-/** A principal, or the id of a token or session. The id of a token may begin with the name of its issuer. */
-export const revokedIdSchema = z.string().min(1).max(300).normalize('NFC');
+/**
+ * A principal, or the id of a token or session. The id of a token may begin with the name of its issuer. Normalizing
+ * can make an id longer, and its record has to pass this schema again.
+ */
+export const revokedIdSchema = z.string().min(1).max(300, { abort: true }).normalize('NFC').max(300);
 
 export const revocationKinds = ['principal', 'token', 'session'] as const;
 
