@@ -10,7 +10,7 @@ import { WatchedFiles } from './watched-files.ts';
 /**
  * Opens a file whose value is its text. "bad" is invalid. `atFirst` runs after the file was read for the first time.
  */
-async function opened(t, atFirst = async () => {}) {
+async function opened(t, atFirst = async () => {}, decode = undefined) {
   const folder = await temporaryFolder();
   t.after(() => folder[Symbol.asyncDispose]());
   const path = join(folder.path, 'watched');
@@ -21,7 +21,7 @@ async function opened(t, atFirst = async () => {}) {
     if (before === undefined) await atFirst(path);
     return text;
   };
-  const files = await WatchedFiles.open({ what: 'test file', paths: [path], parse, logger: log, pollMs: 20 });
+  const files = await WatchedFiles.open({ what: 'test file', paths: [path], parse, decode, logger: log, pollMs: 20 });
   t.after(() => files.stop());
   return { path, files, lines };
 }
@@ -50,4 +50,18 @@ test('an invalid file is logged once, and the next change is noticed', async (t)
   await writeFile(path, 'two');
   await until('the change', () => files.value === 'two');
   assert.equal(lines.filter((line) => line.includes('it is bad')).length, 1);
+});
+
+test('a change is read after the system has failed to read it, and the failure is logged once', async (t) => {
+  let failures = 3;
+  const decode = (bytes) => {
+    const text = String(bytes);
+    if (text === 'two' && failures-- > 0) throw Object.assign(new Error('EMFILE'), { code: 'EMFILE' });
+    return text;
+  };
+  const { path, files, lines } = await opened(t, undefined, decode);
+  await writeFile(`${path}.new`, 'two');
+  await rename(`${path}.new`, path);
+  await until('the change', () => files.value === 'two' && !files.isRefused);
+  assert.equal(lines.filter((line) => line.includes('EMFILE')).length, 1);
 });

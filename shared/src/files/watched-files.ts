@@ -39,6 +39,8 @@ const defaultPollMs = 1_000;
 const settleMs = 200;
 /** Number of attempts to read files that keep changing, until the next check. */
 const maxReadings = 20;
+/** Errors of the system that end without a change of the file, such as a lack of file descriptors. */
+const transientCodes = new Set(['EMFILE', 'ENFILE', 'ENOMEM', 'EAGAIN', 'EIO', 'ESTALE', 'ETIMEDOUT']);
 /** Larger than any list of peers, key file or certificate chain; a larger file means that the path is wrong. */
 export const maxFileBytes = 1024 * 1024;
 
@@ -55,7 +57,8 @@ export class WatchedFiles<Value> implements Stoppable {
   #texts: readonly string[];
   #reloading: Promise<void> | undefined;
   #isStale = false;
-  #isRefused = false;
+  /** Why the last reading failed; undefined if it succeeded. */
+  #refusal: string | undefined;
   #stopped = false;
   /** What identified the files before they were last read. */
   #versions: string;
@@ -88,7 +91,7 @@ export class WatchedFiles<Value> implements Stoppable {
 
   /** Whether the files cannot be read or are invalid, so that `value` is that of their previous content. */
   get isRefused(): boolean {
-    return this.#isRefused;
+    return this.#refusal !== undefined;
   }
 
   /** Calls `listener` after every change. The returned function removes it. */
@@ -136,17 +139,27 @@ export class WatchedFiles<Value> implements Stoppable {
       this.#versions = await versionsOf(this.#options.paths);
       try {
         await this.#take(await settled(this.#options));
-        this.#isRefused = false;
+        this.#refusal = undefined;
         if (this.#versions !== before) this.#readAgainLater();
       } catch (error) {
-        this.#isRefused = true;
-        // The same error would be logged twice.
-        clearTimeout(this.#timer);
-        const reason = error instanceof Error ? error.message : String(error);
-        this.#options.logger.error({ reason }, `cannot use the ${this.name}; the previous content still applies`);
-        this.#options.onRefused?.();
+        this.#refuse(error);
       }
     }
+  }
+
+  #refuse(error: unknown): void {
+    const reason = error instanceof Error ? error.message : String(error);
+    const isRepeated = reason === this.#refusal;
+    this.#refusal = reason;
+    if (isTransient(error)) {
+      this.#readAgainLater();
+      if (isRepeated) return;
+    } else {
+      // The same error would be logged twice.
+      clearTimeout(this.#timer);
+    }
+    this.#options.logger.error({ reason }, `cannot use the ${this.name}; the previous content still applies`);
+    this.#options.onRefused?.();
   }
 
   async #take(texts: readonly string[]): Promise<void> {
@@ -211,6 +224,11 @@ async function readBounded(what: string, path: string, decode: (bytes: Uint8Arra
     throw unusable(what, path, error instanceof Error ? error.message : String(error), error);
   }
   throw unusable(what, path, `it has more than ${maxFileBytes} bytes`);
+}
+
+function isTransient(error: unknown): boolean {
+  const cause = error instanceof Error ? error.cause : undefined;
+  return cause instanceof Error && 'code' in cause && transientCodes.has(String(cause.code));
 }
 
 function unusable(what: string, path: string, reason: string, cause?: unknown): GrapevineError {
