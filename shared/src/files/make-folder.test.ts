@@ -20,3 +20,9 @@ test('throws if a folder cannot be created: in place of a file, and below a file
   assert.throws(() => makeFolder(file), { code: 'EEXIST' });
   assert.throws(() => makeFolder(join(file, 'folder')), { code: 'ENOTDIR' });
 });
+
+test('accepts a folder that comes into being with its parent, as when two processes create it', () => {
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'grapevine-'));
+  makeFolder(`${temporary.path}/a/b/.`);
+  assert.ok(statSync(join(temporary.path, 'a', 'b')).isDirectory());
+});
