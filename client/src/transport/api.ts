@@ -201,28 +201,38 @@ export class Api {
   async call(call: Call, options: CallOptions): Promise<unknown> {
     const lastRetryMs = Date.now() + options.retryForMs;
     for (let attempt = 0; ; attempt++) {
-      const isBrief = isBriefAttempt(attempt) && !options.isLongPoll && lastRetryMs - Date.now() >= briefIfLeftMs;
-      const isRepeated = options.retryForMs > 0 || options.isBrief || options.isLongPoll;
-      const unanswered = isRepeated ? this.#unanswered : undefined;
+      const attemptOptions = this.#optionsOf(attempt, lastRetryMs - Date.now(), options);
       try {
         if (call.after) await unlessAborted(Promise.all(call.after.map(({ find }) => find())), options.signal);
-        return await this.#sendAuthorized(call, { isBrief, unanswered, ...options });
+        return await this.#sendAuthorized(call, attemptOptions, this.credentials.isRenewable);
       } catch (error) {
         if (!(error instanceof GrapevineError)) throw error;
-        // A session reports its own end.
-        if (this.session === undefined && refusals.includes(error.code)) {
-          this.credentials.refused();
-          this.connection.stillFails(this, error);
-        }
-        if (!error.retryable) throw error;
-        // Other calls work while a read waits for its messages (`NOT_YET`), or a signal is over its limit.
-        const isOutage = error.code !== 'NOT_YET' && (error.code !== 'RATE_LIMITED' || options.retryForMs > 0);
-        if (isOutage) this.connection.fails(this, error);
+        this.#report(error, options);
         const waitMs = pauseMs(attempt, error);
-        if (Date.now() + waitMs > lastRetryMs) throw error;
+        if (!error.retryable || Date.now() + waitMs > lastRetryMs) throw error;
         options.onRetry?.(error);
         await this.pause(waitMs, options.signal);
       }
+    }
+  }
+
+  /** The options of one attempt. It may end early only if another one can follow; `leftMs` is the time for that. */
+  #optionsOf(attempt: number, leftMs: number, options: CallOptions): CallOptions {
+    const isRepeated = options.retryForMs > 0 || options.isBrief || options.isLongPoll;
+    return {
+      isBrief: isBriefAttempt(attempt) && !options.isLongPoll && leftMs >= briefIfLeftMs,
+      unanswered: isRepeated ? this.#unanswered : undefined,
+      ...options,
+    };
+  }
+
+  /** Records what the failure of an attempt says about the credentials and the connection. */
+  #report(error: GrapevineError, options: CallOptions): void {
+    if (isOutage(error, options)) this.connection.fails(this, error);
+    // A session reports its own end.
+    if (!this.session && refusals.includes(error.code)) {
+      this.credentials.refused();
+      this.connection.stillFails(this, error);
     }
   }
 
@@ -233,28 +243,28 @@ export class Api {
     credentials.setGrant(user ? user.tag + user.scopes : '');
   }
 
-  /** Sends a request that the server refused for its token once more if there is a new token. */
-  async #sendAuthorized(call: Call, options: CallOptions): Promise<unknown> {
+  /** Makes one attempt. With `mayRenew`, a request that is refused for its token is sent once more with a new one. */
+  async #sendAuthorized(call: Call, options: CallOptions, mayRenew: boolean): Promise<unknown> {
     const { credentials } = this;
-    const { signal, isLongPoll = false } = options;
-    for (let mayRenew = credentials.isRenewable; ; mayRenew = false) {
-      const token = credentials.ready ?? (await this.token(signal));
-      const sentMs = Date.now();
-      let response: unknown;
-      try {
-        response = await this.#send(call, token, options);
-        return this.#checked(call, response, mayRenew);
-      } catch (error) {
-        if (!(error instanceof GrapevineError)) throw error;
-        if (error.code === 'FORBIDDEN' && mayRenew) {
-          if (await this.replaceToken(token, signal)) continue;
-          if (response !== undefined) return this.#checked(call, response, false);
-        }
-        if (!refusals.includes(error.code)) throw error;
-        const hasExpired = isLongPoll && credentials.isRenewable && Date.now() - sentMs >= refusedLaterMs;
-        if (!mayRenew && !hasExpired) throw error;
+    const token = credentials.ready ?? (await this.token(options.signal));
+    const sentMs = Date.now();
+    let response: unknown;
+    try {
+      response = await this.#send(call, token, options);
+      return this.#checked(call, response, mayRenew);
+    } catch (error) {
+      if (!(error instanceof GrapevineError)) throw error;
+      const hasExpired = options.isLongPoll && credentials.isRenewable && Date.now() - sentMs >= refusedLaterMs;
+      if (refusals.includes(error.code) && (mayRenew || hasExpired)) {
         credentials.discard(token);
+        return this.#sendAuthorized(call, options, false);
       }
+      if (error.code === 'FORBIDDEN' && mayRenew) {
+        if (await this.replaceToken(token, options.signal)) return this.#sendAuthorized(call, options, false);
+        // There is no other token, so what the response says is final.
+        if (response !== undefined) return this.#checked(call, response, false);
+      }
+      throw error;
     }
   }
 
@@ -298,6 +308,11 @@ export class Api {
     this.credentials.accepted();
     return response;
   }
+}
+
+/** Other calls work while a read waits for its messages (`NOT_YET`), or a signal is over its limit. */
+function isOutage({ code, retryable }: GrapevineError, options: CallOptions): boolean {
+  return retryable && code !== 'NOT_YET' && (code !== 'RATE_LIMITED' || options.retryForMs > 0);
 }
 
 function graphqlErrorIn(response: unknown): GrapevineError | undefined {
