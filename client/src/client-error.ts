@@ -95,14 +95,17 @@ export function errorFrom(
   return code === 'KEY_CHANGED' ? Object.assign(error, { key, consistencyToken }) : error;
 }
 
+/** Any other value has none of these members, or members without a code. */
+interface Said {
+  readonly extensions?: object;
+  readonly details?: readonly { readonly debug?: Readonly<Record<string, unknown>> }[];
+}
+
 /**
  * GraphQL errors carry the code in `extensions`, problem documents (RFC 9457) at the top, and errors of Connect in
  * their details.
  */
 function fieldsOf(said: unknown): Readonly<Record<string, unknown>> {
-  if (typeof said !== 'object' || said === null) return {};
-  const { extensions, details, ...fields } = said as Record<string, unknown>;
-  const detail = Array.isArray(details) ? (details[0] as { readonly debug?: unknown } | undefined)?.debug : undefined;
-  if (typeof detail === 'object' && detail !== null) return { ...detail };
-  return typeof extensions === 'object' && extensions !== null ? { ...fields, ...extensions } : fields;
+  const { extensions, details, ...fields } = (said ?? {}) as Said;
+  return details?.[0]?.debug ?? { ...fields, ...extensions };
 }

@@ -41,7 +41,9 @@ import { readMessage } from './reading/by-id.ts';
 import { errorFrom, type GrapevineError } from './client-error.ts';
 import {
   type Erasure,
+  erasureFeed,
   type LiveMessage,
+  messageFeed,
   type SubscribeOptions,
   type Subscription,
   Subscriptions,
@@ -326,7 +328,7 @@ export class Grapevine {
     options: SubscribeOptions = {},
   ): Subscription<LiveMessage<BodyOf<Name, Body>>> {
     warnOfUnknown(options, 'since', 'signal', 'filter', 'newestPerKey', 'failIfExpired');
-    return this.#subscriptions.messages(topics, options);
+    return this.#subscriptions.follow(messageFeed, topics, options) as Subscription<LiveMessage<BodyOf<Name, Body>>>;
   }
 
   /**
@@ -335,7 +337,7 @@ export class Grapevine {
    */
   erasures(topics: Topics, options: Omit<SubscribeOptions, 'filter'> = {}): Subscription<Erasure> {
     warnOfUnknown(options, 'since', 'signal', 'newestPerKey', 'failIfExpired');
-    return this.#subscriptions.erasures(topics, options);
+    return this.#subscriptions.follow(erasureFeed, topics, options);
   }
 
   /**

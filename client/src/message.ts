@@ -218,7 +218,6 @@ export function randomKey(): string {
   // Ten times as fast as the rest. Pages that were not loaded over HTTPS lack it.
   if (globalThis.crypto?.randomUUID !== undefined) return crypto.randomUUID().replaceAll('-', '');
   const bytes = new Uint8Array(16);
-  if (globalThis.crypto === undefined) for (let i = 0; i < bytes.length; i++) bytes[i] = Math.random() * 256;
-  else globalThis.crypto.getRandomValues(bytes);
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
+  const random = globalThis.crypto?.getRandomValues(bytes) ?? bytes.map(() => Math.random() * 256);
+  return Array.from(random, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }

@@ -212,13 +212,13 @@ export class Outbox {
         else failure = reason;
         continue;
       }
-      const refusal = error === undefined ? undefined : errorFrom(error, 'The message was refused.');
+      const refusal = error && errorFrom(error, 'The message was refused.');
       const plain = await this.#plain(draft);
-      if (refusal !== undefined) await this.#refuse(plain, refusal);
+      if (refusal) await this.#refuse(plain, refusal);
       await this.#storage.removeItem(key);
-      this.#report(refusal === undefined ? 'sent' : 'refused', plain, refusal);
+      this.#report(refusal ? 'refused' : 'sent', plain, refusal);
     }
-    if (failure !== undefined) throw failure;
+    if (failure) throw failure;
     return true;
   }
 

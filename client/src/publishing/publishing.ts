@@ -61,7 +61,7 @@ export async function publishDrafts(
 ): Promise<readonly ItemResult[]> {
   const errorIn = (response: unknown, mayRenew: boolean): GrapevineError | undefined => {
     const forbidden = mayRenew ? resultsIn(api, response).find(({ error }) => error?.code === 'FORBIDDEN') : undefined;
-    return forbidden === undefined ? undefined : errorFrom(forbidden.error, 'The message was refused.');
+    return forbidden && errorFrom(forbidden.error, 'The message was refused.');
   };
   const headers = { ...(inOrder && { 'grapevine-in-order': 'true' }), ...(atomic && { 'grapevine-atomic': 'true' }) };
   const call: Call = {
@@ -85,6 +85,6 @@ export function outboxPath({ acks, requireAcks }: Copies): string {
 /** Returns the results of a response, and makes later reads of this client include its messages. */
 export function resultsIn(api: Api, response: unknown): readonly ItemResult[] {
   const { results = [], token } = (response ?? {}) as OutboxResponse;
-  if (token !== undefined) api.coverage.add(token);
+  if (token) api.coverage.add(token);
   return results;
 }

@@ -41,7 +41,7 @@ export class Coverage {
    * makes the token longer.
    */
   add(token: string, required?: string): void {
-    this.#token = required !== undefined && required === this.#token ? token : combineTokens(this.#token, token);
+    this.#token = required === this.#token ? token : combineTokens(this.#token, token);
   }
 
   /** Adds a token of a subscription, which covers the earlier ones of the same subscription. */
@@ -57,10 +57,7 @@ export function combineTokens(a: string | undefined, b: string): string {
   const merged = sizesOf(a);
   const newer = sizesOf(b);
   if (merged === undefined || newer === undefined) return b;
-  for (const [origin, size] of newer) {
-    const known = merged.get(origin);
-    if (known === undefined || known < size) merged.set(origin, size);
-  }
+  for (const [origin, size] of newer) if (size > (merged.get(origin) ?? '')) merged.set(origin, size);
   return encode(merged);
 }
 
@@ -82,8 +79,13 @@ function beyond(token: string, other: string): string | undefined {
 
 /** Sizes by origin, both as text of fixed length, which sorts like the numbers. */
 function sizesOf(token: string): Map<string, string> | undefined {
-  const bytes = bytesOf(token);
-  if (bytes === undefined || bytes.charCodeAt(0) !== version) return undefined;
+  let bytes: string;
+  try {
+    bytes = atob(token.replaceAll('-', '+').replaceAll('_', '/'));
+  } catch {
+    return undefined;
+  }
+  if (bytes.charCodeAt(0) !== version) return undefined;
   const sizes = new Map<string, string>();
   for (let at = headerBytes; at + recordBytes <= bytes.length; at += recordBytes) {
     sizes.set(bytes.slice(at, at + originBytes), bytes.slice(at + originBytes, at + recordBytes));
@@ -98,15 +100,6 @@ function encode(sizes: ReadonlyMap<string, string>): string {
     .replaceAll('+', '-')
     .replaceAll('/', '_')
     .replaceAll('=', '');
-}
-
-/** One character per byte, as `atob` returns it. */
-function bytesOf(token: string): string | undefined {
-  try {
-    return atob(token.replaceAll('-', '+').replaceAll('_', '/'));
-  } catch {
-    return undefined;
-  }
 }
 
 /** Returns the headers of a call for which a node must have everything that `token` covers. */

@@ -58,12 +58,12 @@ export interface Feed<Event extends Resumable, Item> {
   readonly itemOf: (event: Event) => Item;
 }
 
-const messageFeed: Feed<Resumable & { readonly message: MessageData }, LiveMessage> = {
+export const messageFeed: Feed<Resumable & { readonly message: MessageData }, LiveMessage> = {
   query: documents.selectedMessageAdded,
   itemOf: ({ message, consistencyToken }) => ({ ...messageFrom(message), consistencyToken }),
 };
 
-const erasureFeed: Feed<Erasure, Erasure> = {
+export const erasureFeed: Feed<Erasure, Erasure> = {
   query: documents.selectedMessageErased,
   itemOf: (event) => event,
 };
@@ -126,14 +126,6 @@ export class Subscriptions {
   constructor(api: Api, streams: Streams) {
     this.#api = api;
     this.#streams = streams;
-  }
-
-  messages<Body>(topics: Topics, options: SubscribeOptions): Subscription<LiveMessage<Body>> {
-    return this.follow(messageFeed, topics, options) as Subscription<LiveMessage<Body>>;
-  }
-
-  erasures(topics: Topics, options: Omit<SubscribeOptions, 'filter'>): Subscription<Erasure> {
-    return this.follow(erasureFeed, topics, options);
   }
 
   /** The items of a feed from its start on, across lost connections. Throws only errors that a retry cannot solve. */

@@ -117,7 +117,7 @@ export class TopicState<Body = unknown> {
         } else {
           const change = await this.#afterErasure(event.id, erased.add(event.id).size <= maxKeyReads, run);
           this.#erasedSince = event.consistencyToken;
-          if (change !== undefined) yield this.#apply(change);
+          if (change) yield this.#apply(change);
         }
       }
     } catch (error) {

@@ -193,7 +193,7 @@ export class Api {
       errorIn: graphqlErrorIn,
     };
     const { data } = ((await this.call(call, options)) ?? {}) as { data?: Data | null };
-    if (data === undefined || data === null) throw new GrapevineError('UPSTREAM_FAILED', 'The response has no data.');
+    if (!data) throw new GrapevineError('UPSTREAM_FAILED', 'The response has no data.');
     return data;
   }
 
@@ -290,7 +290,7 @@ export class Api {
       url: this.url + path,
       headers: {
         ...(typeof headers === 'function' ? headers() : headers),
-        ...(this.session === undefined ? { authorization: `Bearer ${token}` } : { [sessionHeader]: token }),
+        ...(this.session ? { [sessionHeader]: token } : { authorization: `Bearer ${token}` }),
         ...(body === undefined ? {} : { 'content-type': 'application/json' }),
         accept: 'application/json',
       },
@@ -303,8 +303,8 @@ export class Api {
   /** Returns a response, or throws the error in it. */
   #checked({ errorIn }: Call, response: unknown, mayRenew: boolean): unknown {
     const error = errorIn?.(response, mayRenew);
-    if (error?.retryable !== true) this.connection.works(this);
-    if (error !== undefined) throw error;
+    if (!error?.retryable) this.connection.works(this);
+    if (error) throw error;
     this.credentials.accepted();
     return response;
   }
@@ -324,15 +324,12 @@ function graphqlErrorIn(response: unknown): GrapevineError | undefined {
  * Limits the wait for the application's function for tokens. A retry waits for the same call of it, because it may ask
  * a person to sign in.
  */
-async function inTime<Result>(waiting: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
+function inTime<Result>(waiting: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
   let timer: ReturnType<typeof setTimeout> | undefined;
-  const late = new Promise<never>((_resolve, reject) => {
+  const limited = new Promise<Result>((resolve, reject) => {
     const message = `The function for new tokens has not returned within ${defaultTimeoutMs / 1_000} s.`;
     timer = setTimeout(() => reject(new GrapevineError('CONNECTION_FAILED', message)), defaultTimeoutMs);
+    waiting.then(resolve, reject);
   });
-  try {
-    return await unlessAborted(Promise.race([waiting, late]), signal);
-  } finally {
-    clearTimeout(timer);
-  }
+  return unlessAborted(limited, signal).finally(() => clearTimeout(timer));
 }

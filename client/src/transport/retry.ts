@@ -43,14 +43,14 @@ export function pause(ms: number, signal?: AbortSignal, pauses?: Set<() => void>
       signal?.removeEventListener('abort', end);
       // React Native and Node have no such events.
       globalThis.removeEventListener?.('online', end);
-      if (signal?.aborted === true) reject(reasonOf(signal));
+      if (signal?.aborted) reject(reasonOf(signal));
       else resolve();
     };
     const timer = setTimeout(end, ms);
     pauses?.add(end);
     signal?.addEventListener('abort', end);
     globalThis.addEventListener?.('online', end);
-    if (signal?.aborted === true) end();
+    if (signal?.aborted) end();
   });
 }
 
