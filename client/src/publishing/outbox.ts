@@ -191,18 +191,20 @@ export class Outbox {
   }
 
   /** Sends the oldest messages in one request. Returns whether there were any. */
-  async #sendNext(isBrief: boolean): Promise<boolean> {
+  async #sendNext(isBrief: boolean, maxItems = itemsPerRequest): Promise<boolean> {
     const { signal } = this.#closed;
-    const stored = await this.#next();
+    const stored = await this.#next(maxItems);
     if (stored.length === 0 || signal.aborted) return false;
     const items = stored.map(({ draft }) => draft);
     const results = await publishDrafts(this.#api, items, {}, { signal, retryForMs: 0, isBrief }).catch(
       (error: unknown) => {
-        // A large message is sent alone. If not even that fits into a request, it must not hold up the others for ever.
-        if (items.length === 1 && isTooLarge(error)) return [{ id: undefined, error }];
-        throw error;
+        if (!isTooLarge(error)) throw error;
+        // A message that does not fit into a request even alone must not hold up the others for ever.
+        return items.length === 1 && [{ id: undefined, error }];
       },
     );
+    // An operator or a proxy on the way may have set a lower limit than the default.
+    if (!results) return this.#sendNext(isBrief, Math.ceil(items.length / 2));
     let failure: GrapevineError | undefined;
     for (const [i, { key, draft }] of stored.entries()) {
       const { id, error } = results[i] ?? {};
@@ -245,7 +247,7 @@ export class Outbox {
   }
 
   /** The oldest messages that are not waiting for room after `QUEUE_FULL`, as many as one request takes. */
-  async #next(): Promise<readonly Stored[]> {
+  async #next(maxItems: number): Promise<readonly Stored[]> {
     const next: Stored[] = [];
     let characters = 0;
     this.#full.review();
@@ -262,7 +264,7 @@ export class Outbox {
       }
       characters += text.length;
       if (next.length > 0 && characters > charactersPerRequest) break;
-      if (next.push({ key, draft }) === itemsPerRequest) break;
+      if (next.push({ key, draft }) === maxItems) break;
     }
     return next;
   }

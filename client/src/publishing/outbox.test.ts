@@ -1,0 +1,19 @@
+/** What must not hold up an outbox, with a server in memory and simulated time. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { jwt, startGateway } from '../transport/gateway.fixture.ts';
+import { memoryStorage } from './memory-storage.fixture.ts';
+
+test('an outbox divides a request that is too large, and refuses only what does not fit alone', async (t) => {
+  const { gateway, clientWith, pass } = startGateway(t);
+  const fetch = async (url, init) =>
+    init.body.length > 1_000 ? new Response('Too large', { status: 413 }) : gateway.fetch(url, init);
+  const refused = [];
+  const options = { storage: memoryStorage(), onRefused: ({ body }) => void refused.push(body[0]) };
+  const offline = clientWith({ token: jwt('ada') }).outbox(options);
+  offline.close();
+  for (const letter of 'abXcd') await offline.publish('room', letter.repeat(letter === 'X' ? 1_000 : 300));
+  clientWith({ token: jwt('ada'), fetch }).outbox(options);
+  await pass(5);
+  assert.deepEqual([gateway.stored.map((text) => text.at(-1)).join(''), refused], ['abcd', ['X']]);
+});
