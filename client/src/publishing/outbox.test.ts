@@ -17,3 +17,18 @@ test('an outbox divides a request that is too large, and refuses only what does 
   await pass(5);
   assert.deepEqual([gateway.stored.map((text) => text.at(-1)).join(''), refused], ['abcd', ['X']]);
 });
+
+test('an outbox leaves other keys alone that begin with its name', async (t) => {
+  const { gateway, clientWith, pass } = startGateway(t);
+  const storage = memoryStorage();
+  const client = clientWith({ token: 'api-key' });
+  const other = client.outbox({ storage, name: 'chat/account-12345678' });
+  other.close();
+  await other.publish('room', 'of another account');
+  await storage.setItem('chat/draft', '{"body":"not finished"}');
+  await storage.setItem('chat/theme', 'dark');
+  const keys = await storage.getAllKeys();
+  await client.outbox({ storage, name: 'chat' }).publish('room', 'Hello');
+  await pass(5);
+  assert.deepEqual([gateway.stored, await storage.getAllKeys()], [['undefined: Hello'], keys]);
+});

@@ -42,6 +42,8 @@ export interface OutboxOptions {
 
 /** Digits of the number that keeps stored messages in order: enough for microseconds. */
 const placeDigits = 16;
+/** That number follows the prefix of a key, and comes before the mark of the author, if there is one. */
+const placePattern = /^\d{16}[@/]/;
 
 /**
  * How long the outbox waits for the first token to learn who its user is, in milliseconds. Writing must work offline.
@@ -276,7 +278,10 @@ export class Outbox {
   async #keys(learnUser: () => Promise<unknown> = () => this.#learnUser()): Promise<readonly string[]> {
     const prefix = await this.#prefix();
     if (prefix === undefined) return [];
-    const keys = (await this.#storage.getAllKeys()).filter((key) => key.startsWith(prefix)).sort();
+    // The storage may also have the application's own keys, and those of outboxes with longer names.
+    const keys = (await this.#storage.getAllKeys())
+      .filter((key) => key.startsWith(prefix) && placePattern.test(key.slice(prefix.length)))
+      .sort();
     const authorIn = (key: string): string => key.slice(prefix.length + placeDigits).split('/')[0] ?? '';
     if (keys.some(authorIn)) await learnUser();
     const author = this.#author;
