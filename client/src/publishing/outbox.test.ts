@@ -32,3 +32,11 @@ test('an outbox leaves other keys alone that begin with its name', async (t) => 
   await pass(5);
   assert.deepEqual([gateway.stored, await storage.getAllKeys()], [['undefined: Hello'], keys]);
 });
+
+test('the name of an outbox can begin with a hyphen', async (t) => {
+  const { gateway, clientWith, pass } = startGateway(t);
+  const outbox = clientWith({ token: jwt('ada') }).outbox({ storage: memoryStorage(), name: '-Nx7' });
+  await outbox.publish('room', 'Hello');
+  await pass(5);
+  assert.deepEqual(gateway.stored, ['ada: Hello']);
+});

@@ -334,5 +334,6 @@ function logRefused({ topic, error }: RefusedMessage): void {
  * twice. Platforms without locks, and pages that were not loaded over HTTPS, run it immediately.
  */
 function inOneTab<Result>(name: string, work: () => Promise<Result>): Promise<Result> {
-  return globalThis.navigator?.locks === undefined ? work() : navigator.locks.request(name, work);
+  // Locks reserve the names that begin with a hyphen.
+  return globalThis.navigator?.locks?.request(name.replace(/^-/, ''), work) ?? work();
 }
