@@ -5,7 +5,8 @@ import type { MessageFilter } from '../message-filter.ts';
 import { oneByOne } from '../publishing/one-by-one.ts';
 import { opened } from '../sealing.ts';
 import type { Api, Start } from '../transport/api.ts';
-import { isRetryable, pauseMs } from '../transport/retry.ts';
+import type { RequestOptions } from '../transport/json-request.ts';
+import { isBriefAttempt, isRetryable, pauseMs } from '../transport/retry.ts';
 import type { Streams } from '../transport/streams.ts';
 import { endedBy, whenAborted } from '../transport/when-aborted.ts';
 import { asSubscription } from './as-subscription.ts';
@@ -80,12 +81,13 @@ interface FeedVariables extends SubscribeOptions {
 async function findStart(
   api: Api,
   topics: readonly string[],
-  ask: () => Promise<string>,
+  ask: (options: RequestOptions) => Promise<string>,
   signal: AbortSignal,
 ): Promise<string> {
   let position: Promise<string> | undefined;
+  let requests = 0;
   const find = (): Promise<string> => {
-    position ??= ask().catch((error: unknown) => {
+    position ??= ask({ signal, isBrief: isBriefAttempt(requests++) }).catch((error: unknown) => {
       position = undefined;
       throw error;
     });
@@ -146,7 +148,7 @@ export class Subscriptions {
     });
     const position =
       since === undefined
-        ? findStart(this.#api, topics, () => this.#present(anyTopicOf(topics), ended.signal), ended.signal)
+        ? findStart(this.#api, topics, (request) => this.#present(anyTopicOf(topics), request), ended.signal)
         : Promise.resolve(since);
     const ready = position.then(
       () => undefined,
@@ -194,7 +196,7 @@ export class Subscriptions {
       try {
         // Servers confirm a subscription before they ask a node, if at all. Without this read, each retry would count
         // as the end of the outage.
-        if (wasRefused) await this.#endOf(anyTopicOf(topics), undefined, signal);
+        if (wasRefused) await this.#endOf(anyTopicOf(topics), undefined, { signal, isBrief: isBriefAttempt(attempt) });
         wasRefused = false;
         const stream = this.#streams.read<{ event: Event }>(
           failIfExpired ? failingIfExpired(query) : query,
@@ -224,19 +226,19 @@ export class Subscriptions {
   /**
    * The position after everything that this client has written and read, as far as a node has it: the rest may be lost.
    */
-  async #present(topic: string, signal: AbortSignal): Promise<string> {
+  async #present(topic: string, options: RequestOptions): Promise<string> {
     try {
-      return await this.#endOf(topic, this.#api.coverage.token, signal);
+      return await this.#endOf(topic, this.#api.coverage.token, options);
     } catch (error) {
       if (!(error instanceof GrapevineError) || error.code !== 'NOT_YET') throw error;
-      return this.#endOf(topic, undefined, signal);
+      return this.#endOf(topic, undefined, options);
     }
   }
 
-  async #endOf(topic: string, consistencyToken: string | undefined, signal: AbortSignal): Promise<string> {
+  async #endOf(topic: string, consistencyToken: string | undefined, options: RequestOptions): Promise<string> {
     const variables = { topic, consistencyToken };
     const data = await this.#api.graphql<{ messages: Resumable }>(documents.present, variables, {
-      signal,
+      ...options,
       retryForMs: 0,
     });
     return data.messages.consistencyToken;

@@ -218,7 +218,7 @@ export class Api {
 
   /** The options of one attempt. It may end early only if another one can follow; `leftMs` is the time for that. */
   #optionsOf(attempt: number, leftMs: number, options: CallOptions): CallOptions {
-    const isRepeated = options.retryForMs > 0 || options.isBrief || options.isLongPoll;
+    const isRepeated = options.retryForMs > 0 || 'isBrief' in options || options.isLongPoll;
     return {
       isBrief: isBriefAttempt(attempt) && !options.isLongPoll && leftMs >= briefIfLeftMs,
       unanswered: isRepeated ? this.#unanswered : undefined,

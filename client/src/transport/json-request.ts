@@ -38,7 +38,7 @@ export interface RequestOptions {
   readonly signal?: AbortSignal | undefined;
   /** Longest wait for one response, in milliseconds. */
   readonly timeoutMs?: number;
-  /** Whether the response must begin within `briefMs`. Only for requests that are repeated afterwards. */
+  /** Whether the response must begin within `briefMs`. Only requests that are repeated have this member. */
   readonly isBrief?: boolean;
   /** Whether a response that has begun is received completely in spite of `signal`. */
   readonly finishesResponse?: boolean;

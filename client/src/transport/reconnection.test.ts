@@ -1,6 +1,7 @@
 /** How a client notices that its connections are dead, or work again, and what it reports meanwhile. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { memoryStorage } from '../publishing/memory-storage.fixture.ts';
 import { jwt, startGateway } from './gateway.fixture.ts';
 
 /** A client with a subscription, whose `fetch` has six open connections. */
@@ -97,4 +98,28 @@ test('a page checks its connections when it is shown, but not when it is hidden,
   assert.deepEqual([await requestsWhen(true), await requestsWhen(false)], [0, 1]);
   client.close();
   assert.equal(await requestsWhen(false), 0);
+});
+
+test('a subscription that starts on a dead connection asks again within 10 s, so that a publish follows', async (t) => {
+  const { gateway, clientWith, pass } = startGateway(t);
+  const client = clientWith({ token: jwt('ada') });
+  gateway.idle = [{ isSilent: true }];
+  client.subscribe('room');
+  const published = client.publish('room', 'Hello');
+  await pass(10);
+  assert.deepEqual(gateway.stored, ['ada: Hello']);
+  await published;
+});
+
+test('reconnect also replaces the dead connection of an outbox that has failed many times', async (t) => {
+  const { gateway, client, pass } = await startReading(t);
+  t.mock.method(Math, 'random', () => 1);
+  gateway.isReachable = false;
+  await client.outbox({ storage: memoryStorage() }).publish('room', 'Hello');
+  await pass(5);
+  gateway.isReachable = true;
+  gateway.silence();
+  client.reconnect();
+  await pass(20);
+  assert.deepEqual(gateway.stored, ['ada: Hello']);
 });
