@@ -55,7 +55,7 @@ export class Batch {
       return await new Promise((resolve, reject) => {
         const publish = { draft, length, resolve, reject };
         this.#open.add(publish);
-        if (signal !== undefined) cancel = whenAborted(signal, () => this.#abort(publish, reasonOf(signal)));
+        if (signal) cancel = whenAborted(signal, () => this.#abort(publish, reasonOf(signal)));
       });
     } finally {
       cancel?.();

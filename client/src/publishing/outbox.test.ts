@@ -40,3 +40,13 @@ test('the name of an outbox can begin with a hyphen', async (t) => {
   await pass(5);
   assert.deepEqual(gateway.stored, ['ada: Hello']);
 });
+
+test('with null as subject, an outbox sends what was written before the first token', async (t) => {
+  const { gateway, clientWith, pass } = startGateway(t);
+  let token = null;
+  const outbox = clientWith({ token: () => token, subject: null }).outbox({ storage: memoryStorage() });
+  await outbox.publish('room', 'Hello');
+  token = jwt('ada');
+  await pass(5);
+  assert.deepEqual(gateway.stored, ['ada: Hello']);
+});

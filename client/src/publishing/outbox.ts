@@ -317,7 +317,7 @@ export class Outbox {
 }
 
 function markOf(claim: unknown): string {
-  return claim === undefined ? '' : `@${encodeURIComponent(claim as string)}`;
+  return claim ? `@${encodeURIComponent(claim as string)}` : '';
 }
 
 /** Whether the users with the mark `wider` include those with `mark`. */

@@ -290,3 +290,17 @@ test('the window of a hook drops its messages and reads again when erasures have
   assert.deepEqual([store.live.value.messages, store.live.error], [[], undefined]);
   assert.equal(server.subscribers.filter(({ query }) => query.includes('failIfExpired')).length, 4);
 });
+
+test('a subscription with null as since starts at a known position', async (context) => {
+  const { server, client, pass } = start(context);
+  void client.subscribe('news', { since: null }).next();
+  await pass(1);
+  assert.equal(server.subscribers[0].variables.since, present);
+});
+
+test('calls take null for an absent signal', async (context) => {
+  const { client } = start(context);
+  await client.messages('news', { signal: null });
+  await client.subscribe('news', { signal: null }).ready;
+  await client.publish('news', 'mine', { signal: null });
+});

@@ -146,10 +146,9 @@ export class Subscriptions {
       if (this.#open.size > 0) this.#api.connection.works(ended.signal);
       else this.#api.connection.remove(ended.signal);
     });
-    const position =
-      since === undefined
-        ? findStart(this.#api, topics, (request) => this.#present(anyTopicOf(topics), request), ended.signal)
-        : Promise.resolve(since);
+    const position = Promise.resolve(
+      since ?? findStart(this.#api, topics, (request) => this.#present(anyTopicOf(topics), request), ended.signal),
+    );
     const ready = position.then(
       () => undefined,
       (error: unknown) => {

@@ -56,7 +56,7 @@ export function pause(ms: number, signal?: AbortSignal, pauses?: Set<() => void>
 
 /** Settles like `promise`, or rejects with the reason of `signal` as soon as it is aborted. */
 export function unlessAborted<Result>(promise: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
-  if (signal === undefined) return promise;
+  if (!signal) return promise;
   return new Promise((resolve, reject) => {
     const cancel = whenAborted(signal, () => reject(reasonOf(signal)));
     promise.then(resolve, reject).finally(cancel);

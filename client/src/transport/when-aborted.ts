@@ -24,7 +24,7 @@ export function whenAborted(signal: AbortSignal, callback: () => void): () => vo
 export function endedBy(...signals: readonly (AbortSignal | undefined)[]): AbortController {
   const ended = new AbortController();
   for (const signal of signals) {
-    if (signal === undefined) continue;
+    if (!signal) continue;
     const cancel = whenAborted(signal, () => ended.abort(signal.reason));
     whenAborted(ended.signal, cancel);
   }
