@@ -9,7 +9,7 @@
  */
 
 // biome-ignore-all assist/source/organizeImports: bundles keep this order, and compress 200 bytes better with it.
-import { requiring } from './reading/consistency.ts';
+import { isToken, requiring } from './reading/consistency.ts';
 import type { BodyFor, BodyOf, IfDeclared, JobPartOf } from './declared-types.ts';
 import type { JobStatus, NarrowedJobStatus } from './queues/job-status.ts';
 import { isBlob } from './json-text.ts';
@@ -349,7 +349,7 @@ export class Grapevine {
     copies: MessageCopies,
     { since, signal }: Pick<SubscribeOptions, 'since' | 'signal'> = {},
   ): AsyncGenerator<readonly string[], void> {
-    if (since !== undefined) this.#api.coverage.add(since);
+    if (since && isToken(since)) this.#api.coverage.add(since);
     const read = (page: PageOptions) => this.messages(topic, page);
     return followExpirations(this.#transports, topic, read, copies, endedBy(this.#closing.signal, signal));
   }

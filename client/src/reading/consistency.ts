@@ -61,6 +61,11 @@ export function combineTokens(a: string | undefined, b: string): string {
   return encode(merged);
 }
 
+/** Whether a text of the application is a whole token. Another one in `Coverage` would make all reads fail. */
+export function isToken(text: string): boolean {
+  return encode(sizesOf(text) ?? new Map()) === text;
+}
+
 /** A token that covers entry `seq` of a log, and those before it. `origin` is in hex. */
 export function tokenOfPlace(origin: string, seq: number): string {
   const bytesOfHex = (hex: string): string =>

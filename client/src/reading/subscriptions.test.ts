@@ -304,3 +304,11 @@ test('calls take null for an absent signal', async (context) => {
   await client.subscribe('news', { signal: null }).ready;
   await client.publish('news', 'mine', { signal: null });
 });
+
+test('a damaged token of copies does not affect other reads', async (context) => {
+  const { client, pass } = start(context);
+  for (const since of [present.slice(0, -4), 'undefined', '', null]) {
+    client.expirations('news', () => [], { since });
+    await Promise.all([client.messages('sports'), pass(31)]);
+  }
+});
