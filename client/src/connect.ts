@@ -37,7 +37,7 @@ import { publishDraftIf, updateKey } from './publishing/conditional.ts';
 import type { Job } from './queues/job.ts';
 import { Publisher } from './publishing/publisher.ts';
 import type { Topics } from './reading/selection.ts';
-import { readMessage } from './reading/by-id.ts';
+import { type FoundMessage, messageIn } from './reading/by-id.ts';
 import { errorFrom, type GrapevineError } from './client-error.ts';
 import {
   type Erasure,
@@ -386,7 +386,7 @@ export class Grapevine {
     id: string,
     { signal }: Pick<PageOptions, 'signal'> = {},
   ): Promise<Message<Body> | undefined> {
-    return this.#reads.read((required, call) => readMessage<Body>(this.#api, id, required, call), this.#call(signal));
+    return messageIn<Body>(this.#api, await this.#read<FoundMessage>(documents.placedMessage, { id }, signal));
   }
 
   /**
@@ -400,10 +400,7 @@ export class Grapevine {
     const document = allVersions ? documents.eraseVersions : documents.erase;
     type Data = { readonly eraseMessage: { readonly heldBy: number; readonly consistencyToken: string } };
     // With the token, the node has all earlier versions that this client knows.
-    const { eraseMessage } = await this.#reads.read(
-      (required, call) => this.#api.graphql<Data>(document, { id, acks }, call, requiring(required)),
-      this.#call(signal),
-    );
+    const { eraseMessage } = await this.#read<Data>(document, { id, acks }, signal);
     this.#api.coverage.add(eraseMessage.consistencyToken);
     return { heldBy: eraseMessage.heldBy };
   }
@@ -433,7 +430,7 @@ export class Grapevine {
     type Data = { readonly topics: { readonly edges: readonly Edge[]; readonly pageInfo: { hasNextPage: boolean } } };
     const names: string[] = [];
     for (let after: string | undefined; ; ) {
-      const { topics } = await this.#api.graphql<Data>(documents.topics, { after }, this.#call(signal));
+      const { topics }: Data = await this.#read<Data>(documents.topics, { after }, signal);
       for (const { node } of topics.edges) names.push(node.name);
       after = topics.edges.at(-1)?.cursor;
       if (!topics.pageInfo.hasNextPage) return names;
@@ -445,12 +442,7 @@ export class Grapevine {
    * JSON and stays valid, so a publisher can keep it as a receipt. Null if there is no such message.
    */
   proof(id: string): Promise<unknown> {
-    return readProof((document) =>
-      this.#reads.read(
-        (required, call) => this.#api.graphql(document, { id }, call, requiring(required)),
-        this.#call(undefined),
-      ),
-    );
+    return readProof((document) => this.#read(document, { id }, undefined));
   }
 
   /** Signed heads and consistency proofs of single nodes, for `auditLogs` of `grapevine/verifier`. */
@@ -533,6 +525,14 @@ export class Grapevine {
 
   get #transports(): Transports {
     return { api: this.#api, streams: this.#streams };
+  }
+
+  /** Sends a document to a node that has everything that this client has written and read. */
+  #read<Data>(document: string, variables: object, signal: AbortSignal | undefined): Promise<Data> {
+    return this.#reads.read(
+      (required, call) => this.#api.graphql<Data>(document, variables, call, requiring(required)),
+      this.#call(signal),
+    );
   }
 
   #call(signal: AbortSignal | undefined): CallOptions {
