@@ -127,3 +127,12 @@ test("React Native's Blob and File are read by FileReader, whose failure is that
     await assert.rejects(readDraft('files', blob, {}), /closed/);
   }
 });
+
+test('a message has the headers that it had at the call', async () => {
+  const headers = {};
+  const drafts = ['text', { crates: 4 }, Uint8Array.of(1), new Blob(['x']), 'last'].map((body, i) =>
+    readDraft('orders', body, { headers: Object.assign(headers, { part: `${i}` }) }),
+  );
+  const parts = (await Promise.all(drafts)).map((draft) => draft.headers.part);
+  assert.deepEqual(parts, ['0', '1', '2', '3', '4']);
+});

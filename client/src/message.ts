@@ -92,10 +92,13 @@ export async function readDraft(
   sealing?: { seal(draft: Draft): Promise<Draft> },
 ): Promise<Draft> {
   const draft = isBlob(body)
-    ? draftOf(topic, new Uint8Array(await readBlob(body)), {
-        ...options,
-        contentType: options.contentType ?? (body.type || octetStream),
-      })
+    ? {
+        ...draftOf(topic, new Uint8Array(), {
+          ...options,
+          contentType: options.contentType ?? (body.type || octetStream),
+        }),
+        body: toBase64(new Uint8Array(await readBlob(body))),
+      }
     : draftOf(topic, body, options);
   return sealing?.seal(draft) ?? draft;
 }
@@ -113,7 +116,9 @@ export function draftOf(topic: string, body: unknown, given: PublishOptions): Dr
     'grapevine-timezone': timezone,
     'grapevine-priority': priority,
   });
-  const headers = Object.keys(delivery).length === 0 ? {} : { headers: { ...options.headers, ...delivery } };
+  // A copy, because the application can change its object before the draft is sent. Servers refuse other values.
+  const hasHeaders = kindOf(options.headers) === 'Object' || Object.keys(delivery).length > 0;
+  const headers = hasHeaders ? { headers: { ...options.headers, ...delivery } } : {};
   const draft = { ...rest, ...headers, topic, idempotencyKey: options.idempotencyKey ?? randomKey() };
   if (typeof body === 'string') return { ...draft, body };
   if (!isBytes(body, options)) return { contentType: json, ...draft, body: jsonText(body) };
