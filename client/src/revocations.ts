@@ -1,5 +1,6 @@
 import { documents } from './documents.ts';
 import type { Api, CallOptions } from './transport/api.ts';
+import { requireValidDates } from './valid-dates.ts';
 
 /** What to revoke: everything that a principal was issued so far, a whole token, or a token by its `jti`. */
 export type RevocationTarget =
@@ -46,6 +47,7 @@ export interface RevocationList {
 }
 
 export async function revoke(api: Api, target: RevocationTarget, options: CallOptions): Promise<Revoked> {
+  requireValidDates(target);
   return (await api.graphql<{ revoke: Revoked }>(documents.revoke, target, options)).revoke;
 }
 

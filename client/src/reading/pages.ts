@@ -3,6 +3,7 @@ import { type Message, type MessageData, messageFrom } from '../message.ts';
 import type { MessageFilter } from '../message-filter.ts';
 import { opened } from '../sealing.ts';
 import type { Api, CallOptions } from '../transport/api.ts';
+import { requireValidDates } from '../valid-dates.ts';
 
 /**
  * A node finds `key` and times by an index. For `author` and `headers` it examines about 500 messages for each page,
@@ -72,10 +73,7 @@ interface PageData {
 /** Reads a page, and makes later reads of this client include it. Throws `TypeError` for an invalid date. */
 export async function readPage<Body>(api: Api, variables: PageVariables, options: CallOptions): Promise<Page<Body>> {
   const { filter, first, last } = variables;
-  for (const name of ['from', 'until'] as const) {
-    // JSON has null for an invalid date, which would select all times.
-    if (Number.isNaN(filter?.[name]?.valueOf())) throw new TypeError(`Expected a valid Date as filter.${name}.`);
-  }
+  requireValidDates(filter, 'filter.');
   const document = filter === undefined ? documents.page : documents.filteredPage;
   // Programs without types often pass texts, for example from a URL.
   const sent = { ...variables, first: numberIn(first), last: numberIn(last) };
