@@ -101,7 +101,7 @@ export class Batch {
 
   async #awaitRoom(): Promise<void> {
     const stop = new AbortController();
-    this.#current = { publishes: [...this.#open], stop };
+    this.#current = { publishes: [], stop };
     await pause(this.#full.waitMs ?? 0, stop.signal).catch(() => undefined);
   }
 
@@ -178,10 +178,10 @@ export class Batch {
     for (const publish of this.#open) if (publish.draft.topic === topic) this.#fail(publish, error);
   }
 
-  /** The request continues as long as another call waits for it. */
+  /** A request continues as long as it has another message to send. A wait for room begins again if it is needed. */
   #abort(publish: Publish, reason: unknown): void {
     this.#fail(publish, reason);
-    if (this.#current?.publishes.every((one) => !this.#open.has(one)) === true) this.#current.stop.abort();
+    if (this.#current && this.#stillOpen(this.#current.publishes).length === 0) this.#current.stop.abort();
   }
 
   #fail(publish: Publish, error: unknown): void {

@@ -85,6 +85,23 @@ describe('a topic whose queue is full', () => {
     await calls;
   });
 
+  test('sends no empty request if the only call that is retried beside it is aborted', async (context) => {
+    const errors = ['QUEUE_FULL', 'OVERLOADED'].map((code) => ({ error: { code, retryable: true } }));
+    const sizes = [];
+    const fetch = async (_url, { body }) => {
+      const { items } = JSON.parse(body);
+      return Response.json({ results: sizes.push(items.length) === 1 ? errors : items.map(() => ({ id: '1' })) });
+    };
+    const stop = new AbortController();
+    const { signal } = stop;
+    const client = connect({ url: 'http://gateway.invalid', token: 'token', fetch, onConnection: () => stop.abort() });
+    const calls = Promise.allSettled([client.publish('full', 'a'), client.publish('busy', 'b', { signal })]);
+    await until(context, 50, () => sizes.length >= 2);
+    assert.deepEqual(sizes, [2, 1]);
+    assert.equal((await calls)[0].status, 'fulfilled');
+    client.close();
+  });
+
   test('fails a publish in the end, and one that is aborted immediately', async (context) => {
     const { server, client } = setUp();
     const stop = new AbortController();
