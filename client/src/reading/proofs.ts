@@ -11,6 +11,6 @@ export interface ProofData {
 export async function readProof(ask: (document: string) => Promise<ProofData>): Promise<unknown> {
   const { inclusionProof } = await ask(documents.proof);
   if (inclusionProof?.entry !== null) return inclusionProof;
-  const data = await ask(documents.erasureProof).catch(() => undefined);
-  return { ...data?.inclusionProof, ...inclusionProof };
+  const data = await ask(documents.erasureProof);
+  return { ...data.inclusionProof, ...inclusionProof };
 }
