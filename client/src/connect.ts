@@ -12,10 +12,14 @@
 import { isToken, requiring } from './reading/consistency.ts';
 import type { BodyFor, BodyOf, IfDeclared, JobPartOf } from './declared-types.ts';
 import type { JobStatus, NarrowedJobStatus } from './queues/job-status.ts';
+import { endedBy } from './transport/when-aborted.ts';
 import { isBlob } from './json-text.ts';
+import { pause, retryForMs } from './transport/retry.ts';
 import { draftOf, type Message, type PublishOptions, randomKey, readDraft, type UnsentMessage } from './message.ts';
 import { type AddOptions, type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queues/queue.ts';
 import { Api, type ApiOptions, type CallOptions } from './transport/api.ts';
+import { type CountOptions, type MessageCount, readCount } from './reading/counts.ts';
+import { type FromOneEnd, type Page, type PageFilter, type PageOptions, readPage } from './reading/pages.ts';
 import { OwnReads } from './reading/own-reads.ts';
 import {
   listRevocations,
@@ -25,20 +29,6 @@ import {
   type Revoked,
   revoke,
 } from './revocations.ts';
-import { endedBy } from './transport/when-aborted.ts';
-import { readProof } from './reading/proofs.ts';
-import { type CountOptions, type MessageCount, readCount } from './reading/counts.ts';
-import { documents } from './documents.ts';
-import { Audit, type AuditNode, type LogHead } from './audit.ts';
-import { type FromOneEnd, type Page, type PageFilter, type PageOptions, readPage } from './reading/pages.ts';
-import type { Session, SignInOptions, SignOutOptions } from './transport/cookie-session.ts';
-import { type Copies, type PublishAllOptions, type Published, publishDrafts } from './publishing/publishing.ts';
-import { publishDraftIf, updateKey } from './publishing/conditional.ts';
-import type { Job } from './queues/job.ts';
-import { Publisher } from './publishing/publisher.ts';
-import type { Topics } from './reading/selection.ts';
-import { type FoundMessage, messageIn } from './reading/by-id.ts';
-import { errorFrom, type GrapevineError } from './client-error.ts';
 import {
   type Erasure,
   erasureFeed,
@@ -48,8 +38,19 @@ import {
   type Subscription,
   Subscriptions,
 } from './reading/subscriptions.ts';
-import { pause, retryForMs } from './transport/retry.ts';
+import { readProof } from './reading/proofs.ts';
+import { documents } from './documents.ts';
+import { Audit, type AuditNode, type LogHead } from './audit.ts';
+import type { Session, SignInOptions, SignOutOptions } from './transport/cookie-session.ts';
+import { type Copies, type PublishAllOptions, type Published, publishDrafts } from './publishing/publishing.ts';
+import { publishDraftIf, updateKey } from './publishing/conditional.ts';
+import type { Job } from './queues/job.ts';
+import { Publisher } from './publishing/publisher.ts';
+import type { Topics } from './reading/selection.ts';
+import { type FoundMessage, messageIn } from './reading/by-id.ts';
+import { errorFrom, type GrapevineError } from './client-error.ts';
 import { JobWatcher } from './queues/job-watcher.ts';
+import { type SocketSource, Streams } from './transport/streams.ts';
 import type { Transports } from './presence/resubscribe.ts';
 import type { Member } from './presence/member-list.ts';
 import { readSignals, type Signal, sendSignal } from './presence/signals.ts';
@@ -57,6 +58,8 @@ import { SignalPace } from './presence/signal-pace.ts';
 import { whenAwake } from './transport/waking.ts';
 import type { JobHandle, JobWaitOptions } from './queues/job-handle.ts';
 import { Outbox, type OutboxChange, type OutboxOptions, type RefusedMessage } from './publishing/outbox.ts';
+import { type MessageCopies, followExpirations } from './reading/expirations.ts';
+import { Presence, type PresenceChange, type PresenceOptions } from './presence/presence.ts';
 import {
   readState,
   type StateOptions,
@@ -64,10 +67,7 @@ import {
   type StateSource,
   TopicState,
 } from './reading/topic-state.ts';
-import { type MessageCopies, followExpirations } from './reading/expirations.ts';
-import { Presence, type PresenceChange, type PresenceOptions } from './presence/presence.ts';
 import { warnOfUnknown } from './unknown-options.ts';
-import { type SocketSource, Streams } from './transport/streams.ts';
 
 // biome-ignore lint/performance/noBarrelFile: this is the package's entry, and users need the class of its errors.
 export { type ErrorCode, GrapevineError } from './client-error.ts';
