@@ -9,13 +9,17 @@
  */
 
 // biome-ignore-all assist/source/organizeImports: bundles keep this order, and compress 200 bytes better with it.
-import { requiring } from './reading/consistency.ts';
+import { isToken, requiring } from './reading/consistency.ts';
 import type { BodyFor, BodyOf, IfDeclared, JobPartOf } from './declared-types.ts';
 import type { JobStatus, NarrowedJobStatus } from './queues/job-status.ts';
+import { endedBy } from './transport/when-aborted.ts';
 import { isBlob } from './json-text.ts';
+import { pause, retryForMs } from './transport/retry.ts';
 import { draftOf, type Message, type PublishOptions, randomKey, readDraft, type UnsentMessage } from './message.ts';
 import { type AddOptions, type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queues/queue.ts';
 import { Api, type ApiOptions, type CallOptions } from './transport/api.ts';
+import { type CountOptions, type MessageCount, readCount } from './reading/counts.ts';
+import { type FromOneEnd, type Page, type PageFilter, type PageOptions, readPage } from './reading/pages.ts';
 import { OwnReads } from './reading/own-reads.ts';
 import {
   listRevocations,
@@ -25,29 +29,28 @@ import {
   type Revoked,
   revoke,
 } from './revocations.ts';
-import { endedBy } from './transport/when-aborted.ts';
+import {
+  type Erasure,
+  erasureFeed,
+  type LiveMessage,
+  messageFeed,
+  type SubscribeOptions,
+  type Subscription,
+  Subscriptions,
+} from './reading/subscriptions.ts';
 import { readProof } from './reading/proofs.ts';
-import { type CountOptions, type MessageCount, readCount } from './reading/counts.ts';
 import { documents } from './documents.ts';
 import { Audit, type AuditNode, type LogHead } from './audit.ts';
-import { type FromOneEnd, type Page, type PageFilter, type PageOptions, readPage } from './reading/pages.ts';
 import type { Session, SignInOptions, SignOutOptions } from './transport/cookie-session.ts';
 import { type Copies, type PublishAllOptions, type Published, publishDrafts } from './publishing/publishing.ts';
 import { publishDraftIf, updateKey } from './publishing/conditional.ts';
 import type { Job } from './queues/job.ts';
 import { Publisher } from './publishing/publisher.ts';
 import type { Topics } from './reading/selection.ts';
-import { readMessage } from './reading/by-id.ts';
+import { type FoundMessage, messageIn } from './reading/by-id.ts';
 import { errorFrom, type GrapevineError } from './client-error.ts';
-import {
-  type Erasure,
-  type LiveMessage,
-  type SubscribeOptions,
-  type Subscription,
-  Subscriptions,
-} from './reading/subscriptions.ts';
-import { pause, retryForMs } from './transport/retry.ts';
 import { JobWatcher } from './queues/job-watcher.ts';
+import { type SocketSource, Streams } from './transport/streams.ts';
 import type { Transports } from './presence/resubscribe.ts';
 import type { Member } from './presence/member-list.ts';
 import { readSignals, type Signal, sendSignal } from './presence/signals.ts';
@@ -55,6 +58,8 @@ import { SignalPace } from './presence/signal-pace.ts';
 import { whenAwake } from './transport/waking.ts';
 import type { JobHandle, JobWaitOptions } from './queues/job-handle.ts';
 import { Outbox, type OutboxChange, type OutboxOptions, type RefusedMessage } from './publishing/outbox.ts';
+import { type MessageCopies, followExpirations } from './reading/expirations.ts';
+import { Presence, type PresenceChange, type PresenceOptions } from './presence/presence.ts';
 import {
   readState,
   type StateOptions,
@@ -62,10 +67,7 @@ import {
   type StateSource,
   TopicState,
 } from './reading/topic-state.ts';
-import { type MessageCopies, followExpirations } from './reading/expirations.ts';
-import { Presence, type PresenceChange, type PresenceOptions } from './presence/presence.ts';
 import { warnOfUnknown } from './unknown-options.ts';
-import { type SocketSource, Streams } from './transport/streams.ts';
 
 // biome-ignore lint/performance/noBarrelFile: this is the package's entry, and users need the class of its errors.
 export { type ErrorCode, GrapevineError } from './client-error.ts';
@@ -326,7 +328,7 @@ export class Grapevine {
     options: SubscribeOptions = {},
   ): Subscription<LiveMessage<BodyOf<Name, Body>>> {
     warnOfUnknown(options, 'since', 'signal', 'filter', 'newestPerKey', 'failIfExpired');
-    return this.#subscriptions.messages(topics, options);
+    return this.#subscriptions.follow(messageFeed, topics, options) as Subscription<LiveMessage<BodyOf<Name, Body>>>;
   }
 
   /**
@@ -335,7 +337,7 @@ export class Grapevine {
    */
   erasures(topics: Topics, options: Omit<SubscribeOptions, 'filter'> = {}): Subscription<Erasure> {
     warnOfUnknown(options, 'since', 'signal', 'newestPerKey', 'failIfExpired');
-    return this.#subscriptions.erasures(topics, options);
+    return this.#subscriptions.follow(erasureFeed, topics, options);
   }
 
   /**
@@ -347,7 +349,7 @@ export class Grapevine {
     copies: MessageCopies,
     { since, signal }: Pick<SubscribeOptions, 'since' | 'signal'> = {},
   ): AsyncGenerator<readonly string[], void> {
-    if (since !== undefined) this.#api.coverage.add(since);
+    if (since && isToken(since)) this.#api.coverage.add(since);
     const read = (page: PageOptions) => this.messages(topic, page);
     return followExpirations(this.#transports, topic, read, copies, endedBy(this.#closing.signal, signal));
   }
@@ -384,7 +386,7 @@ export class Grapevine {
     id: string,
     { signal }: Pick<PageOptions, 'signal'> = {},
   ): Promise<Message<Body> | undefined> {
-    return this.#reads.read((required, call) => readMessage<Body>(this.#api, id, required, call), this.#call(signal));
+    return messageIn<Body>(this.#api, await this.#read<FoundMessage>(documents.placedMessage, { id }, signal));
   }
 
   /**
@@ -398,10 +400,7 @@ export class Grapevine {
     const document = allVersions ? documents.eraseVersions : documents.erase;
     type Data = { readonly eraseMessage: { readonly heldBy: number; readonly consistencyToken: string } };
     // With the token, the node has all earlier versions that this client knows.
-    const { eraseMessage } = await this.#reads.read(
-      (required, call) => this.#api.graphql<Data>(document, { id, acks }, call, requiring(required)),
-      this.#call(signal),
-    );
+    const { eraseMessage } = await this.#read<Data>(document, { id, acks }, signal);
     this.#api.coverage.add(eraseMessage.consistencyToken);
     return { heldBy: eraseMessage.heldBy };
   }
@@ -431,7 +430,7 @@ export class Grapevine {
     type Data = { readonly topics: { readonly edges: readonly Edge[]; readonly pageInfo: { hasNextPage: boolean } } };
     const names: string[] = [];
     for (let after: string | undefined; ; ) {
-      const { topics } = await this.#api.graphql<Data>(documents.topics, { after }, this.#call(signal));
+      const { topics }: Data = await this.#read<Data>(documents.topics, { after }, signal);
       for (const { node } of topics.edges) names.push(node.name);
       after = topics.edges.at(-1)?.cursor;
       if (!topics.pageInfo.hasNextPage) return names;
@@ -443,12 +442,7 @@ export class Grapevine {
    * JSON and stays valid, so a publisher can keep it as a receipt. Null if there is no such message.
    */
   proof(id: string): Promise<unknown> {
-    return readProof((document) =>
-      this.#reads.read(
-        (required, call) => this.#api.graphql(document, { id }, call, requiring(required)),
-        this.#call(undefined),
-      ),
-    );
+    return readProof((document) => this.#read(document, { id }, undefined));
   }
 
   /** Signed heads and consistency proofs of single nodes, for `auditLogs` of `grapevine/verifier`. */
@@ -531,6 +525,14 @@ export class Grapevine {
 
   get #transports(): Transports {
     return { api: this.#api, streams: this.#streams };
+  }
+
+  /** Sends a document to a node that has everything that this client has written and read. */
+  #read<Data>(document: string, variables: object, signal: AbortSignal | undefined): Promise<Data> {
+    return this.#reads.read(
+      (required, call) => this.#api.graphql<Data>(document, variables, call, requiring(required)),
+      this.#call(signal),
+    );
   }
 
   #call(signal: AbortSignal | undefined): CallOptions {

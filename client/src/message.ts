@@ -92,10 +92,13 @@ export async function readDraft(
   sealing?: { seal(draft: Draft): Promise<Draft> },
 ): Promise<Draft> {
   const draft = isBlob(body)
-    ? draftOf(topic, new Uint8Array(await readBlob(body)), {
-        ...options,
-        contentType: options.contentType ?? (body.type || octetStream),
-      })
+    ? {
+        ...draftOf(topic, new Uint8Array(), {
+          ...options,
+          contentType: options.contentType ?? (body.type || octetStream),
+        }),
+        body: toBase64(new Uint8Array(await readBlob(body))),
+      }
     : draftOf(topic, body, options);
   return sealing?.seal(draft) ?? draft;
 }
@@ -113,7 +116,9 @@ export function draftOf(topic: string, body: unknown, given: PublishOptions): Dr
     'grapevine-timezone': timezone,
     'grapevine-priority': priority,
   });
-  const headers = Object.keys(delivery).length === 0 ? {} : { headers: { ...options.headers, ...delivery } };
+  // A copy, because the application can change its object before the draft is sent. Servers refuse other values.
+  const hasHeaders = kindOf(options.headers) === 'Object' || Object.keys(delivery).length > 0;
+  const headers = hasHeaders ? { headers: { ...options.headers, ...delivery } } : {};
   const draft = { ...rest, ...headers, topic, idempotencyKey: options.idempotencyKey ?? randomKey() };
   if (typeof body === 'string') return { ...draft, body };
   if (!isBytes(body, options)) return { contentType: json, ...draft, body: jsonText(body) };
@@ -218,7 +223,6 @@ export function randomKey(): string {
   // Ten times as fast as the rest. Pages that were not loaded over HTTPS lack it.
   if (globalThis.crypto?.randomUUID !== undefined) return crypto.randomUUID().replaceAll('-', '');
   const bytes = new Uint8Array(16);
-  if (globalThis.crypto === undefined) for (let i = 0; i < bytes.length; i++) bytes[i] = Math.random() * 256;
-  else globalThis.crypto.getRandomValues(bytes);
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
+  const random = globalThis.crypto?.getRandomValues(bytes) ?? bytes.map(() => Math.random() * 256);
+  return Array.from(random, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }

@@ -42,6 +42,8 @@ export interface OutboxOptions {
 
 /** Digits of the number that keeps stored messages in order: enough for microseconds. */
 const placeDigits = 16;
+/** That number follows the prefix of a key, and comes before the mark of the author, if there is one. */
+const placePattern = /^\d{16}[@/]/;
 
 /**
  * How long the outbox waits for the first token to learn who its user is, in milliseconds. Writing must work offline.
@@ -191,18 +193,20 @@ export class Outbox {
   }
 
   /** Sends the oldest messages in one request. Returns whether there were any. */
-  async #sendNext(isBrief: boolean): Promise<boolean> {
+  async #sendNext(isBrief: boolean, maxItems = itemsPerRequest): Promise<boolean> {
     const { signal } = this.#closed;
-    const stored = await this.#next();
+    const stored = await this.#next(maxItems);
     if (stored.length === 0 || signal.aborted) return false;
     const items = stored.map(({ draft }) => draft);
     const results = await publishDrafts(this.#api, items, {}, { signal, retryForMs: 0, isBrief }).catch(
       (error: unknown) => {
-        // A large message is sent alone. If not even that fits into a request, it must not hold up the others for ever.
-        if (items.length === 1 && isTooLarge(error)) return [{ id: undefined, error }];
-        throw error;
+        if (!isTooLarge(error)) throw error;
+        // A message that does not fit into a request even alone must not hold up the others for ever.
+        return items.length === 1 && [{ id: undefined, error }];
       },
     );
+    // An operator or a proxy on the way may have set a lower limit than the default.
+    if (!results) return this.#sendNext(isBrief, Math.ceil(items.length / 2));
     let failure: GrapevineError | undefined;
     for (const [i, { key, draft }] of stored.entries()) {
       const { id, error } = results[i] ?? {};
@@ -212,13 +216,13 @@ export class Outbox {
         else failure = reason;
         continue;
       }
-      const refusal = error === undefined ? undefined : errorFrom(error, 'The message was refused.');
+      const refusal = error && errorFrom(error, 'The message was refused.');
       const plain = await this.#plain(draft);
-      if (refusal !== undefined) await this.#refuse(plain, refusal);
+      if (refusal) await this.#refuse(plain, refusal);
       await this.#storage.removeItem(key);
-      this.#report(refusal === undefined ? 'sent' : 'refused', plain, refusal);
+      this.#report(refusal ? 'refused' : 'sent', plain, refusal);
     }
-    if (failure !== undefined) throw failure;
+    if (failure) throw failure;
     return true;
   }
 
@@ -245,7 +249,7 @@ export class Outbox {
   }
 
   /** The oldest messages that are not waiting for room after `QUEUE_FULL`, as many as one request takes. */
-  async #next(): Promise<readonly Stored[]> {
+  async #next(maxItems: number): Promise<readonly Stored[]> {
     const next: Stored[] = [];
     let characters = 0;
     this.#full.review();
@@ -262,7 +266,7 @@ export class Outbox {
       }
       characters += text.length;
       if (next.length > 0 && characters > charactersPerRequest) break;
-      if (next.push({ key, draft }) === itemsPerRequest) break;
+      if (next.push({ key, draft }) === maxItems) break;
     }
     return next;
   }
@@ -274,7 +278,10 @@ export class Outbox {
   async #keys(learnUser: () => Promise<unknown> = () => this.#learnUser()): Promise<readonly string[]> {
     const prefix = await this.#prefix();
     if (prefix === undefined) return [];
-    const keys = (await this.#storage.getAllKeys()).filter((key) => key.startsWith(prefix)).sort();
+    // The storage may also have the application's own keys, and those of outboxes with longer names.
+    const keys = (await this.#storage.getAllKeys())
+      .filter((key) => key.startsWith(prefix) && placePattern.test(key.slice(prefix.length)))
+      .sort();
     const authorIn = (key: string): string => key.slice(prefix.length + placeDigits).split('/')[0] ?? '';
     if (keys.some(authorIn)) await learnUser();
     const author = this.#author;
@@ -310,7 +317,7 @@ export class Outbox {
 }
 
 function markOf(claim: unknown): string {
-  return claim === undefined ? '' : `@${encodeURIComponent(claim as string)}`;
+  return claim ? `@${encodeURIComponent(claim as string)}` : '';
 }
 
 /** Whether the users with the mark `wider` include those with `mark`. */
@@ -327,5 +334,6 @@ function logRefused({ topic, error }: RefusedMessage): void {
  * twice. Platforms without locks, and pages that were not loaded over HTTPS, run it immediately.
  */
 function inOneTab<Result>(name: string, work: () => Promise<Result>): Promise<Result> {
-  return globalThis.navigator?.locks === undefined ? work() : navigator.locks.request(name, work);
+  // Locks reserve the names that begin with a hyphen.
+  return globalThis.navigator?.locks?.request(name.replace(/^-/, ''), work) ?? work();
 }

@@ -5,7 +5,8 @@ import type { MessageFilter } from '../message-filter.ts';
 import { oneByOne } from '../publishing/one-by-one.ts';
 import { opened } from '../sealing.ts';
 import type { Api, Start } from '../transport/api.ts';
-import { isRetryable, pauseMs } from '../transport/retry.ts';
+import type { RequestOptions } from '../transport/json-request.ts';
+import { isBriefAttempt, isRetryable, pauseMs } from '../transport/retry.ts';
 import type { Streams } from '../transport/streams.ts';
 import { endedBy, whenAborted } from '../transport/when-aborted.ts';
 import { asSubscription } from './as-subscription.ts';
@@ -58,12 +59,12 @@ export interface Feed<Event extends Resumable, Item> {
   readonly itemOf: (event: Event) => Item;
 }
 
-const messageFeed: Feed<Resumable & { readonly message: MessageData }, LiveMessage> = {
+export const messageFeed: Feed<Resumable & { readonly message: MessageData }, LiveMessage> = {
   query: documents.selectedMessageAdded,
   itemOf: ({ message, consistencyToken }) => ({ ...messageFrom(message), consistencyToken }),
 };
 
-const erasureFeed: Feed<Erasure, Erasure> = {
+export const erasureFeed: Feed<Erasure, Erasure> = {
   query: documents.selectedMessageErased,
   itemOf: (event) => event,
 };
@@ -80,12 +81,13 @@ interface FeedVariables extends SubscribeOptions {
 async function findStart(
   api: Api,
   topics: readonly string[],
-  ask: () => Promise<string>,
+  ask: (options: RequestOptions) => Promise<string>,
   signal: AbortSignal,
 ): Promise<string> {
   let position: Promise<string> | undefined;
+  let requests = 0;
   const find = (): Promise<string> => {
-    position ??= ask().catch((error: unknown) => {
+    position ??= ask({ signal, isBrief: isBriefAttempt(requests++) }).catch((error: unknown) => {
       position = undefined;
       throw error;
     });
@@ -128,14 +130,6 @@ export class Subscriptions {
     this.#streams = streams;
   }
 
-  messages<Body>(topics: Topics, options: SubscribeOptions): Subscription<LiveMessage<Body>> {
-    return this.follow(messageFeed, topics, options) as Subscription<LiveMessage<Body>>;
-  }
-
-  erasures(topics: Topics, options: Omit<SubscribeOptions, 'filter'>): Subscription<Erasure> {
-    return this.follow(erasureFeed, topics, options);
-  }
-
   /** The items of a feed from its start on, across lost connections. Throws only errors that a retry cannot solve. */
   follow<Event extends Resumable, Item>(
     feed: Feed<Event, Item>,
@@ -152,10 +146,9 @@ export class Subscriptions {
       if (this.#open.size > 0) this.#api.connection.works(ended.signal);
       else this.#api.connection.remove(ended.signal);
     });
-    const position =
-      since === undefined
-        ? findStart(this.#api, topics, () => this.#present(anyTopicOf(topics), ended.signal), ended.signal)
-        : Promise.resolve(since);
+    const position = Promise.resolve(
+      since ?? findStart(this.#api, topics, (request) => this.#present(anyTopicOf(topics), request), ended.signal),
+    );
     const ready = position.then(
       () => undefined,
       (error: unknown) => {
@@ -202,7 +195,7 @@ export class Subscriptions {
       try {
         // Servers confirm a subscription before they ask a node, if at all. Without this read, each retry would count
         // as the end of the outage.
-        if (wasRefused) await this.#endOf(anyTopicOf(topics), undefined, signal);
+        if (wasRefused) await this.#endOf(anyTopicOf(topics), undefined, { signal, isBrief: isBriefAttempt(attempt) });
         wasRefused = false;
         const stream = this.#streams.read<{ event: Event }>(
           failIfExpired ? failingIfExpired(query) : query,
@@ -232,19 +225,19 @@ export class Subscriptions {
   /**
    * The position after everything that this client has written and read, as far as a node has it: the rest may be lost.
    */
-  async #present(topic: string, signal: AbortSignal): Promise<string> {
+  async #present(topic: string, options: RequestOptions): Promise<string> {
     try {
-      return await this.#endOf(topic, this.#api.coverage.token, signal);
+      return await this.#endOf(topic, this.#api.coverage.token, options);
     } catch (error) {
       if (!(error instanceof GrapevineError) || error.code !== 'NOT_YET') throw error;
-      return this.#endOf(topic, undefined, signal);
+      return this.#endOf(topic, undefined, options);
     }
   }
 
-  async #endOf(topic: string, consistencyToken: string | undefined, signal: AbortSignal): Promise<string> {
+  async #endOf(topic: string, consistencyToken: string | undefined, options: RequestOptions): Promise<string> {
     const variables = { topic, consistencyToken };
     const data = await this.#api.graphql<{ messages: Resumable }>(documents.present, variables, {
-      signal,
+      ...options,
       retryForMs: 0,
     });
     return data.messages.consistencyToken;

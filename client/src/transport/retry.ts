@@ -43,20 +43,20 @@ export function pause(ms: number, signal?: AbortSignal, pauses?: Set<() => void>
       signal?.removeEventListener('abort', end);
       // React Native and Node have no such events.
       globalThis.removeEventListener?.('online', end);
-      if (signal?.aborted === true) reject(reasonOf(signal));
+      if (signal?.aborted) reject(reasonOf(signal));
       else resolve();
     };
     const timer = setTimeout(end, ms);
     pauses?.add(end);
     signal?.addEventListener('abort', end);
     globalThis.addEventListener?.('online', end);
-    if (signal?.aborted === true) end();
+    if (signal?.aborted) end();
   });
 }
 
 /** Settles like `promise`, or rejects with the reason of `signal` as soon as it is aborted. */
 export function unlessAborted<Result>(promise: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
-  if (signal === undefined) return promise;
+  if (!signal) return promise;
   return new Promise((resolve, reject) => {
     const cancel = whenAborted(signal, () => reject(reasonOf(signal)));
     promise.then(resolve, reject).finally(cancel);

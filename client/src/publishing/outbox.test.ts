@@ -1,0 +1,52 @@
+/** What must not hold up an outbox, with a server in memory and simulated time. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { jwt, startGateway } from '../transport/gateway.fixture.ts';
+import { memoryStorage } from './memory-storage.fixture.ts';
+
+test('an outbox divides a request that is too large, and refuses only what does not fit alone', async (t) => {
+  const { gateway, clientWith, pass } = startGateway(t);
+  const fetch = async (url, init) =>
+    init.body.length > 1_000 ? new Response('Too large', { status: 413 }) : gateway.fetch(url, init);
+  const refused = [];
+  const options = { storage: memoryStorage(), onRefused: ({ body }) => void refused.push(body[0]) };
+  const offline = clientWith({ token: jwt('ada') }).outbox(options);
+  offline.close();
+  for (const letter of 'abXcd') await offline.publish('room', letter.repeat(letter === 'X' ? 1_000 : 300));
+  clientWith({ token: jwt('ada'), fetch }).outbox(options);
+  await pass(5);
+  assert.deepEqual([gateway.stored.map((text) => text.at(-1)).join(''), refused], ['abcd', ['X']]);
+});
+
+test('an outbox leaves other keys alone that begin with its name', async (t) => {
+  const { gateway, clientWith, pass } = startGateway(t);
+  const storage = memoryStorage();
+  const client = clientWith({ token: 'api-key' });
+  const other = client.outbox({ storage, name: 'chat/account-12345678' });
+  other.close();
+  await other.publish('room', 'of another account');
+  await storage.setItem('chat/draft', '{"body":"not finished"}');
+  await storage.setItem('chat/theme', 'dark');
+  const keys = await storage.getAllKeys();
+  await client.outbox({ storage, name: 'chat' }).publish('room', 'Hello');
+  await pass(5);
+  assert.deepEqual([gateway.stored, await storage.getAllKeys()], [['undefined: Hello'], keys]);
+});
+
+test('the name of an outbox can begin with a hyphen', async (t) => {
+  const { gateway, clientWith, pass } = startGateway(t);
+  const outbox = clientWith({ token: jwt('ada') }).outbox({ storage: memoryStorage(), name: '-Nx7' });
+  await outbox.publish('room', 'Hello');
+  await pass(5);
+  assert.deepEqual(gateway.stored, ['ada: Hello']);
+});
+
+test('with null as subject, an outbox sends what was written before the first token', async (t) => {
+  const { gateway, clientWith, pass } = startGateway(t);
+  let token = null;
+  const outbox = clientWith({ token: () => token, subject: null }).outbox({ storage: memoryStorage() });
+  await outbox.publish('room', 'Hello');
+  token = jwt('ada');
+  await pass(5);
+  assert.deepEqual(gateway.stored, ['ada: Hello']);
+});
