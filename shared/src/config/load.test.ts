@@ -160,3 +160,24 @@ test('a problem is placed at the variable that caused it, also above or below th
   assert.deepEqual(placesOf('\ngatway: {}\n', { GRAPEVINE_GATWAY__PORT: '1' }), ['g.yaml:2:1']);
   assert.deepEqual(placesOf('gateway: {prot: 1}\n', { GRAPEVINE_GATEWAY__PORT: '1' }), ['g.yaml:1:11']);
 });
+
+test('a variable sets only its own option, also in a section that the file shares by an alias', () => {
+  const text = `bffMobile: &bff {lingerMs: 5}
+bffService: *bff
+webhooks:
+  endpoints:
+    shop: &shop {url: 'https://a.example', topics: [a], secrets: [${'A'.repeat(32)}], headers: {accept: a}}
+    other: {<<: *shop, url: 'https://b.example', headers: &headers {accept: b}}
+    third: {<<: *shop, headers: *headers}
+`;
+  const environment = {
+    GRAPEVINE_BFF_MOBILE__PORT: '1',
+    GRAPEVINE_WEBHOOKS__ENDPOINTS__OTHER__HEADERS__AUTHORIZATION: 'hush',
+  };
+  const { bffMobile, bffService, webhooks } = checkConfig({ text, environment }).config;
+  assert.deepEqual(
+    Object.values(webhooks.endpoints).map(({ headers }) => headers),
+    [{ accept: 'a' }, { accept: 'b', authorization: 'hush' }, { accept: 'b' }],
+  );
+  assert.deepEqual([bffMobile.port, bffMobile.lingerMs, bffService.port], [1, 5, 8_083]);
+});

@@ -83,11 +83,11 @@ export function checkConfig(sources: ConfigSources): CheckedConfig {
   if (yaml.problems.length > 0) {
     return { text, problems: yaml.problems.map((problem) => ({ place: inFile(problem), message: problem.message })) };
   }
-  const tree = yaml.value ?? {};
-  if (typeof tree !== 'object' || tree === null || Array.isArray(tree)) {
+  const sections = yaml.value ?? {};
+  if (typeof sections !== 'object' || Array.isArray(sections)) {
     return { text, problems: [{ place: at(0), message: 'expected sections such as `gateway:` at the top level' }] };
   }
-  const { overrides, problems } = applyEnvironment(tree as Record<string, unknown>, sources.environment);
+  const { tree, overrides, problems } = applyEnvironment(sections, sources.environment);
   if (problems.length > 0) return { text, problems };
   const parsed = parseWritten(configSchema, tree);
   if (parsed.success) return { config: parsed.data, problems: [], text, options: tree };
@@ -136,13 +136,17 @@ function explain(issue: z.core.$ZodIssue, placeOf: (path: readonly PropertyKey[]
   return [{ place: placeOf(issue.path), message: `${name(issue.path)}: ${issue.message}` }];
 }
 
-/**
- * Writes environment variables into `tree`. Returns which variable set which path, and those that are not valid YAML.
- */
-function applyEnvironment(
-  tree: Record<string, unknown>,
-  environment: Readonly<Record<string, string | undefined>>,
-): { readonly overrides: ReadonlyMap<string, string>; readonly problems: readonly ConfigProblem[] } {
+interface Overridden {
+  /** The options of the file and of the variables together. */
+  readonly tree: unknown;
+  /** The variables by the paths that they set. */
+  readonly overrides: ReadonlyMap<string, string>;
+  /** Variables that are not valid YAML. */
+  readonly problems: readonly ConfigProblem[];
+}
+
+function applyEnvironment(sections: unknown, environment: ConfigSources['environment']): Overridden {
+  let tree = sections;
   const overrides = new Map<string, string>();
   const problems: ConfigProblem[] = [];
   for (const [variable, text] of Object.entries(environment)) {
@@ -153,30 +157,22 @@ function applyEnvironment(
     const { value, problems: mistakes } = parseYaml(isId ? `"${text}"` : text);
     // YAML reserves some first characters, such as @ and %, but keeps such a text as it is.
     if (value !== text) problems.push(...mistakes.map(({ message }) => ({ place: variable, message })));
-    setPath(tree, path, value);
+    tree = withOption(tree, path, value);
     overrides.set(path.join('.'), variable);
   }
-  return { overrides, problems };
+  return { tree, overrides, problems };
 }
 
 function camelCase(words: string): string {
   return words.toLowerCase().replace(/_([a-z0-9])/g, (_, letter: string) => letter.toUpperCase());
 }
 
-function setPath(tree: Record<string, unknown>, path: readonly string[], value: unknown): void {
-  let at = tree;
-  for (const step of path.slice(0, -1)) {
-    const next = Object.hasOwn(at, step) ? at[step] : undefined;
-    if (typeof next === 'object' && next !== null) {
-      at = next as Record<string, unknown>;
-    } else {
-      const made: Record<string, unknown> = {};
-      at[step] = made;
-      at = made;
-    }
-  }
-  const last = path.at(-1);
-  if (last !== undefined) at[last] = value;
+/** Copies the sections on `path`, because aliases in the file can share them with other options. */
+function withOption(section: unknown, [name, ...below]: readonly string[], value: unknown): unknown {
+  if (name === undefined) return value;
+  const members = new Map(typeof section === 'object' && section !== null ? Object.entries(section) : []);
+  const changed = Object.fromEntries(members.set(name, withOption(members.get(name), below, value)));
+  return Array.isArray(section) ? Object.assign([], changed) : changed;
 }
 
 /** Returns the offset in the file of the deepest part of `path` that exists. */
