@@ -181,3 +181,15 @@ webhooks:
   );
   assert.deepEqual([bffMobile.port, bffMobile.lingerMs, bffService.port], [1, 5, 8_083]);
 });
+
+test('the variable of an option overrides that of its section, in any order', () => {
+  const variables = (maxAge: string) => [
+    ['GRAPEVINE_GATEWAY__CORS', '{origins: ["*"], maxAgeSeconds: 1}'],
+    ['GRAPEVINE_GATEWAY__CORS__MAX_AGE_SECONDS', maxAge],
+  ];
+  for (const order of [(list) => list, (list) => list.toReversed()]) {
+    const check = (maxAge: string) => checkConfig({ environment: Object.fromEntries(order(variables(maxAge))) });
+    assert.equal(check('2').config?.gateway.cors?.maxAgeSeconds, 2);
+    assert.equal(check('-1').problems[0]?.place, 'GRAPEVINE_GATEWAY__CORS__MAX_AGE_SECONDS');
+  }
+});

@@ -104,7 +104,7 @@ function placeIn(
 ): string {
   const option = `${path.map(String).join('.')}.`;
   const isInFile = yaml.document.hasIn(path);
-  for (const [overridden, variable] of overrides) {
+  for (const [overridden, variable] of [...overrides].reverse()) {
     // A variable sets everything below its path, and creates the sections above it that the file lacks.
     if (option.startsWith(`${overridden}.`) || (!isInFile && overridden.startsWith(option))) return variable;
   }
@@ -139,7 +139,7 @@ function explain(issue: z.core.$ZodIssue, placeOf: (path: readonly PropertyKey[]
 interface Overridden {
   /** The options of the file and of the variables together. */
   readonly tree: unknown;
-  /** The variables by the paths that they set. */
+  /** The variables by the paths that they set, in the order in which they were applied. */
   readonly overrides: ReadonlyMap<string, string>;
   /** Variables that are not valid YAML. */
   readonly problems: readonly ConfigProblem[];
@@ -149,7 +149,8 @@ function applyEnvironment(sections: unknown, environment: ConfigSources['environ
   let tree = sections;
   const overrides = new Map<string, string>();
   const problems: ConfigProblem[] = [];
-  for (const [variable, text] of Object.entries(environment)) {
+  // The variable of a section has a shorter name than those of its options, which override it.
+  for (const [variable, text] of Object.entries(environment).sort(([a], [b]) => a.length - b.length)) {
     // Options contain two underscores; variables of the CLI (GRAPEVINE_URL, GRAPEVINE_TOKEN) contain single ones only.
     if (text === undefined || !variable.startsWith(environmentPrefix) || !variable.includes('__')) continue;
     const path = variable.slice(environmentPrefix.length).split('__').map(camelCase);
