@@ -193,3 +193,16 @@ test('the variable of an option overrides that of its section, in any order', ()
     assert.equal(check('-1').problems[0]?.place, 'GRAPEVINE_GATEWAY__CORS__MAX_AGE_SECONDS');
   }
 });
+
+test('a variable below a list takes effect, or is rejected', () => {
+  const text = "gateway: {upstreams: {shop: ['http://127.0.0.1:1']}}";
+  const shop = 'GRAPEVINE_GATEWAY__UPSTREAMS__SHOP';
+  const check = (name: string, value: string) =>
+    checkConfig({ file: 'g.yaml', text, environment: { [`${shop}__${name}`]: value } });
+  const url = 'http://127.0.0.1:2';
+  assert.deepEqual(check('INSTANCES', `['${url}']`).config?.gateway.upstreams.shop, { instances: [url] });
+  assert.deepEqual(check('0', url).config?.gateway.upstreams.shop, [url]);
+  for (const name of ['STICKY', 'LENGTH', '4000000000']) {
+    assert.equal(check(name, 'cookie').problems[0]?.place, `${shop}__${name}`);
+  }
+});

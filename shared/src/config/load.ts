@@ -103,7 +103,7 @@ function placeIn(
   path: readonly PropertyKey[],
 ): string {
   const option = `${path.map(String).join('.')}.`;
-  const isInFile = yaml.document.hasIn(path);
+  const isInFile = isMap(yaml.document.getIn(path, true));
   for (const [overridden, variable] of [...overrides].reverse()) {
     // A variable sets everything below its path, and creates the sections above it that the file lacks.
     if (option.startsWith(`${overridden}.`) || (!isInFile && overridden.startsWith(option))) return variable;
@@ -171,9 +171,12 @@ function camelCase(words: string): string {
 /** Copies the sections on `path`, because aliases in the file can share them with other options. */
 function withOption(section: unknown, [name, ...below]: readonly string[], value: unknown): unknown {
   if (name === undefined) return value;
-  const members = new Map(typeof section === 'object' && section !== null ? Object.entries(section) : []);
+  // No list has more than 10,000 items. Any other name replaces the list, like every value that is no section.
+  const isItem = Array.isArray(section) && /^(0|[1-9]\d{0,3})$/.test(name);
+  const isSection = typeof section === 'object' && section !== null && !Array.isArray(section);
+  const members = new Map<string, unknown>(isItem || isSection ? Object.entries(section as object) : []);
   const changed = Object.fromEntries(members.set(name, withOption(members.get(name), below, value)));
-  return Array.isArray(section) ? Object.assign([], changed) : changed;
+  return isItem ? Object.assign([], changed) : changed;
 }
 
 /** Returns the offset in the file of the deepest part of `path` that exists. */
