@@ -206,3 +206,15 @@ test('a variable below a list takes effect, or is rejected', () => {
     assert.equal(check(name, 'cookie').problems[0]?.place, `${shop}__${name}`);
   }
 });
+
+test('ids of digits stay text in variables with a list or a section', () => {
+  const id = '012345678901234567890';
+  for (const list of [`[${id}, b]`, `- ${id}\n- b`]) {
+    const environment = {
+      GRAPEVINE_GATEWAY__AUTH__AUDIENCE: list,
+      GRAPEVINE_GATEWAY__AUTH__CLAIMS: '{require: {azp: 17}}',
+    };
+    const auth = checkConfig({ environment }).config?.gateway.auth;
+    assert.deepEqual([auth?.audience, auth?.claims.require], [[id, 'b'], { azp: '17' }]);
+  }
+});

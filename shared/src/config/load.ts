@@ -3,7 +3,7 @@ import { isMap, isNode, isScalar, isSeq } from 'yaml';
 import type { z } from 'zod';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { decodeText } from '../files/decode-text.ts';
-import { parseYaml, type TextPosition } from '../files/parse-yaml.ts';
+import { type ParsedYaml, parseYaml, type TextPosition } from '../files/parse-yaml.ts';
 import { type ExpressionProblem, expressionProblems } from './expression-problems.ts';
 import { parseWritten } from './parse-written.ts';
 import { type Config, configSchema } from './schema.ts';
@@ -98,7 +98,7 @@ export function checkConfig(sources: ConfigSources): CheckedConfig {
 /** Returns where an option is set. `overrides`: the environment variables by the paths that they set. */
 function placeIn(
   { file }: ConfigSources,
-  yaml: ReturnType<typeof parseYaml>,
+  yaml: ParsedYaml,
   overrides: ReadonlyMap<string, string>,
   path: readonly PropertyKey[],
 ): string {
@@ -154,14 +154,20 @@ function applyEnvironment(sections: unknown, environment: ConfigSources['environ
     // Options contain two underscores; variables of the CLI (GRAPEVINE_URL, GRAPEVINE_TOKEN) contain single ones only.
     if (text === undefined || !variable.startsWith(environmentPrefix) || !variable.includes('__')) continue;
     const path = variable.slice(environmentPrefix.length).split('__').map(camelCase);
-    const isId = idOptions.includes(path.at(-1) ?? '') && /^[\d.]+$/.test(text);
-    const { value, problems: mistakes } = parseYaml(isId ? `"${text}"` : text);
+    const { value, problems: mistakes } = parseVariable(path.at(-1) ?? '', text);
     // YAML reserves some first characters, such as @ and %, but keeps such a text as it is.
     if (value !== text) problems.push(...mistakes.map(({ message }) => ({ place: variable, message })));
     tree = withOption(tree, path, value);
     overrides.set(path.join('.'), variable);
   }
   return { tree, overrides, problems };
+}
+
+function parseVariable(option: string, text: string): Pick<ParsedYaml, 'value' | 'problems'> {
+  if (!idOptions.includes(option)) return parseYaml(text, idOptions);
+  // The parser recognizes an id by its key.
+  const { value, problems } = parseYaml(`${option}:\n ${text.replaceAll('\n', '\n ')}`, idOptions);
+  return { value: (value as Readonly<Record<string, unknown>> | undefined)?.[option], problems };
 }
 
 function camelCase(words: string): string {
