@@ -218,3 +218,14 @@ test('ids of digits stay text in variables with a list or a section', () => {
     assert.deepEqual([auth?.audience, auth?.claims.require], [[id, 'b'], { azp: '17' }]);
   }
 });
+
+test('numbers and booleans may also be quoted in options with several forms, or with fixed values', () => {
+  const written = (as) => {
+    const dns = { kind: 'dns', name: '5', port: as(80) };
+    const upstreams = { a: dns, b: { instances: { ...dns, family: as(6) }, actsForCaller: as(true) } };
+    const options = { gateway: { upstreams }, bffWeb: { gatewayMetrics: dns }, archive: { replicas: as(3) } };
+    return checkConfig({ text: JSON.stringify(options), environment: {} });
+  };
+  assert.deepEqual(written(String).problems, []);
+  assert.deepEqual(written(String).config, written((value) => value).config);
+});

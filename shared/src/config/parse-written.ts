@@ -22,7 +22,7 @@ export function parseWritten<Schema extends z.ZodType>(
  */
 function unquote(input: unknown, issues: readonly z.core.$ZodIssue[]): boolean {
   let found = false;
-  for (const issue of issues) {
+  for (const issue of withAlternatives(issues)) {
     const { path } = issue;
     const parent = path.slice(0, -1).reduce<unknown>((at, step) => (at as Record<PropertyKey, unknown>)[step], input);
     const members = parent as Record<PropertyKey, unknown>;
@@ -30,7 +30,7 @@ function unquote(input: unknown, issues: readonly z.core.$ZodIssue[]): boolean {
     const text = name === undefined ? undefined : members[name];
     if (name === undefined || typeof text !== 'string') continue;
     const value = plainValue(text.trim());
-    if (value === undefined || !expects(issue, typeof value)) continue;
+    if (value === undefined || !expects(issue, value)) continue;
     members[name] = value;
     found = true;
   }
@@ -42,8 +42,16 @@ function plainValue(text: string): number | boolean | undefined {
   return text === 'true' ? true : text === 'false' ? false : undefined;
 }
 
-function expects(issue: z.core.$ZodIssue, type: string): boolean {
-  if (issue.code === 'invalid_union') return issue.errors.some((issues) => issues.some((one) => expects(one, type)));
+/** Replaces the issue of each union by those of its alternatives, with their whole paths. */
+function withAlternatives(issues: readonly z.core.$ZodIssue[], above: readonly PropertyKey[] = []): z.core.$ZodIssue[] {
+  return issues.flatMap((issue): z.core.$ZodIssue[] => {
+    const path = [...above, ...issue.path];
+    return issue.code === 'invalid_union' ? withAlternatives(issue.errors.flat(), path) : [{ ...issue, path }];
+  });
+}
+
+function expects(issue: z.core.$ZodIssue, value: number | boolean): boolean {
+  if (issue.code === 'invalid_value') return issue.values.includes(value);
   if (issue.code !== 'invalid_type') return false;
-  return issue.expected === type || (issue.expected === 'int' && type === 'number');
+  return issue.expected === typeof value || (issue.expected === 'int' && typeof value === 'number');
 }
