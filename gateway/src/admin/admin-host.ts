@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { hostNameOf, isSameHost } from '../routes/host-name.ts';
+import { hostNameOf, isSameHost } from '@grapevine/shared/http/host-name.ts';
 
 /** Names that nobody can register in the public DNS: without a dot, or in a domain for private networks. */
 const privateName = /^[^.]*$|\.(localhost|local|internal|svc|home\.arpa)$/;

@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { GatewayRouteConfig } from '@grapevine/shared/config/route-schema.ts';
-import { hostNameOf, isSameHost } from './host-name.ts';
+import { hostNameOf, isSameHost } from '@grapevine/shared/http/host-name.ts';
 import { foldPath } from './spellings.ts';
 
 const safeMethods = ['GET', 'HEAD', 'OPTIONS'];

@@ -50,3 +50,18 @@ test('routes replaces the built-in routes, and extraRoutes does not', () => {
     ['a', 'b'],
   );
 });
+
+test('a route is hidden by one with wider hosts, methods or conditions, and does not hide that one', () => {
+  const beta = { 'x-beta': { equals: '1' } };
+  const cases = [
+    [{ hosts: ['*.shop.example'] }, { hosts: ['admin.shop.example'] }],
+    [{ hosts: ['*.shop.example'] }, { hosts: ['*.eu.shop.example'] }],
+    [{ methods: ['GET'] }, { methods: ['HEAD'] }],
+    [{ headers: beta }, { headers: { ...beta, 'x-team': 'present' } }],
+  ];
+  for (const [wider, narrower] of cases) {
+    const routes = [route('wide', '/a', wider), route('narrow', '/a', narrower)];
+    assert.match(problemsOf(...routes), /move narrow above it/, JSON.stringify(narrower));
+    assert.equal(problemsOf(...routes.toReversed()), '');
+  }
+});

@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from 'node:util';
+import { isSameHost } from '../http/host-name.ts';
 import { allRoutes, type RouteLists } from './all-routes.ts';
 import { placeholder } from './compose-schema.ts';
 import type { GatewayRouteConfig } from './route-schema.ts';
@@ -84,10 +86,21 @@ function* hiddenRoutes(config: RouteLists): Generator<RouteProblem> {
 
 /** Whether `first` matches every request that `second` matches. */
 function hides(first: GatewayRouteConfig, second: GatewayRouteConfig): boolean {
-  const { hosts, headers, methods, developmentOnly } = first;
-  if (developmentOnly || Object.keys(headers).length > 0) return false;
-  if (hosts !== undefined && second.hosts?.every((host) => hosts.includes(host)) !== true) return false;
-  return second.methods.every((method) => methods.includes(method)) && coversPath(first.path, second.path);
+  const hasMethods = second.methods.every(
+    (method) => first.methods.includes(method) || (method === 'HEAD' && first.methods.includes('GET')),
+  );
+  return hasMethods && coversConditions(first, second) && coversPath(first.path, second.path);
+}
+
+/** Whether `first` applies to all hosts and headers to which `second` applies, in every mode. */
+function coversConditions(
+  { hosts, headers, developmentOnly }: GatewayRouteConfig,
+  second: GatewayRouteConfig,
+): boolean {
+  const hasHosts =
+    hosts === undefined || second.hosts?.every((host) => hosts.some((pattern) => isSameHost(pattern, host))) === true;
+  const hasHeaders = Object.entries(headers).every(([name, one]) => isDeepStrictEqual(one, second.headers[name]));
+  return !developmentOnly && hasHosts && hasHeaders;
 }
 
 /** Whether the pattern `first` matches every path that `second` stands for. */

@@ -1,8 +1,8 @@
 import { cellHeader } from '@grapevine/shared/contracts/edge/cells.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { hostNameOf, isSameHost } from '@grapevine/shared/http/host-name.ts';
 import type { Cell } from '../../../request/cell.ts';
 import type { EdgeRequest, Step } from '../../../request/request-context.ts';
-import { hostNameOf, isSameHost } from '../../../routes/host-name.ts';
 import type { UpstreamPool } from '../upstream-pool.ts';
 
 /**
