@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { allRoutes } from '@grapevine/shared/config/all-routes.ts';
+import { allRoutes, isLeftOut } from '@grapevine/shared/config/all-routes.ts';
 import { upstreamNames } from '@grapevine/shared/config/all-upstreams.ts';
 import { builtInRoutes } from '@grapevine/shared/config/built-in-routes.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
@@ -58,7 +58,7 @@ export class RouteTable {
     const upstreams = upstreamNames(config);
     this.routes = routes
       .filter(({ developmentOnly }) => options.development || !developmentOnly)
-      .filter(({ optional, upstream = '' }) => !optional || upstreams.includes(upstream))
+      .filter((route) => !isLeftOut(route, upstreams))
       .map((route) => new Route(route, { isExtra: config.extraRoutes.includes(route), claimHeaderNames }));
   }
 

@@ -19,6 +19,11 @@ export function allRoutes({ routes, extraRoutes }: RouteLists): readonly Gateway
   return [...routes.filter((route) => !givesWay(route)), ...extraRoutes, ...routes.filter(givesWay)];
 }
 
+/** Whether a route is optional, and its upstream is not among `upstreams`. */
+export function isLeftOut({ optional, upstream = '' }: GatewayRouteConfig, upstreams: readonly string[]): boolean {
+  return optional && !upstreams.includes(upstream);
+}
+
 export function replacesBuiltInRoutes({ routes }: RouteLists): boolean {
   return !isDeepStrictEqual(routes, routeList.parse(builtInRoutes, { jitless: true }));
 }

@@ -65,3 +65,13 @@ test('a route is hidden by one with wider hosts, methods or conditions, and does
     assert.equal(problemsOf(...routes.toReversed()), '');
   }
 });
+
+test('a route that is left out, or that serves other hosts, is in the way of no route or part', () => {
+  const extraRoutes = [route('health', '/grpc.health.v1.Health/**', { methods: ['POST'] })];
+  assert.match(problemsOf(...extraRoutes), /the route service-health .* comes first/);
+  assert.deepEqual(checkConfig(sources({ upstreams: {}, extraRoutes })).problems, []);
+  const moved = route('moved', '/a', { upstream: undefined, redirect: '/', hosts: ['old.example'] });
+  const page = (hosts) => route('page', '/page', { upstream: undefined, compose: { a: { path: '/a' } }, hosts });
+  assert.equal(problemsOf(moved, route('a', '/a'), page(['new.example'])), '');
+  assert.match(problemsOf(moved, route('a', '/a'), page(['old.example'])), /the route moved has no upstream/);
+});

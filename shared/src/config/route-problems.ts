@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isSameHost } from '../http/host-name.ts';
-import { allRoutes, type RouteLists } from './all-routes.ts';
+import { allRoutes, isLeftOut, type RouteLists } from './all-routes.ts';
 import { placeholder } from './compose-schema.ts';
 import type { GatewayRouteConfig } from './route-schema.ts';
 
@@ -36,7 +36,7 @@ export function* routeProblems(config: RouteLists, upstreams: readonly string[])
       }
     }
   }
-  yield* hiddenRoutes(config);
+  yield* hiddenRoutes(config, upstreams);
 }
 
 /** Options that say how requests are forwarded. For a part, those of its own route apply. */
@@ -65,7 +65,8 @@ function* compositionProblems(route: GatewayRouteConfig, config: RouteLists): Ge
       yield { path, message: `${route.path} has no ${written}; a parameter of the query is written {query.name}` };
     }
     const [partPath = ''] = part.path.split('?');
-    const target = allRoutes(config).find((one) => one.methods.includes('GET') && coversPath(one.path, partPath));
+    const matching = allRoutes(config).filter((one) => one.methods.includes('GET') && coversPath(one.path, partPath));
+    const target = matching.find((one) => one.upstream !== undefined || coversConditions(one, route)) ?? matching[0];
     if (target?.upstream !== undefined) continue;
     const found = target === undefined ? 'no route has this path' : `the route ${target.name} has no upstream`;
     yield { path, message: `${found}; expected the path of a route that forwards GET` };
@@ -73,10 +74,10 @@ function* compositionProblems(route: GatewayRouteConfig, config: RouteLists): Ge
 }
 
 /** Extra routes that no request can reach. Their scopes would seem to protect a path, and would not. */
-function* hiddenRoutes(config: RouteLists): Generator<RouteProblem> {
+function* hiddenRoutes(config: RouteLists, upstreams: readonly string[]): Generator<RouteProblem> {
   const all = allRoutes(config);
   for (const [index, route] of config.extraRoutes.entries()) {
-    const hiding = all.slice(0, all.indexOf(route)).find((earlier) => hides(earlier, route));
+    const hiding = all.slice(0, all.indexOf(route)).find((one) => !isLeftOut(one, upstreams) && hides(one, route));
     if (hiding === undefined) continue;
     const advice = config.extraRoutes.includes(hiding) ? `move ${route.name} above it` : 'choose another path';
     const message = `the route ${hiding.name} (${hiding.path}) comes first and gets all these requests; ${advice}`;
