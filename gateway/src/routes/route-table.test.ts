@@ -104,3 +104,11 @@ test('only the built-in routes for short calls use dispatch; the routes of users
   assert.equal(engineOf('/web/graphql', { accept: 'text/event-stream' }), 'proxy');
   assert.equal(routeList.parse([{ name: 'own', path: '/**', upstream: 'web', scopes: 'public' }])[0].engine, 'proxy');
 });
+
+test('an optional route that needs no upstream is kept', () => {
+  const find = finder(
+    { name: 'moved', path: '/a', upstream: undefined, redirect: '/', optional: true },
+    { name: 'page', path: '/b', upstream: undefined, compose: { a: { path: '/c' } }, optional: true },
+  );
+  assert.deepEqual([find('/a'), find('/b')], ['moved', 'page']);
+});

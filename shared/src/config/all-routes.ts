@@ -20,8 +20,8 @@ export function allRoutes({ routes, extraRoutes }: RouteLists): readonly Gateway
 }
 
 /** Whether a route is optional, and its upstream is not among `upstreams`. */
-export function isLeftOut({ optional, upstream = '' }: GatewayRouteConfig, upstreams: readonly string[]): boolean {
-  return optional && !upstreams.includes(upstream);
+export function isLeftOut({ optional, upstream }: GatewayRouteConfig, upstreams: readonly string[]): boolean {
+  return optional && upstream !== undefined && !upstreams.includes(upstream);
 }
 
 export function replacesBuiltInRoutes({ routes }: RouteLists): boolean {
