@@ -8,14 +8,16 @@ export interface MissingFile {
 
 /**
  * Returns the files that `options` name and this process cannot find. The name of every option with the path of a file
- * ends with `File`.
+ * ends with `File`, except for the `path` of a source with `kind: file`.
  */
 export function missingFiles(options: unknown, names: readonly string[] = []): MissingFile[] {
-  if (typeof options === 'object' && options !== null) {
-    return Object.entries(options).flatMap(([name, member]) => missingFiles(member, [...names, name]));
-  }
-  if (typeof options !== 'string' || !/^[a-z]+File$/i.test(names.at(-1) ?? '') || existsSync(options)) return [];
-  return [{ option: names.join('.'), path: options }];
+  if (typeof options !== 'object' || options === null) return [];
+  const isFileSource = 'kind' in options && options.kind === 'file';
+  return Object.entries(options).flatMap(([name, member]: [string, unknown]) => {
+    if (typeof member !== 'string') return missingFiles(member, [...names, name]);
+    const isFile = /^[a-z][A-Za-z]*File$/.test(name) || (isFileSource && name === 'path');
+    return isFile && !existsSync(member) ? [{ option: [...names, name].join('.'), path: member }] : [];
+  });
 }
 
 /** Says what to do if a missing file is beside the configuration file; undefined if it is not there either. */

@@ -96,3 +96,18 @@ test('an incoming route of any kind is advised to say whether its producers may 
   }
   assert.equal(ofRoute({ direction: 'out', topics: ['a'], redis: systems.redis }), '');
 });
+
+test('only options that name files get a warning about a missing file', () => {
+  const options = {
+    gateway: {
+      auth: { apiKeysFile: 'absent', claims: { require: { profile: 'absent' } } },
+      upstreams: { shop: { kind: 'file', path: 'absent' } },
+      healthCheck: { path: '/absent/readyz' },
+    },
+  };
+  const warnings = configWarnings(load(JSON.stringify(options)), options, { environment: {} });
+  assert.deepEqual(
+    warnings.flatMap((warning) => /^(\S+): this machine has no file/.exec(warning)?.[1] ?? []),
+    ['gateway.auth.apiKeysFile', 'gateway.upstreams.shop.path'],
+  );
+});
