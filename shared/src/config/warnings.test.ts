@@ -111,3 +111,8 @@ test('only options that name files get a warning about a missing file', () => {
     ['gateway.auth.apiKeysFile', 'gateway.upstreams.shop.path'],
   );
 });
+
+test('a node that discovers its peers and has no voters gets a warning', () => {
+  const config = load('node: {registry: {kind: dns, name: nodes.test}}');
+  assert.match(configWarnings(config, {}, { environment: {} }).join(), /node\.queues\.voters is empty/);
+});

@@ -47,8 +47,9 @@ function describeMissing(file: MissingFile, configFile: string | undefined): str
   );
 }
 
-function missingVoters({ seeds, queues }: Config['node']): string[] {
-  if (seeds.length === 0 || queues.voters.length > 0) return [];
+function missingVoters({ seeds, registry, queues }: Config['node']): string[] {
+  const hasPeers = seeds.length > 0 || registry.kind !== 'static';
+  if (!hasPeers || queues.voters.length > 0) return [];
   return ['node.queues.voters is empty, so work queues, webhooks and the bridge are off. Name one or three nodes.'];
 }
 
