@@ -51,3 +51,11 @@ test('changes never contain secrets', () => {
   );
   assert.equal(found.at(-1)?.after, 'data/key');
 });
+
+test('the value that a route expects of a header is redacted, whatever its name, except for accept', () => {
+  const shown = (name: string): boolean => {
+    const config = (equals: string) => ({ routes: [{ name: 'a', headers: { [name]: { equals } } }] });
+    return JSON.stringify(configChanges(config('hush'), config('hush2'))).includes('hush');
+  };
+  assert.deepEqual(['x-key', 'x.key', 'accept.key', 'accept'].filter(shown), ['accept']);
+});

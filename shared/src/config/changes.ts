@@ -12,7 +12,7 @@ const hidden = '[redacted]';
 /** Matches options that contain a secret, but not those that name a file with one. */
 const secretOptions = /(password|passphrase|secret|token|apiKey)s?$/i;
 /** Headers that the gateway sends to upstreams, or expects of clients, can contain credentials. */
-const secretHeaders = /\.requestHeaders\.set\.|\.headers\.(?!accept\.)[^.]+\.(equals|contains)\./;
+const secretHeaders = /\.requestHeaders\.set\.|\.headers\.(?!accept\.(equals|contains)\.$).+\.(equals|contains)\./;
 
 /** Returns every option that differs. Secrets are redacted, because the result is logged and shown to operators. */
 export function configChanges(before: unknown, after: unknown, path = ''): readonly ConfigChange[] {
