@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { ServerHttp2Stream } from 'node:http2';
 import { within } from './current-span.ts';
 import { traceparentHeader } from './traceparent.ts';
 import type { Tracing } from './tracing.ts';
@@ -25,11 +26,20 @@ export function traceRequests(
       const route = (request as { readonly route?: { readonly path?: unknown } }).route?.path;
       span.end({
         ...(typeof route === 'string' ? { name: `${method} ${route}` } : {}),
-        // A client that leaves a stream early is not a failure. If this process aborts a response, `errored` is set.
-        failed: status >= 500 || !response.headersSent || response.errored !== null,
+        // A client that leaves a stream early is not a failure.
+        failed: status >= 500 || !response.headersSent || isAborted(response),
         attributes: { 'http.response.status_code': status },
       });
     });
     within(tracing, span, next);
   };
+}
+
+/** Whether this process has destroyed the response with an error. With HTTP/2, only its stream keeps the error. */
+function isAborted(response: ServerResponse): boolean {
+  const { stream } = response as ServerResponse & { readonly stream?: ServerHttp2Stream };
+  if (stream === undefined) return response.errored !== null;
+  const error: NodeJS.ErrnoException | null = stream.errored;
+  // A stream also gets an error when the client resets it, or its connection.
+  return error !== null && !/^(ERR_HTTP2_|ECONNRESET$|EPIPE$)/.test(error.code ?? '');
 }
