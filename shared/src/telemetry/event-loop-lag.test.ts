@@ -40,3 +40,9 @@ test('measuring does not wake up an idle process', (t) => {
     assert.ok(samplePerIteration || resolution > 3_600_000, `a timer runs every ${resolution} ms`);
   }
 });
+
+test('a scrape right after another one has plausible values', async () => {
+  const registry = createMetrics('test', 'test');
+  const [, { min, mean, max, stddev }] = await Promise.all([lagOf(registry), lagOf(registry)]);
+  assert.ok(min <= mean && mean <= max && stddev >= 0, JSON.stringify({ min, mean, max, stddev }));
+});

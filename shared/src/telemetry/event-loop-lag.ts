@@ -47,7 +47,9 @@ export function exposeEventLoopLag(registry: Registry): void {
   for (const [statistic, { help, aggregator, of }] of Object.entries(statistics)) {
     const name = `nodejs_eventloop_lag_${statistic}_seconds`;
     registry.removeSingleMetric(name);
-    exposeGauge(registry, { name, help, aggregator, samples: () => [[{}, of(delays) / 1e9]] });
+    // An empty histogram has a minimum of 2^63 and no mean.
+    const seconds = (): number => (delays.count === 0 ? 0 : of(delays) / 1e9);
+    exposeGauge(registry, { name, help, aggregator, samples: () => [[{}, seconds()]] });
   }
   // Registered last, so that the others are read before the measurement starts again.
   const name = 'nodejs_eventloop_lag_seconds';
