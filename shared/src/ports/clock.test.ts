@@ -27,3 +27,12 @@ for (const [name, clock] of Object.entries({ manual: new ManualClock(), system: 
     assert.equal(await promise, 'open');
   });
 }
+
+test('the system clock does not run a timer of 30 days at once', async () => {
+  const { promise, resolve } = Promise.withResolvers();
+  const long = systemClock.setTimer(() => resolve('long'), 30 * 86_400_000);
+  systemClock.setTimer(() => resolve('short'), 2);
+  const first = await promise;
+  long.close();
+  assert.equal(first, 'short');
+});

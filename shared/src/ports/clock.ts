@@ -7,7 +7,7 @@ export interface Clock {
   wallMs(): number;
   /** Milliseconds since an arbitrary start; never decreases. For durations and deadlines. */
   monotonicMs(): number;
-  /** Calls `callback` once, after `ms` milliseconds of monotonic time. */
+  /** Calls `callback` once, after `ms` milliseconds of monotonic time. One beyond 24.8 days may run then. */
   setTimer(callback: () => void, ms: number): Timer;
 }
 
@@ -18,11 +18,14 @@ export interface Timer {
   unref(): Timer;
 }
 
+/** Node runs a longer timer after 1 ms. */
+const maxTimerMs = 2 ** 31 - 1;
+
 /** The clock of this machine. */
 export const systemClock: Clock = {
   wallMs: () => Date.now(),
   monotonicMs: () => performance.now(),
-  setTimer: (callback, ms) => setTimeout(callback, ms),
+  setTimer: (callback, ms) => setTimeout(callback, Math.min(ms, maxTimerMs)),
 };
 
 interface PendingTimer {
