@@ -191,3 +191,23 @@ test('with very many logs, later rounds read only roots', async () => {
   assert.match((await round([5, 4, 4])).reason, /too many logs/);
   assert.deepEqual([...requested], [false]);
 });
+
+test('a lag keeps its age when responses are lost', async () => {
+  const withoutScope = (real, _request, withHeads) => (withHeads ? fail('FORBIDDEN') : real);
+  const lost = () => fail('UNAVAILABLE');
+  const lostAt = (nodes) => (real) => (nodes.includes(real.node) ? lost() : real);
+  for (const [always, once] of [
+    [{}, { statement: lostAt(['c']) }],
+    [{}, { statement: lostAt(['a', 'b']) }],
+    [{ statement: withoutScope }, { reportedHeads: lost }],
+  ]) {
+    const { clock, lies, round } = setUp();
+    Object.assign(lies, always);
+    await round([5, 5, 4]);
+    clock.ms += 10_000;
+    Object.assign(lies, once);
+    await round([5, 5, 4]);
+    for (const name of Object.keys(once)) delete lies[name];
+    assert.deepEqual(await round([5, 5, 4]), { kind: 'behind', lags: [{ node: 'c', lagMs: 12_000 }] });
+  }
+});

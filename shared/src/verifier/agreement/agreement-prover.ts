@@ -93,15 +93,16 @@ export class AgreementProver {
     }
     if (round.kind !== 'signed') return round;
     if ([...round.heads.values()].reduce((sum, { length }) => sum + length, 0) > maxHeads) this.#rootsOnly = 'tooMany';
-    const finding = await this.#judge(round, startedMs);
+    const finding = await this.#judge(round, startedMs, nodes.length);
     const isOutweighed = round.missing.length > 0 && ['proven', 'unproven', 'checking'].includes(finding.kind);
     return isOutweighed ? { kind: 'incomplete', missing: round.missing } : finding;
   }
 
-  async #judge(round: SignedRound, startedMs: number): Promise<Finding> {
+  async #judge(round: SignedRound, startedMs: number, nodeCount: number): Promise<Finding> {
     const isExact = round.gap === undefined && round.roots.size === 1;
     const heads = this.#rootsOnly === 'forbidden' && !isExact ? await this.#reportedHeads() : round.heads;
-    const { lags, coveredMs } = this.#rounds.add({ startedMs, endedMs: this.#ports.nowMs() }, heads);
+    const times = { startedMs, endedMs: this.#ports.nowMs() };
+    const { lags, coveredMs } = this.#rounds.add(times, heads, isExact || heads.size === nodeCount);
     const flaw = await this.#extendChain(round, startedMs);
     if (flaw !== undefined && flaw.kind !== 'unproven') return flaw;
     // Equal roots need no consistency proof.

@@ -20,8 +20,15 @@ export class RecentRounds {
   /** Oldest first. */
   #rounds: Round[] = [];
 
-  /** Adds a round. Returns the nodes that lag, and the start of the newest round that all of `heads` cover. */
-  add(times: RoundTimes, heads: ReadonlyMap<string, Heads>): { lags: Lag[]; coveredMs: number | undefined } {
+  /**
+   * Adds a round. Returns the nodes that lag, and the start of the newest round that all of `heads` cover. Unless the
+   * round `isComplete`, earlier ones are kept for the nodes that it says nothing about.
+   */
+  add(
+    times: RoundTimes,
+    heads: ReadonlyMap<string, Heads>,
+    isComplete: boolean,
+  ): { lags: Lag[]; coveredMs: number | undefined } {
     const tips = tipsOf(heads);
     // Entries that none of these nodes has, such as those of a node that has just crashed, cannot be fetched.
     const lacks = (sizes: ReadonlyMap<string, number>, round: Round): boolean =>
@@ -39,7 +46,7 @@ export class RecentRounds {
       const lagMs = times.startedMs - lacked.endedMs;
       if (lagMs >= maxLagMs) lags.push({ node, lagMs });
     }
-    this.#rounds = rounds.slice(Math.max(0, covered - 1));
+    this.#rounds = rounds.slice(isComplete ? Math.max(0, covered - 1) : 0);
     if (this.#rounds.length > maxRounds) this.#rounds.splice(closestIn(this.#rounds), 1);
     return { lags, coveredMs: rounds[covered - 1]?.startedMs };
   }
