@@ -160,3 +160,72 @@ test('a problem is placed at the variable that caused it, also above or below th
   assert.deepEqual(placesOf('\ngatway: {}\n', { GRAPEVINE_GATWAY__PORT: '1' }), ['g.yaml:2:1']);
   assert.deepEqual(placesOf('gateway: {prot: 1}\n', { GRAPEVINE_GATEWAY__PORT: '1' }), ['g.yaml:1:11']);
 });
+
+test('a variable sets only its own option, also in a section that the file shares by an alias', () => {
+  const text = `bffMobile: &bff {lingerMs: 5}
+bffService: *bff
+webhooks:
+  endpoints:
+    shop: &shop {url: 'https://a.example', topics: [a], secrets: [${'A'.repeat(32)}], headers: {accept: a}}
+    other: {<<: *shop, url: 'https://b.example', headers: &headers {accept: b}}
+    third: {<<: *shop, headers: *headers}
+`;
+  const environment = {
+    GRAPEVINE_BFF_MOBILE__PORT: '1',
+    GRAPEVINE_WEBHOOKS__ENDPOINTS__OTHER__HEADERS__AUTHORIZATION: 'hush',
+  };
+  const { bffMobile, bffService, webhooks } = checkConfig({ text, environment }).config;
+  assert.deepEqual(
+    Object.values(webhooks.endpoints).map(({ headers }) => headers),
+    [{ accept: 'a' }, { accept: 'b', authorization: 'hush' }, { accept: 'b' }],
+  );
+  assert.deepEqual([bffMobile.port, bffMobile.lingerMs, bffService.port], [1, 5, 8_083]);
+});
+
+test('the variable of an option overrides that of its section, in any order', () => {
+  const variables = (maxAge: string) => [
+    ['GRAPEVINE_GATEWAY__CORS', '{origins: ["*"], maxAgeSeconds: 1}'],
+    ['GRAPEVINE_GATEWAY__CORS__MAX_AGE_SECONDS', maxAge],
+  ];
+  for (const order of [(list) => list, (list) => list.toReversed()]) {
+    const check = (maxAge: string) => checkConfig({ environment: Object.fromEntries(order(variables(maxAge))) });
+    assert.equal(check('2').config?.gateway.cors?.maxAgeSeconds, 2);
+    assert.equal(check('-1').problems[0]?.place, 'GRAPEVINE_GATEWAY__CORS__MAX_AGE_SECONDS');
+  }
+});
+
+test('a variable below a list takes effect, or is rejected', () => {
+  const text = "gateway: {upstreams: {shop: ['http://127.0.0.1:1']}}";
+  const shop = 'GRAPEVINE_GATEWAY__UPSTREAMS__SHOP';
+  const check = (name: string, value: string) =>
+    checkConfig({ file: 'g.yaml', text, environment: { [`${shop}__${name}`]: value } });
+  const url = 'http://127.0.0.1:2';
+  assert.deepEqual(check('INSTANCES', `['${url}']`).config?.gateway.upstreams.shop, { instances: [url] });
+  assert.deepEqual(check('0', url).config?.gateway.upstreams.shop, [url]);
+  for (const name of ['STICKY', 'LENGTH', '4000000000']) {
+    assert.equal(check(name, 'cookie').problems[0]?.place, `${shop}__${name}`);
+  }
+});
+
+test('ids of digits stay text in variables with a list or a section', () => {
+  const id = '012345678901234567890';
+  for (const list of [`[${id}, b]`, `- ${id}\n- b`]) {
+    const environment = {
+      GRAPEVINE_GATEWAY__AUTH__AUDIENCE: list,
+      GRAPEVINE_GATEWAY__AUTH__CLAIMS: '{require: {azp: 17}}',
+    };
+    const auth = checkConfig({ environment }).config?.gateway.auth;
+    assert.deepEqual([auth?.audience, auth?.claims.require], [[id, 'b'], { azp: '17' }]);
+  }
+});
+
+test('numbers and booleans may also be quoted in options with several forms, or with fixed values', () => {
+  const written = (as) => {
+    const dns = { kind: 'dns', name: '5', port: as(80) };
+    const upstreams = { a: dns, b: { instances: { ...dns, family: as(6) }, actsForCaller: as(true) } };
+    const options = { gateway: { upstreams }, bffWeb: { gatewayMetrics: dns }, archive: { replicas: as(3) } };
+    return checkConfig({ text: JSON.stringify(options), environment: {} });
+  };
+  assert.deepEqual(written(String).problems, []);
+  assert.deepEqual(written(String).config, written((value) => value).config);
+});

@@ -3,7 +3,7 @@ import { isMap, isNode, isScalar, isSeq } from 'yaml';
 import type { z } from 'zod';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { decodeText } from '../files/decode-text.ts';
-import { parseYaml, type TextPosition } from '../files/parse-yaml.ts';
+import { type ParsedYaml, parseYaml, type TextPosition } from '../files/parse-yaml.ts';
 import { type ExpressionProblem, expressionProblems } from './expression-problems.ts';
 import { parseWritten } from './parse-written.ts';
 import { type Config, configSchema } from './schema.ts';
@@ -83,11 +83,11 @@ export function checkConfig(sources: ConfigSources): CheckedConfig {
   if (yaml.problems.length > 0) {
     return { text, problems: yaml.problems.map((problem) => ({ place: inFile(problem), message: problem.message })) };
   }
-  const tree = yaml.value ?? {};
-  if (typeof tree !== 'object' || tree === null || Array.isArray(tree)) {
+  const sections = yaml.value ?? {};
+  if (typeof sections !== 'object' || Array.isArray(sections)) {
     return { text, problems: [{ place: at(0), message: 'expected sections such as `gateway:` at the top level' }] };
   }
-  const { overrides, problems } = applyEnvironment(tree as Record<string, unknown>, sources.environment);
+  const { tree, overrides, problems } = applyEnvironment(sections, sources.environment);
   if (problems.length > 0) return { text, problems };
   const parsed = parseWritten(configSchema, tree);
   if (parsed.success) return { config: parsed.data, problems: [], text, options: tree };
@@ -98,13 +98,13 @@ export function checkConfig(sources: ConfigSources): CheckedConfig {
 /** Returns where an option is set. `overrides`: the environment variables by the paths that they set. */
 function placeIn(
   { file }: ConfigSources,
-  yaml: ReturnType<typeof parseYaml>,
+  yaml: ParsedYaml,
   overrides: ReadonlyMap<string, string>,
   path: readonly PropertyKey[],
 ): string {
   const option = `${path.map(String).join('.')}.`;
-  const isInFile = yaml.document.hasIn(path);
-  for (const [overridden, variable] of overrides) {
+  const isInFile = isMap(yaml.document.getIn(path, true));
+  for (const [overridden, variable] of [...overrides].reverse()) {
     // A variable sets everything below its path, and creates the sections above it that the file lacks.
     if (option.startsWith(`${overridden}.`) || (!isInFile && overridden.startsWith(option))) return variable;
   }
@@ -136,47 +136,53 @@ function explain(issue: z.core.$ZodIssue, placeOf: (path: readonly PropertyKey[]
   return [{ place: placeOf(issue.path), message: `${name(issue.path)}: ${issue.message}` }];
 }
 
-/**
- * Writes environment variables into `tree`. Returns which variable set which path, and those that are not valid YAML.
- */
-function applyEnvironment(
-  tree: Record<string, unknown>,
-  environment: Readonly<Record<string, string | undefined>>,
-): { readonly overrides: ReadonlyMap<string, string>; readonly problems: readonly ConfigProblem[] } {
+interface Overridden {
+  /** The options of the file and of the variables together. */
+  readonly tree: unknown;
+  /** The variables by the paths that they set, in the order in which they were applied. */
+  readonly overrides: ReadonlyMap<string, string>;
+  /** Variables that are not valid YAML. */
+  readonly problems: readonly ConfigProblem[];
+}
+
+function applyEnvironment(sections: unknown, environment: ConfigSources['environment']): Overridden {
+  let tree = sections;
   const overrides = new Map<string, string>();
   const problems: ConfigProblem[] = [];
-  for (const [variable, text] of Object.entries(environment)) {
+  // The variable of a section has a shorter name than those of its options, which override it.
+  for (const [variable, text] of Object.entries(environment).sort(([a], [b]) => a.length - b.length)) {
     // Options contain two underscores; variables of the CLI (GRAPEVINE_URL, GRAPEVINE_TOKEN) contain single ones only.
     if (text === undefined || !variable.startsWith(environmentPrefix) || !variable.includes('__')) continue;
     const path = variable.slice(environmentPrefix.length).split('__').map(camelCase);
-    const isId = idOptions.includes(path.at(-1) ?? '') && /^[\d.]+$/.test(text);
-    const { value, problems: mistakes } = parseYaml(isId ? `"${text}"` : text);
+    const { value, problems: mistakes } = parseVariable(path.at(-1) ?? '', text);
     // YAML reserves some first characters, such as @ and %, but keeps such a text as it is.
     if (value !== text) problems.push(...mistakes.map(({ message }) => ({ place: variable, message })));
-    setPath(tree, path, value);
+    tree = withOption(tree, path, value);
     overrides.set(path.join('.'), variable);
   }
-  return { overrides, problems };
+  return { tree, overrides, problems };
+}
+
+function parseVariable(option: string, text: string): Pick<ParsedYaml, 'value' | 'problems'> {
+  if (!idOptions.includes(option)) return parseYaml(text, idOptions);
+  // The parser recognizes an id by its key.
+  const { value, problems } = parseYaml(`${option}:\n ${text.replaceAll('\n', '\n ')}`, idOptions);
+  return { value: (value as Readonly<Record<string, unknown>> | undefined)?.[option], problems };
 }
 
 function camelCase(words: string): string {
   return words.toLowerCase().replace(/_([a-z0-9])/g, (_, letter: string) => letter.toUpperCase());
 }
 
-function setPath(tree: Record<string, unknown>, path: readonly string[], value: unknown): void {
-  let at = tree;
-  for (const step of path.slice(0, -1)) {
-    const next = Object.hasOwn(at, step) ? at[step] : undefined;
-    if (typeof next === 'object' && next !== null) {
-      at = next as Record<string, unknown>;
-    } else {
-      const made: Record<string, unknown> = {};
-      at[step] = made;
-      at = made;
-    }
-  }
-  const last = path.at(-1);
-  if (last !== undefined) at[last] = value;
+/** Copies the sections on `path`, because aliases in the file can share them with other options. */
+function withOption(section: unknown, [name, ...below]: readonly string[], value: unknown): unknown {
+  if (name === undefined) return value;
+  // No list has more than 10,000 items. Any other name replaces the list, like every value that is no section.
+  const isItem = Array.isArray(section) && /^(0|[1-9]\d{0,3})$/.test(name);
+  const isSection = typeof section === 'object' && section !== null && !Array.isArray(section);
+  const members = new Map<string, unknown>(isItem || isSection ? Object.entries(section as object) : []);
+  const changed = Object.fromEntries(members.set(name, withOption(members.get(name), below, value)));
+  return isItem ? Object.assign([], changed) : changed;
 }
 
 /** Returns the offset in the file of the deepest part of `path` that exists. */

@@ -1,4 +1,6 @@
-import { allRoutes, type RouteLists } from './all-routes.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { isSameHost } from '../http/host-name.ts';
+import { allRoutes, isLeftOut, type RouteLists } from './all-routes.ts';
 import { placeholder } from './compose-schema.ts';
 import type { GatewayRouteConfig } from './route-schema.ts';
 
@@ -34,7 +36,7 @@ export function* routeProblems(config: RouteLists, upstreams: readonly string[])
       }
     }
   }
-  yield* hiddenRoutes(config);
+  yield* hiddenRoutes(config, upstreams);
 }
 
 /** Options that say how requests are forwarded. For a part, those of its own route apply. */
@@ -63,7 +65,8 @@ function* compositionProblems(route: GatewayRouteConfig, config: RouteLists): Ge
       yield { path, message: `${route.path} has no ${written}; a parameter of the query is written {query.name}` };
     }
     const [partPath = ''] = part.path.split('?');
-    const target = allRoutes(config).find((one) => one.methods.includes('GET') && coversPath(one.path, partPath));
+    const matching = allRoutes(config).filter((one) => one.methods.includes('GET') && coversPath(one.path, partPath));
+    const target = matching.find((one) => one.upstream !== undefined || coversConditions(one, route)) ?? matching[0];
     if (target?.upstream !== undefined) continue;
     const found = target === undefined ? 'no route has this path' : `the route ${target.name} has no upstream`;
     yield { path, message: `${found}; expected the path of a route that forwards GET` };
@@ -71,10 +74,10 @@ function* compositionProblems(route: GatewayRouteConfig, config: RouteLists): Ge
 }
 
 /** Extra routes that no request can reach. Their scopes would seem to protect a path, and would not. */
-function* hiddenRoutes(config: RouteLists): Generator<RouteProblem> {
+function* hiddenRoutes(config: RouteLists, upstreams: readonly string[]): Generator<RouteProblem> {
   const all = allRoutes(config);
   for (const [index, route] of config.extraRoutes.entries()) {
-    const hiding = all.slice(0, all.indexOf(route)).find((earlier) => hides(earlier, route));
+    const hiding = all.slice(0, all.indexOf(route)).find((one) => !isLeftOut(one, upstreams) && hides(one, route));
     if (hiding === undefined) continue;
     const advice = config.extraRoutes.includes(hiding) ? `move ${route.name} above it` : 'choose another path';
     const message = `the route ${hiding.name} (${hiding.path}) comes first and gets all these requests; ${advice}`;
@@ -84,10 +87,21 @@ function* hiddenRoutes(config: RouteLists): Generator<RouteProblem> {
 
 /** Whether `first` matches every request that `second` matches. */
 function hides(first: GatewayRouteConfig, second: GatewayRouteConfig): boolean {
-  const { hosts, headers, methods, developmentOnly } = first;
-  if (developmentOnly || Object.keys(headers).length > 0) return false;
-  if (hosts !== undefined && second.hosts?.every((host) => hosts.includes(host)) !== true) return false;
-  return second.methods.every((method) => methods.includes(method)) && coversPath(first.path, second.path);
+  const hasMethods = second.methods.every(
+    (method) => first.methods.includes(method) || (method === 'HEAD' && first.methods.includes('GET')),
+  );
+  return hasMethods && coversConditions(first, second) && coversPath(first.path, second.path);
+}
+
+/** Whether `first` applies to all hosts and headers to which `second` applies, in every mode. */
+function coversConditions(
+  { hosts, headers, developmentOnly }: GatewayRouteConfig,
+  second: GatewayRouteConfig,
+): boolean {
+  const hasHosts =
+    hosts === undefined || second.hosts?.every((host) => hosts.some((pattern) => isSameHost(pattern, host))) === true;
+  const hasHeaders = Object.entries(headers).every(([name, one]) => isDeepStrictEqual(one, second.headers[name]));
+  return !developmentOnly && hasHosts && hasHeaders;
 }
 
 /** Whether the pattern `first` matches every path that `second` stands for. */
