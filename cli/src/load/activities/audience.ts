@@ -1,9 +1,9 @@
 import { createHistogram } from 'node:perf_hooks';
 import { connect, type Grapevine, type LiveMessage } from '@grapevine/client/connect.ts';
-import { Agent, fetch } from 'undici';
 import { type Check, codeOf, notChecked, reasonOf } from '../checks/check.ts';
 import { keyIn, type Published } from '../checks/published.ts';
 import { waitUntil } from '../checks/wait-until.ts';
+import { SharedConnections } from './shared-connections.ts';
 
 export interface AudienceOptions {
   /** The gateway. */
@@ -25,10 +25,6 @@ interface Delivery {
 
 /** Subscribers that begin at the same time. */
 const beginAtOnce = 50;
-/**
- * Connections for the HTTP requests of all subscribers. One for each would exceed this process's limit on open files.
- */
-const httpConnections = 1_000;
 /** Messages that are recorded, so that a long run fits into memory. */
 const maxRecorded = 50_000;
 /** Time for the last messages to arrive, including a reconnection on a busy machine, in milliseconds. */
@@ -43,8 +39,7 @@ export class Audience implements Disposable {
   /** Keys of the messages from before the subscriptions. */
   readonly #earlier: ReadonlySet<string>;
   readonly #latencyMs = createHistogram();
-  readonly #agent = new Agent({ connections: httpConnections });
-  readonly #fetch = ((url: string, init: object) => fetch(url, { ...init, dispatcher: this.#agent })) as never;
+  readonly #http = new SharedConnections();
   readonly #errors: unknown[] = [];
   /** Why subscribers have no connection at present, by their numbers. */
   readonly #outages = new Map<number, unknown>();
@@ -89,14 +84,15 @@ export class Audience implements Disposable {
 
   [Symbol.dispose](): void {
     for (const client of this.#clients) client.close();
-    void this.#agent.destroy();
+    this.#http[Symbol.dispose]();
   }
 
   async #begin(user: number): Promise<void> {
     const { url, topics, tokenOf } = this.#options;
     const onConnection = (error: unknown): void =>
       void (error === undefined ? this.#outages.delete(user) : this.#outages.set(user, error));
-    const client = connect({ url, token: await tokenOf(user), fetch: this.#fetch, onConnection });
+    const fetch = this.#http.fetch as unknown as typeof globalThis.fetch;
+    const client = connect({ url, token: await tokenOf(user), fetch, onConnection });
     this.#clients.push(client);
     const messages = client.subscribe<unknown>(topics[user % topics.length] ?? '');
     const read = async (): Promise<void> => {
