@@ -160,7 +160,7 @@ export class ReplicaDriver {
   #step(event: ReplicaEvent): void {
     const { clock, reserve } = this.#parts;
     const now = { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() };
-    const hasRoom = reserve?.stopsCopies !== true;
+    const hasRoom = reserve?.stopsCopies(this.replica.unflushedCopyBytes) !== true;
     if (hasRoom !== this.#hasRoom) {
       this.#hasRoom = hasRoom;
       for (const effect of this.replica.step({ type: 'room', hasRoom }, now)) this.#apply(effect);

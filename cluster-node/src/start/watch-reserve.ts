@@ -29,7 +29,10 @@ export async function watchReserve(
   const reserve = new DiskReserve({ measure, written: store.space, logger }, config.node.reserveBytes);
   await reserve.measure();
   disk.onTransferred(() => void reserve.measure());
-  disk.onRecovered(() => void reserve.measure());
+  disk.onRecovered(() => {
+    reserve.recovered();
+    void reserve.measure();
+  });
   const timer = setInterval(() => void reserve.measure(), intervalMs).unref();
   opened.defer(() => clearInterval(timer));
   exposeGauge(metrics, {

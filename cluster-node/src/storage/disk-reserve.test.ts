@@ -50,7 +50,7 @@ test('each kind of write stops at its share of the reserve, and upkeep never doe
     const { reserve } = await reserveWith(100, free, 0);
     for (const kind of kinds.slice(0, refused)) assert.throws(() => reserve.admit(kind, [1]), { code: 'DISK_FULL' });
     for (const kind of kinds.slice(refused)) reserve.admit(kind, [1])();
-    assert.equal(reserve.stopsCopies, stopsCopies, `${free} MiB`);
+    assert.equal(reserve.stopsCopies(0), stopsCopies, `${free} MiB`);
   }
 });
 
@@ -76,10 +76,34 @@ test('a file needs room outside the database', async () => {
 test('a node whose file fills the disk still copies when it has begun to refuse messages', async () => {
   const { reserve } = await reserveWith(1_000, 1.5, 240);
   assert.throws(() => reserve.admit('new', [1]), { code: 'DISK_FULL' });
-  assert.equal(reserve.stopsCopies, false, 'the erasures that make room arrive as copies');
-  assert.equal((await reserveWith(1_000, 1.5, 120)).reserve.stopsCopies, true);
+  assert.equal(reserve.stopsCopies(0), false, 'the erasures that make room arrive as copies');
+  assert.equal((await reserveWith(1_000, 1.5, 120)).reserve.stopsCopies(0), true);
 });
 
 test('missing messages may be fetched into the free pages of a file that fills the disk', async () => {
   (await reserveWith(100, 2, 60)).reserve.requireRoom();
+});
+
+test('copies that are on their way to the store count, also against the free pages that large values need', async () => {
+  const { reserve } = await reserveWith(1_000, 0, 128);
+  assert.equal(reserve.stopsCopies(2 * mebibyte), false);
+  assert.equal(reserve.stopsCopies(3 * mebibyte), true);
+});
+
+test('free pages that were of no use for a write do not count until more are free', async () => {
+  const { reserve, space } = await reserveWith(1_000, 0, 400);
+  reserve.recovered();
+  assert.equal(reserve.stopsCopies(0), true);
+  await reserve.measure();
+  assert.equal(reserve.roomBytes, 0);
+  space.reusableBytes += 20 * mebibyte;
+  await reserve.measure();
+  reserve.requireRoom();
+  assert.equal(reserve.stopsCopies(0), false);
+});
+
+test('a failure that had another cause than space changes nothing', async () => {
+  const { reserve } = await reserveWith(1_000, 2, 400);
+  reserve.recovered();
+  reserve.requireRoom();
 });

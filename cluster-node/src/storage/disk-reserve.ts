@@ -31,6 +31,8 @@ export interface ReservePorts {
 
 interface Measurement extends MeasuredSpace {
   readonly reserveBytes: number;
+  /** Free pages that were too scattered for a write; see `recovered`. */
+  readonly scatteredBytes: number;
   /** The writes that it includes; see `WrittenSpace`. */
   readonly appliedBytes: number;
 }
@@ -47,6 +49,7 @@ export class DiskReserve {
   #measured: Measurement | undefined;
   /** The space for writes that were admitted and have not ended. */
   #admittedBytes = 0;
+  #scatteredBytes = 0;
   #isMeasuring = false;
 
   constructor(ports: ReservePorts, configuredBytes: number | undefined) {
@@ -65,6 +68,7 @@ export class DiskReserve {
     const measured = space && {
       ...space,
       appliedBytes,
+      scatteredBytes: this.#scatteredBytes,
       reserveBytes: this.#configuredBytes ?? reserveOf(space.totalBytes),
     };
     this.#measured = measured;
@@ -72,6 +76,17 @@ export class DiskReserve {
     if (wasFull === (this.roomBytes === 0)) return;
     if (wasFull) this.#ports.logger.info('the disk has room for new messages again');
     else this.#ports.logger.error(space, 'the disk is full up to its reserve: new messages are refused');
+  }
+
+  /**
+   * Call it when the store has recovered from a failed write. If the file could not grow, its free pages were of no use
+   * for that write. They no longer count, or the node would repeat the write for ever instead of making room.
+   */
+  recovered(): void {
+    const measured = this.#measured;
+    if (measured === undefined || measured.freeBytes >= overheadBytes) return;
+    this.#scatteredBytes = measured.reusableBytes;
+    this.#measured = { ...measured, scatteredBytes: this.#scatteredBytes };
   }
 
   /** Throws `DISK_FULL` if only the reserve is left. */
@@ -103,12 +118,13 @@ export class DiskReserve {
   }
 
   /**
-   * Whether the node has to stop copying the segments of others. A disk without room for any transaction does not
-   * count: there the store refuses all writes, and reports that as its failure.
+   * Whether the node has to stop copying the segments of others, of which `unwrittenBytes` are on their way to the
+   * store. A disk without room for any transaction does not count: there the store refuses all writes, and reports that
+   * as its failure.
    */
-  get stopsCopies(): boolean {
+  stopsCopies(unwrittenBytes: number): boolean {
     const measured = this.#measured;
-    return this.#roomFor('copy') <= 0 && measured !== undefined && roomAbove(measured, 1) >= overheadBytes;
+    return this.#roomFor('copy') <= unwrittenBytes && measured !== undefined && roomAbove(measured, 1) >= overheadBytes;
   }
 
   #roomFor(kind: WriteKind): number {
@@ -134,8 +150,9 @@ function roomIn(space: Measurement, kind: WriteKind): number {
   // Large values need free pages in a row. Unless a part of the file is free, there may be none, and the file grows. So
   // the same part of the reserve has to be outside it. Copies stop later, because they bring the erasures.
   const part = kind === 'new' ? 1 / 4 : 1 / 8;
-  const mayGrowFile = space.reusableBytes < part * (space.reusableBytes + space.usedBytes);
-  return mayGrowFile ? Math.min(room, space.freeBytes - part * space.reserveBytes) : room;
+  const { freeBytes, reusableBytes, usedBytes, reserveBytes, scatteredBytes } = space;
+  const inside = reusableBytes - Math.max(part * (reusableBytes + usedBytes), scatteredBytes + part * reserveBytes);
+  return Math.min(room, Math.max(inside, freeBytes - part * reserveBytes));
 }
 
 function diskFull(kind: WriteKind): GrapevineError {

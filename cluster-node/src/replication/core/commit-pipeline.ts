@@ -18,6 +18,8 @@ interface PendingCommit {
   readonly commitId: number;
   readonly segments: readonly CheckedSegment[];
   readonly placed: readonly PlacedPublish[];
+  /** Of the segments from peers. */
+  readonly foreignBytes: number;
 }
 
 /** Combines segments from peers and from this node's writer into commits, and keeps their order. */
@@ -58,6 +60,11 @@ export class CommitPipeline {
     return this.#stagedBytes;
   }
 
+  /** Bytes of segments from peers that are not flushed yet. */
+  get foreignBytes(): number {
+    return this.#inFlight.reduce((sum, { foreignBytes }) => sum + foreignBytes, this.#stagedBytes);
+  }
+
   get idle(): boolean {
     return this.#staged.length === 0 && this.#inFlight.length === 0;
   }
@@ -73,7 +80,7 @@ export class CommitPipeline {
     const { segments: own, placed } = mayWrite ? this.#writer.write(wallMs, maxCommitBytes) : nothingWritten;
     const segments = [...foreign, ...own];
     if (segments.length === 0) return undefined;
-    const commit = { commitId: this.#nextCommitId++, segments, placed };
+    const commit = { commitId: this.#nextCommitId++, segments, placed, foreignBytes: bytesOf(foreign) };
     this.#inFlight.push(commit);
     return commit;
   }

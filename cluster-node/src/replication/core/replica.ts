@@ -227,6 +227,11 @@ export class Replica {
     return this.#pipeline.idle && this.#writer.queueBytes === 0;
   }
 
+  /** Bytes of the segments from peers that are not flushed yet. */
+  get unflushedCopyBytes(): number {
+    return this.#pipeline.foreignBytes;
+  }
+
   get queueBytes(): number {
     return this.#writer.queueBytes;
   }

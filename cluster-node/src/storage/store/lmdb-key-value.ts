@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Database as LmdbDatabase, open, type RangeOptions, type RootDatabase } from 'lmdb';
 import { z } from 'zod';
-import { marginBytes, requireRoom, transactionSpace, usualSpace } from './disk-room.ts';
+import { diskSpace, marginBytes, requireRoom, transactionSpace, usualSpace } from './disk-room.ts';
 import { diskTrouble } from './disk-trouble.ts';
 import {
   type Change,
@@ -199,7 +199,10 @@ export class LmdbKeyValue implements Database {
         }
       });
     } catch (error) {
-      throw diskTrouble(await commitErrorOf(error));
+      const cause = await commitErrorOf(error);
+      // LMDB calls it an I/O error when only a part of its pages fitted on the disk.
+      const isFull = ((await diskSpace(this.#folder))?.freeBytes ?? Number.POSITIVE_INFINITY) < marginBytes;
+      throw diskTrouble(isFull ? new Error('No space left for the database to grow.', { cause }) : cause);
     }
   }
 
