@@ -14,12 +14,13 @@ export function eraseBySize(slice: Slice, rules: RetentionRules, from: Uint8Arra
   const due = new DueEntries(slice);
   let stoppedAt: Uint8Array | undefined;
   for (const [key, value] of slice.batch.range('topics', { from, to: lastKey })) {
-    slice.spend(value.length);
     const topic = topicOfKey(key);
     const maxBytes = rules.of(topic)?.maxBytes;
     if (maxBytes !== undefined) {
       slice.unlessDamaged(() => collect(slice, due, topic, decodeTopicRecord(topic, value).bytes - maxBytes));
     }
+    // Only now, or this topic could fill the slice without having had its turn.
+    slice.spend(value.length);
     if (slice.isFull) {
       stoppedAt = key;
       break;

@@ -261,3 +261,17 @@ test('a job is erased before the next ones are copied to the dead letters', asyn
   for (let pass = 0; pass < 3; pass++) await run();
   assert.deepEqual(stored, [4, 3, 2, 1]);
 });
+
+test('a topic is kept to its size wherever it lies among many that need no work', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const origin = new OriginLog('a');
+  const small = (from, count) => origin.segment(Array.from({ length: count }, (_, i) => ({ topic: `a${from + i}` })));
+  await log.commit([small(0, 255), small(255, 254)]);
+  const { run } = retentionOf(log, [{ topics: '*', maxBytes: 1_000 }]);
+  // A slice ends after 512 topics.
+  for (let before = 510; before <= 513; before++) {
+    await log.commit([small(before, 1), origin.segment([{ topic: 'last', body: 'x'.repeat(2_000) }])]);
+    await run();
+    assert.equal(log.views.topic('last'), undefined, `after ${before} topics`);
+  }
+});
