@@ -3,7 +3,7 @@ import type { Segment } from '../../replication/wire/segment.ts';
 import { entryIn } from '../store/stored-log.ts';
 import { isHidden } from '../views/duplicates.ts';
 import type { PostedMessage } from '../views/postings.ts';
-import { allOlder, decodeRecord, olderIn } from '../views/state-records.ts';
+import { allOlder, decodeRecord, keyOfTopic, olderIn, olderKey } from '../views/state-records.ts';
 import { isNewestOfKey } from '../views/topic-state.ts';
 import { DueEntries } from './due-entries.ts';
 import type { RetentionRules } from './rules.ts';
@@ -70,6 +70,8 @@ function* replacedIn(slice: Slice, rules: RetentionRules, segment: Segment, nowM
     if (entry?.key === undefined || isHidden(slice.batch, entry)) continue;
     const ageSeconds = rules.replacedAgeOf(entry.topic);
     if (ageSeconds === undefined || !isDue(entry, ageSeconds, nowMs) || isNewestOfKey(slice.batch, entry)) continue;
+    // Both records of the view have to agree. Otherwise one wrong bit in it would erase a current value.
+    if (slice.batch.get('meta', olderKey(keyOfTopic(entry.topic, entry.key), entry)) === undefined) continue;
     // A message that a work queue still needs stays for now. The next search finds it again.
     if (slice.isNeeded(entry.topic, entry)) continue;
     yield { ...entry, firstSeq };

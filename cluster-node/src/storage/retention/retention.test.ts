@@ -14,6 +14,7 @@ import type { DataDamage } from '../store/damage.ts';
 import { seqKey, topicKey } from '../store/keys.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
+import { keyOfTopic, newestKey } from '../views/state-records.ts';
 import { postponedAfter } from './progress.ts';
 import { Retention } from './retention.ts';
 import { RetentionRules } from './rules.ts';
@@ -273,5 +274,20 @@ test('a topic is kept to its size wherever it lies among many that need no work'
     await log.commit([small(before, 1), origin.segment([{ topic: 'last', body: 'x'.repeat(2_000) }])]);
     await run();
     assert.equal(log.views.topic('last'), undefined, `after ${before} topics`);
+  }
+});
+
+test('the current value of a key stays although the record that names it is wrong or missing', async () => {
+  for (const damage of [(bytes) => bytes.with(7, bytes[7] ^ 64), () => undefined]) {
+    const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
+    const origin = new OriginLog('a');
+    await log.commit([origin.segment([{ key: 'changed' }, { key: 'changed' }, { key: 'current' }])]);
+    const key = newestKey(keyOfTopic('news', 'current'));
+    await disk.write([{ table: 'meta', key, value: damage(disk.get('meta', key)) }]);
+    await retentionOf(log, [{ topics: '*', keep: 'newest-per-key' }], new ManualClock(1_800_000_000_000)).run();
+    assert.deepEqual(
+      [0, 1, 2].map((seq) => log.views.entry(origin.id, seq)?.entry.key),
+      [undefined, 'changed', 'current'],
+    );
   }
 });
