@@ -8,6 +8,7 @@ import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { wasRequested } from '../notes/erased-on-request.ts';
+import { noteOwnRemains, remains } from '../notes/remains.ts';
 import { seqKey } from '../store/keys.ts';
 import { listQuarantined, putQuarantined } from '../store/quarantine.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
@@ -330,4 +331,30 @@ test('a request for a message that retention has erased is marked and wiped once
     await eraser.wipe();
     assert.deepEqual([wasRequested(restarted.log.flushed, segment.origin, 0), wipes], [true, 1]);
   }
+});
+
+test('a wipe that has to wait follows after its pause, also on a node without records of erasures', async (t) => {
+  const store = await MemoryLogStore.open(nodeTreeHash);
+  const { log } = store;
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const eraser = newEraser(store);
+  const wipe = t.mock.method(eraser, 'wipe');
+  const pass = async () => {
+    t.mock.timers.tick(500);
+    await new Promise(setImmediate);
+    await wipe.mock.calls.at(-1).result;
+    await new Promise(setImmediate);
+    return remains(log.flushed).length > 0;
+  };
+  eraser.start();
+  const left = [];
+  for (const seq of [0, 1]) {
+    await log.maintain((batch) => noteOwnRemains(batch, new OriginLog('a').id, seq));
+    log.erasures.onDue();
+    left.push(await pass());
+  }
+  clock.advance(2_000);
+  left.push(await pass());
+  await eraser.stop();
+  assert.deepEqual(left, [false, true, false]);
 });

@@ -80,7 +80,7 @@ export class Eraser implements Stoppable {
         while (!stop.aborted && (await this.slice()));
         await this.wipe();
         // Most clusters never erase a message. The first request hurries the next pass.
-        return parts.erasures.any ? undefined : idleMs;
+        return parts.erasures.any || remains(parts.store.flushed).length > 0 ? undefined : idleMs;
       },
       activity: 'erasing requested messages',
       logger: parts.logger,
