@@ -167,3 +167,16 @@ describe('a segment without its bodies', () => {
     await assert.rejects(reader.complete(items), unavailable);
   });
 });
+
+test('a restored object loses what was erased on request, although a member is down', async () => {
+  const node = await nodeWithTwoBlocks({ erasedEverywhere: async () => new Set() });
+  await node.erase(4);
+  await node.run(5_000);
+  faults.missing(node);
+  await node.erase(5);
+  await node.expire(6);
+  await node.run(5_000);
+  node.restore();
+  await node.run(15_000);
+  assert.deepEqual([4, 5, 6].map(node.has), [false, false, true]);
+});

@@ -1,4 +1,5 @@
 import { isRequested } from '../notes/archived-remains.ts';
+import { wasRequested } from '../notes/erased-on-request.ts';
 import type { ArchivedObject } from '../store/archive-blocks.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { erasedIn } from './objects.ts';
@@ -16,7 +17,7 @@ export interface ErasableBodies {
 
 /**
  * All members share the archive. So a body leaves it only on request, or once every member has erased it. A request
- * does not wait for other members: an object with one gets no other change.
+ * does not wait for other members: an object with an open one gets no other change.
  */
 export async function erasableBodies(
   data: KeyValueReader,
@@ -25,7 +26,9 @@ export async function erasableBodies(
 ): Promise<ErasableBodies> {
   const origin = segments[0]?.origin ?? '';
   const erased = erasedIn(segments);
-  const requested = erased.filter((seq) => isRequested(data, { origin, seq }));
-  const erases = requested.length > 0 ? new Set(requested) : await erasedEverywhere(origin, erased);
+  const open = erased.filter((seq) => isRequested(data, { origin, seq }));
+  // A backup or an orphan can bring back the bodies of earlier requests.
+  const earlier = erased.filter((seq) => wasRequested(data, origin, seq));
+  const erases = new Set([...earlier, ...(open.length > 0 ? open : await erasedEverywhere(origin, erased))]);
   return { erases, spared: new Set(erased).difference(erases) };
 }

@@ -4,7 +4,7 @@ import { archivingNode } from './archiving-node.fixture.ts';
 import { MemoryArchive } from './memory-archive.fixture.ts';
 import { removeOrphans } from './orphans.ts';
 
-test('an erased body that an orphan brings back while a member is down leaves the archive again', async () => {
+test('an expired body that an orphan brings back while a member is down leaves the archive again', async () => {
   const archive = new MemoryArchive();
   let isDown = false;
   const node = await archivingNode({ archive, erasedEverywhere: async (_, seqs) => new Set(isDown ? [] : seqs) });
@@ -12,7 +12,7 @@ test('an erased body that an orphan brings back while a member is down leaves th
   await node.log.commit([node.own.segment(notes)]);
   await node.run(5 * 60_000);
   const [{ bytes }] = archive.objects.values();
-  await node.erase(5);
+  await node.expire(5);
   for (let pass = 0; pass < 4; pass++) await node.run(20 * 60_000);
   assert.equal(archive.has('note-5-end'), false);
   isDown = true;
