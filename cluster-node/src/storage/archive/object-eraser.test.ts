@@ -119,6 +119,18 @@ test('an object that refuses writes delays neither other erasures nor storing, a
   assert.equal(has(5), false);
 });
 
+test('many objects that refuse writes keep no erasure from another one', async (t) => {
+  const archive = new MemoryArchive();
+  const node = await archivingNode({ archive, options: {} });
+  await addBlocks(node, 5);
+  await node.run();
+  const put = archive.put.bind(archive);
+  t.mock.method(archive, 'put', (name, bytes, read) => put(name, bytes, name.includes('/1024-') ? read : undefined));
+  await node.erase(0, 256, 512, 768, 1024);
+  await assert.rejects(node.run(5_000), { code: 'ARCHIVE_UNAVAILABLE' });
+  assert.deepEqual([archive.has('note-768-end'), archive.has('note-1024-end')], [true, false]);
+});
+
 test('an erasure waits for the repair of a segment that names its object', async () => {
   const archive = new MemoryArchive();
   const node = await archivingNode({ archive, options: {}, onDamage: () => undefined });

@@ -11,7 +11,6 @@ import {
 } from '../notes/archived-remains.ts';
 import { blockName, largeNameAt, objectNamed, sharedNameAt } from '../store/archive-blocks.ts';
 import type { LogStore } from '../store/log-store.ts';
-import { allOf } from './all-of.ts';
 import { type ErasedEverywhere, erasableBodies } from './erasable-bodies.ts';
 import type { ObjectUpdater } from './object-updater.ts';
 
@@ -135,24 +134,32 @@ export class ObjectEraser {
     return pass.after !== undefined;
   }
 
-  /** Erases from the objects, and forgets the notes whose objects are clean or noted as broken. */
+  /**
+   * Erases from the objects, and forgets the notes whose objects are clean or noted as broken. If one fails, the others
+   * are still tried, and the call then rejects with the first error.
+   */
   async #clean<Note>(pass: Pass, work: Work<Note>, { isDone, forget }: Ending<Note>): Promise<void> {
     const waiting = new Set(namesIn(work)).values();
     const cleaned = new Map<string, ReadonlySet<number> | undefined>();
+    const failures: unknown[] = [];
     const cleanNext = async (): Promise<void> => {
-      for (const name of waiting) cleaned.set(name, await this.#cleanObject(name));
+      for (const name of waiting) {
+        try {
+          cleaned.set(name, await this.#cleanObject(name));
+        } catch (error) {
+          failures.push(error);
+        }
+      }
     };
     const isCleanFor = (note: Note, name: string): boolean => {
       const spared = cleaned.get(name);
       return spared !== undefined && isDone(note, spared);
     };
-    try {
-      await allOf(Array.from({ length: maxUpdates }, cleanNext));
-    } finally {
-      const done = [...work].filter(([note, names]) => names !== 'damaged' && names.every((n) => isCleanFor(note, n)));
-      if (done.length < work.size) pass.hasLeftWork = true;
-      if (done.length > 0) await forget(done.map(([note]) => note));
-    }
+    await Promise.all(Array.from({ length: maxUpdates }, cleanNext));
+    const done = [...work].filter(([note, names]) => names !== 'damaged' && names.every((n) => isCleanFor(note, n)));
+    if (done.length < work.size) pass.hasLeftWork = true;
+    if (done.length > 0) await forget(done.map(([note]) => note));
+    if (failures.length > 0) throw failures[0];
   }
 
   /**
