@@ -6,6 +6,7 @@ import { Problems } from '../../integrity/fsck/problems.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { noWork } from '../retention/unfinished-work.ts';
+import { seqKey, tileKey } from '../store/keys.ts';
 import { archiveFailure } from './archive-failure.ts';
 import { Archiver } from './archiver.ts';
 import { archivingNode } from './archiving-node.fixture.ts';
@@ -271,3 +272,21 @@ describe('archiving', () => {
     ]);
   });
 });
+
+for (const [what, changeOf] of Object.entries({
+  entry: ({ origin, bytes, records }) => {
+    const value = bytes.with(Buffer.from(bytes).indexOf(records[0].bytes), 0xff);
+    return { table: 'segments', key: seqKey(origin, 0), value };
+  },
+  tree: ({ origin }) => ({ table: 'tiles', key: tileKey(origin, 0, 0), value: undefined }),
+})) {
+  test(`a damaged ${what} is reported, and the bodies of other blocks are still removed`, async () => {
+    const damage = [];
+    const { log, disk, own, run } = await openNode({ onDamage: (one) => damage.push(one.place.seq) });
+    const segments = [0, 256].map((first) => own.segment(messagesFrom(first, 256)));
+    await log.commit(segments);
+    await disk.write([changeOf(segments[0].segment)]);
+    await run();
+    assert.deepEqual([damage, log.views.entry(own.id, 256).entry.body], [[0], undefined]);
+  });
+}

@@ -9,7 +9,7 @@ import { useArchive } from '../notes/archived-remains.ts';
 import { applyRemovals, type Removal, removableBodies, removalOf } from '../retention/body-remover.ts';
 import type { UnfinishedWork } from '../retention/unfinished-work.ts';
 import { type ArchivedObject, blockEntries, nextBlock, objectsOf } from '../store/archive-blocks.ts';
-import { unlessDamaged } from '../store/damage.ts';
+import { DataDamage, unlessDamaged } from '../store/damage.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { segmentAt, treeOf } from '../store/stored-log.ts';
 import { allOf } from './all-of.ts';
@@ -276,7 +276,8 @@ export class Archiver implements Stoppable {
       if (block === undefined || (bytes >= tooMany && hlcMs(block.hlc) >= dueMs)) break;
       if (block.origin === ownOrigin && block.start >= uploaded && block.start < this.#uploadsEnd) break;
       for (const object of this.#objectsOf(block.origin, block.start) ?? []) {
-        const all = object.segments.map((segment) => [segment, removableBodies(segment, work)] as const);
+        const all = this.#updater.local(() => object.segments.map((one) => [one, removableBodies(one, work)] as const));
+        if (all === 'damaged') continue;
         const seqs = new Map(all.filter(([, ofSegment]) => ofSegment.length > 0));
         if (seqs.size > 0) found.push({ block, object, seqs });
         bytes += bytesOf([...seqs.keys()]);
@@ -288,7 +289,7 @@ export class Archiver implements Stoppable {
   }
 
   async #removeObject({ block, object, seqs }: Removable): Promise<void> {
-    const { archive, store, hash, clock } = this.#parts;
+    const { archive, store, hash, clock, onDamage } = this.#parts;
     try {
       const { stored: before, written, isBroken } = await this.#updater.update(object, storing);
       this.#countUpload(written);
@@ -310,6 +311,7 @@ export class Archiver implements Stoppable {
       this.#removals.push({ ms: clock.monotonicMs(), bytes });
       this.counts.removedBytes += bytes;
     } catch (error) {
+      if (error instanceof DataDamage) return onDamage(error);
       this.#blocks.putBack(block);
       throw error;
     }
