@@ -290,3 +290,20 @@ for (const [what, changeOf] of Object.entries({
     assert.deepEqual([damage, log.views.entry(own.id, 256).entry.body], [[0], undefined]);
   });
 }
+
+test('a slow search gets past the blocks whose bodies have to stay, and returns to them later', async () => {
+  let endSeq = 17 * 256;
+  const work = { ...noWork, isNeeded: (_topic, { seq }) => seq < endSeq };
+  const { log, own, clock, archiver, run } = await openNode({ work });
+  await log.commit(Array.from({ length: 18 }, () => own.segment(new Array(256).fill({ body: 'x'.repeat(100) }))));
+  const archived = () => [0, 17 * 256].map((seq) => log.views.entry(own.id, seq).entry.body === undefined);
+  for (let step = 0; step < 6; step++) {
+    clock.advance(10 * 60_000);
+    await archiver.step();
+  }
+  assert.deepEqual(archived(), [false, true]);
+  await run();
+  endSeq = 0;
+  await run(10 * 60_000);
+  assert.deepEqual(archived(), [true, true]);
+});

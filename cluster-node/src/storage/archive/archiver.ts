@@ -53,7 +53,7 @@ const retryMs = 1_000;
 const repairMs = 15_000;
 /** Nodes begin their passes over expired messages up to this much later than each other, in milliseconds. */
 const maxOffsetMs = 5 * 60_000;
-/** Time after which all logs are searched again for bodies that had to stay, in milliseconds. */
+/** Time from the end of a search until all logs are searched again for bodies that had to stay, in milliseconds. */
 const searchAgainMs = 10 * 60_000;
 /**
  * Time between two searches for orphans, and after one that failed, in milliseconds. Each reads the descriptions of all
@@ -110,7 +110,8 @@ export class Archiver implements Stoppable {
   #turn: Promise<unknown> = Promise.resolve();
   /** The end of the blocks of this node's own log that are on their way to the archive. */
   #uploadsEnd = 0;
-  #searchAgainAtMs = 0;
+  /** Undefined until the search has passed all blocks that are due, which can take long in a large database. */
+  #searchAgainAtMs: number | undefined;
   /** Suspects hurry the repairs, but the noted objects are not examined before this time. */
   #repairAtMs = 0;
   /** Removals that the database may not show yet, oldest first. */
@@ -258,9 +259,9 @@ export class Archiver implements Stoppable {
   async #oldest(): Promise<Removable[] | undefined> {
     const { clock, options, work, usedBytes, ownOrigin, store } = this.#parts;
     const nowMs = clock.monotonicMs();
-    if (nowMs >= this.#searchAgainAtMs) {
+    if (this.#searchAgainAtMs !== undefined && nowMs >= this.#searchAgainAtMs) {
       this.#blocks.startOver();
-      this.#searchAgainAtMs = nowMs + searchAgainMs;
+      this.#searchAgainAtMs = undefined;
     }
     this.#removals = this.#removals.filter(({ ms }) => nowMs - ms < shownMs);
     const used = usedBytes() - this.#removals.reduce((sum, { bytes }) => sum + bytes, 0);
@@ -273,7 +274,10 @@ export class Archiver implements Stoppable {
     await this.#blocks.search();
     for (; blocks < batchBlocks && bytes < batchBytes; blocks++) {
       const block = this.#blocks.oldest;
-      if (block === undefined || (bytes >= tooMany && hlcMs(block.hlc) >= dueMs)) break;
+      if (block === undefined || (bytes >= tooMany && hlcMs(block.hlc) >= dueMs)) {
+        this.#searchAgainAtMs ??= nowMs + searchAgainMs;
+        break;
+      }
       if (block.origin === ownOrigin && block.start >= uploaded && block.start < this.#uploadsEnd) break;
       for (const object of this.#objectsOf(block.origin, block.start) ?? []) {
         const all = this.#updater.local(() => object.segments.map((one) => [one, removableBodies(one, work)] as const));
