@@ -24,3 +24,21 @@ test('an expired body that an orphan brings back while a member is down leaves t
   for (let pass = 0; pass < 4; pass++) await node.run(20 * 60_000);
   assert.deepEqual([archive.has('note-5-end'), archive.has('note-6-end')], [false, true]);
 });
+
+test('a large message that only this node has let expire gets its own object back from an orphan', async () => {
+  const archive = new MemoryArchive();
+  const node = await archivingNode({ archive, erasedEverywhere: async () => new Set() });
+  const { log, own } = node;
+  await log.commit([own.segment([{ body: 'large'.repeat(20_000) }]), own.segment(new Array(255).fill({}))]);
+  await node.run();
+  const holders = () => [...archive.objects].filter(([, { bytes }]) => Buffer.from(bytes).includes('largelarge'));
+  const [[name, { bytes }]] = holders();
+  await node.expire(0);
+  archive.objects.delete(name);
+  const removedAs = [];
+  archive.orphans = async function* () {
+    yield { bytes, writtenMs: 0, remove: async (as) => removedAs.push(as) };
+  };
+  await removeOrphans(node.parts, new AbortController().signal);
+  assert.deepEqual([holders().map(([holder]) => holder), removedAs], [[name], [name]]);
+});

@@ -7,7 +7,7 @@ import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { noteSpared } from '../notes/archived-remains.ts';
-import { type ArchivedObject, blockStart, objectsOf } from '../store/archive-blocks.ts';
+import { type ArchivedObject, blockStart, isLarge, largeNameAt, objectNamed, objectsOf } from '../store/archive-blocks.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import type { LogStore } from '../store/log-store.ts';
 import type { Archive, Orphan } from './archive.ts';
@@ -70,7 +70,11 @@ function objectWith(data: KeyValueReader, found: Segments): ArchivedObject | und
   const all = [...found.values()];
   const [first] = all;
   if (first === undefined) return undefined;
-  return objectsOf(data, first.origin, blockStart(first.firstSeq))?.find(({ segments }) =>
-    all.every(({ head }) => segments.some((local) => equalBytes(local.head.root, head.root))),
+  const { origin, firstSeq } = first;
+  // Only the orphan shows that a message is large once this node has erased it.
+  const name = isLarge(first) ? largeNameAt(data, origin, firstSeq) : undefined;
+  const objects = name === undefined ? objectsOf(data, origin, blockStart(firstSeq)) : [objectNamed(data, name)];
+  return objects?.find((object) =>
+    all.every(({ head }) => object?.segments.some((local) => equalBytes(local.head.root, head.root))),
   );
 }
