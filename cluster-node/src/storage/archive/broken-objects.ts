@@ -1,4 +1,6 @@
-import type { KeyRange } from '../store/key-value.ts';
+import type { Segment } from '../../replication/wire/segment.ts';
+import { largeNameAt, sharedNameAt } from '../store/archive-blocks.ts';
+import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
 import { afterPrefix, metaKey } from '../store/keys.ts';
 import type { LogStore } from '../store/log-store.ts';
 
@@ -78,6 +80,15 @@ export class BrokenObjects {
   #isNoted(name: string): boolean {
     return this.#count > 0 && this.#store.flushed.get('meta', keyOf(name)) !== undefined;
   }
+}
+
+/** Whether an object that may have bodies of these segments is noted as broken. Throws `DataDamage`. */
+export function hasBrokenObject(reader: KeyValueReader, segments: readonly Segment[]): boolean {
+  const [first] = reader.range('meta', all);
+  if (first === undefined) return false;
+  return segments
+    .flatMap(({ origin, firstSeq }) => [sharedNameAt(reader, origin, firstSeq), largeNameAt(reader, origin, firstSeq)])
+    .some((name) => name !== undefined && reader.get('meta', keyOf(name)) !== undefined);
 }
 
 function keyOf(name: string): Uint8Array {

@@ -1,4 +1,5 @@
 import { isAllErased, isGap, type Segment } from '../../replication/wire/segment.ts';
+import { hasBrokenObject } from '../archive/broken-objects.ts';
 import { hasNotes, usesArchive } from '../notes/archived-remains.ts';
 import type { ErasedBlock } from '../notes/erased-blocks.ts';
 import type { CommonHistory } from '../retention/common-history.ts';
@@ -32,6 +33,8 @@ export function pruneBlock(slice: Slice, checks: LogChecks, common: CommonHistor
   // The archive may still have erased messages of this block, and the node needs the segments to find them there.
   if (hasNotes(batch, { origin, seq: start })) return { entries: 0, next: 'later' };
   const { erased, next } = erasedSegments(slice, common, block);
+  // The note of a broken object stands for such messages too.
+  if (slice.unlessDamaged(() => hasBrokenObject(batch, erased)) !== false) return { entries: 0, next: 'later' };
   let entries = 0;
   for (const neighbours of groupNeighbours(erased)) {
     const prunable = usesArchive(batch) ? keepingObjectName(batch, block, neighbours) : neighbours;

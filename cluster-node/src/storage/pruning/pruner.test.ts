@@ -23,6 +23,7 @@ import { MemoryArchive } from '../archive/memory-archive.fixture.ts';
 import { tables } from '../store/key-value.ts';
 import { everything, metaKey, seqOfKey } from '../store/keys.ts';
 import { MemoryKeyValue } from '../store/memory-key-value.fixture.ts';
+import { gapAt } from '../store/stored-log.ts';
 import { appendSegment } from '../views/append-segment.ts';
 import { eraseEntries } from '../views/erasure.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
@@ -201,3 +202,22 @@ test('with an archive, objects are cleaned first, and a retained message stays r
   assert.deepEqual(await cleanAndPrune(), [0]);
   assert.equal(archive.objects.size, 0);
 });
+
+for (const [kind, bytes] of Object.entries({ shared: 200, large: 90_000 })) {
+  test(`an erased message is not pruned while its ${kind} object is broken and may still have the text`, async () => {
+    const archive = new MemoryArchive();
+    const { log, own, clock, run, erase, broken } = await archivingNode({ archive });
+    await log.commit([own.segment([{ body: 'secret'.padEnd(bytes) }]), own.segment(upTo(255).map(() => ({})))]);
+    await run();
+    const [name] = [...archive.objects].find(([, object]) => Buffer.from(object.bytes).includes('secret'));
+    archive.unreadable.add(name);
+    await erase(0);
+    for (let pass = 0; pass < 3; pass++) await run(20 * 60_000);
+    await pruneAll(log, clock);
+    archive.unreadable.clear();
+    await run(60_000);
+    assert.deepEqual([archive.has('secret'), broken.count], [false, 0]);
+    await pruneAll(log, clock);
+    assert.notEqual(gapAt(log.flushed, own.id, 0), undefined);
+  });
+}
