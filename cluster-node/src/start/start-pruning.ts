@@ -11,7 +11,7 @@ import { runTask, type Startup } from './startup.ts';
 /** Starts the background task that prunes. */
 export function startPruning(
   startup: Startup,
-  { store }: NodeData,
+  { store, archived }: NodeData,
   node: ClusterNode,
   others: Pick<PruningParts, 'members' | 'comparison'>,
 ): Pruning {
@@ -19,6 +19,7 @@ export function startPruning(
   const pruning = new Pruning({
     ...others,
     pruneAfterSeconds: config.node.pruneAfterSeconds,
+    isArchiveOff: archived === undefined,
     store: store.log,
     views: store.views,
     replica: node.replica,

@@ -124,6 +124,13 @@ export function hasNotes(reader: KeyValueReader, { origin, seq }: NotePlace): bo
   return urgent !== undefined || reader.get('meta', keyOf(expiryPrefix, { origin, seq })) !== undefined;
 }
 
+/** Deletes the notes about the entries of the block that starts at `seq`. */
+export function forgetNotes(batch: Batch, { origin, seq }: NotePlace): void {
+  const to = keyOf(urgentPrefix, { origin, seq: seq + blockEntries });
+  batch.deleteRange('meta', { from: keyOf(urgentPrefix, { origin, seq }), to });
+  batch.delete('meta', keyOf(expiryPrefix, { origin, seq }));
+}
+
 export function usesArchive(batch: Batch): boolean {
   return batch.get('meta', mark) !== undefined;
 }

@@ -1,6 +1,6 @@
 import { isAllErased, isGap, type Segment } from '../../replication/wire/segment.ts';
 import { hasBrokenObject } from '../archive/broken-objects.ts';
-import { hasNotes, usesArchive } from '../notes/archived-remains.ts';
+import { forgetNotes, hasNotes, usesArchive } from '../notes/archived-remains.ts';
 import type { ErasedBlock } from '../notes/erased-blocks.ts';
 import type { CommonHistory } from '../retention/common-history.ts';
 import type { Slice } from '../retention/slice.ts';
@@ -11,6 +11,16 @@ import { seqKey, seqOfKey } from '../store/keys.ts';
 import type { LogChecks } from '../store/stored-log.ts';
 import { decodeStoredSegment, gapAt, segmentAt } from '../store/stored-log.ts';
 import { pruneSegments } from '../views/stored-gaps.ts';
+
+export interface PruneParts {
+  readonly common: CommonHistory;
+  readonly checks: LogChecks;
+  /**
+   * Whether the configuration names no archive. A node that once had one still notes its erasures, in case the archive
+   * comes back, but only until they are due for pruning.
+   */
+  readonly isArchiveOff?: boolean;
+}
 
 /** What became of a block. */
 export interface PrunedBlock {
@@ -27,14 +37,17 @@ export interface PrunedBlock {
  * Replaces the segments of a block whose entries are all erased by gaps, and joins those with neighbouring gaps. Passes
  * over damage; its repair queues the block again.
  */
-export function pruneBlock(slice: Slice, checks: LogChecks, common: CommonHistory, block: ErasedBlock): PrunedBlock {
+export function pruneBlock(slice: Slice, parts: PruneParts, block: ErasedBlock): PrunedBlock {
+  const { checks, common, isArchiveOff = false } = parts;
   const { batch } = slice;
   const { origin, start } = block;
   // The archive may still have erased messages of this block, and the node needs the segments to find them there.
-  if (hasNotes(batch, { origin, seq: start })) return { entries: 0, next: 'later' };
+  if (isArchiveOff) forgetNotes(batch, { origin, seq: start });
+  else if (hasNotes(batch, { origin, seq: start })) return { entries: 0, next: 'later' };
   const { erased, next } = erasedSegments(slice, common, block);
   // The note of a broken object stands for such messages too.
-  if (slice.unlessDamaged(() => hasBrokenObject(batch, erased)) !== false) return { entries: 0, next: 'later' };
+  const isBroken = !isArchiveOff && slice.unlessDamaged(() => hasBrokenObject(batch, erased)) !== false;
+  if (isBroken) return { entries: 0, next: 'later' };
   let entries = 0;
   for (const neighbours of groupNeighbours(erased)) {
     const prunable = usesArchive(batch) ? keepingObjectName(batch, block, neighbours) : neighbours;

@@ -20,6 +20,7 @@ import { nodeTreeHash as hash } from '../../replication/crypto/node-tree-hash.ts
 import { decodeReceived } from '../../replication/wire/segment.ts';
 import { archivingNode } from '../archive/archiving-node.fixture.ts';
 import { MemoryArchive } from '../archive/memory-archive.fixture.ts';
+import { hasNotes } from '../notes/archived-remains.ts';
 import { tables } from '../store/key-value.ts';
 import { everything, metaKey, seqOfKey } from '../store/keys.ts';
 import { MemoryKeyValue } from '../store/memory-key-value.fixture.ts';
@@ -33,12 +34,13 @@ const checks = { hash, verifier: nodeHeadVerifier };
 const afterMs = 1_000;
 const upTo = (count) => Array.from({ length: count }, (_, i) => i);
 
-function prunerOf(store, clock) {
-  return new Pruner({ afterMs, store, common: { includes: () => true }, checks, clock, onDamage: assert.fail });
+function prunerOf(store, clock, settings = {}) {
+  const common = { includes: () => true };
+  return new Pruner({ afterMs, store, common, checks, clock, onDamage: assert.fail, ...settings });
 }
 
-async function pruneAll(store, clock = new ManualClock()) {
-  const pruner = prunerOf(store, clock);
+async function pruneAll(store, clock = new ManualClock(), settings = {}) {
+  const pruner = prunerOf(store, clock, settings);
   while (await pruner.slice(true));
   clock.advance(afterMs);
   while (await pruner.slice(true));
@@ -221,3 +223,15 @@ for (const [kind, bytes] of Object.entries({ shared: 200, large: 90_000 })) {
     assert.notEqual(gapAt(log.flushed, own.id, 0), undefined);
   });
 }
+
+test('a node whose archive was turned off prunes, and keeps no notes for the archive', async () => {
+  const node = await archivingNode({ archive: new MemoryArchive(), options: {} });
+  const { log, own, clock } = node;
+  await log.commit([keyed(own, 1), keyed(own, 255)]);
+  await node.run();
+  await node.broken.set([...node.parts.archive.objects.keys()][0], true);
+  await node.erase(0);
+  await pruneAll(log, clock, { isArchiveOff: true });
+  assert.notEqual(gapAt(log.flushed, own.id, 0), undefined);
+  assert.equal(hasNotes(log.flushed, { origin: own.id, seq: 0 }), false);
+});

@@ -3,20 +3,16 @@ import { originLength } from '@grapevine/shared/log/head.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { dropDeadRecords } from '../notes/dead-records.ts';
 import { dequeue, firstErasedBlock, isQueued, noteErasure, requeue, setPruning } from '../notes/erased-blocks.ts';
-import type { CommonHistory } from '../retention/common-history.ts';
 import { Slice } from '../retention/slice.ts';
 import { blockEntries, blockStart } from '../store/archive-blocks.ts';
 import type { DataDamage } from '../store/damage.ts';
 import { firstKey, lastKey, seqKey, seqOfKey } from '../store/keys.ts';
 import type { LogStore } from '../store/log-store.ts';
-import type { LogChecks } from '../store/stored-log.ts';
-import { pruneBlock } from './prune-block.ts';
+import { type PruneParts, pruneBlock } from './prune-block.ts';
 
-export interface PrunerParts {
+export interface PrunerParts extends PruneParts {
   readonly afterMs: number;
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
-  readonly common: CommonHistory;
-  readonly checks: LogChecks;
   readonly clock: Pick<Clock, 'wallMs'>;
   /** Called for segments that could not be read. */
   readonly onDamage: (damage: DataDamage) => void;
@@ -58,7 +54,7 @@ export class Pruner {
   }
 
   #pruneDue(slice: Slice, mayPrune: boolean): number {
-    const { afterMs, checks, common, clock } = this.#parts;
+    const { afterMs, clock } = this.#parts;
     const { batch } = slice;
     const nowMs = Math.ceil(clock.wallMs());
     const dueMs = nowMs - afterMs;
@@ -70,7 +66,7 @@ export class Pruner {
         continue;
       }
       if (block.sinceMs > dueMs || !mayPrune) break;
-      const { entries, next } = pruneBlock(slice, checks, common, block);
+      const { entries, next } = pruneBlock(slice, this.#parts, block);
       pruned += entries;
       if (next === 'done') dequeue(batch, block);
       else requeue(batch, block, next === 'later' ? { sinceMs: Math.min(nowMs, dueMs + retryMs) } : { next });

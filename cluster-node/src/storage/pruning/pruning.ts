@@ -12,7 +12,7 @@ import { contains } from '../store/quarantine.ts';
 import type { Views } from '../views/views.ts';
 import { Pruner, type PrunerParts } from './pruner.ts';
 
-export interface PruningParts extends Pick<PrunerParts, 'store' | 'checks' | 'onDamage'> {
+export interface PruningParts extends Pick<PrunerParts, 'store' | 'checks' | 'onDamage' | 'isArchiveOff'> {
   /** Undefined if this node does not prune. It still accepts the gaps of others. */
   readonly pruneAfterSeconds: number | undefined;
   readonly members: Pick<Members, 'clock' | 'newRollCall' | 'isAlone'>;
