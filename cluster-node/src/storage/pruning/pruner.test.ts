@@ -29,6 +29,7 @@ import { appendSegment } from '../views/append-segment.ts';
 import { eraseEntries } from '../views/erasure.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { Pruner } from './pruner.ts';
+import { Pruning } from './pruning.ts';
 
 const checks = { hash, verifier: nodeHeadVerifier };
 const afterMs = 1_000;
@@ -234,4 +235,22 @@ test('a node whose archive was turned off prunes, and keeps no notes for the arc
   await pruneAll(log, clock, { isArchiveOff: true });
   assert.notEqual(gapAt(log.flushed, own.id, 0), undefined);
   assert.equal(hasNotes(log.flushed, { origin: own.id, seq: 0 }), false);
+});
+
+test('for entries that were erased while pruning was off, the period begins when it is on again', async () => {
+  const [own, clock] = [new OriginLog('own'), new ManualClock()];
+  const { log } = await MemoryLogStore.open(hash);
+  const segment = keyed(own, 1);
+  await log.commit([segment]);
+  await prunerOf(log, clock).slice(true);
+  const off = new Pruning({ pruneAfterSeconds: undefined, store: log, members: { clock, newRollCall() {} } });
+  while (await off.prune());
+  clock.advance(afterMs);
+  await erase(log, [segment]);
+  const pruner = prunerOf(log, clock);
+  while (await pruner.slice(true));
+  assert.equal(pruner.prunedEntries, 0);
+  clock.advance(afterMs);
+  while (await pruner.slice(true));
+  assert.equal(pruner.prunedEntries, 1);
 });

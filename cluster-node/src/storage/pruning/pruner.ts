@@ -2,7 +2,7 @@ import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { dropDeadRecords } from '../notes/dead-records.ts';
-import { dequeue, firstErasedBlock, isQueued, noteErasure, requeue, setPruning } from '../notes/erased-blocks.ts';
+import { dequeue, firstErasedBlock, isPruning, isQueued, noteErasure, requeue, setPruning } from '../notes/erased-blocks.ts';
 import { Slice } from '../retention/slice.ts';
 import { blockEntries, blockStart } from '../store/archive-blocks.ts';
 import type { DataDamage } from '../store/damage.ts';
@@ -22,6 +22,8 @@ export interface PrunerParts extends PruneParts {
 const retryMs = 60_000;
 /** Moving a block in the queue takes as long as reading this many bytes. */
 const noteCost = 2 * 1024;
+/** Blocks that one transaction removes from the queue, as many as a slice moves. */
+const maxDequeued = 64;
 
 /** Replaces entries that have been erased for long enough by gaps, in slices of one transaction each. */
 export class Pruner {
@@ -51,6 +53,26 @@ export class Pruner {
     this.prunedEntries += entries;
     for (const damage of slice.damage) onDamage(damage);
     return slice.isFull || (await store.maintain(dropDeadRecords));
+  }
+
+  /**
+   * Replaces `slice` while pruning is off. It empties the queue, whose times would be too early after further erasures,
+   * and only then stops noting those. Returns whether more is left to do immediately.
+   */
+  async turnOff(): Promise<boolean> {
+    const { store } = this.#parts;
+    if (!isPruning(store.flushed) && firstErasedBlock(store.flushed) === undefined) return false;
+    return store.maintain((batch) => {
+      for (let count = 0; count < maxDequeued; count++) {
+        const block = firstErasedBlock(batch);
+        if (block === undefined) {
+          setPruning(batch, false);
+          return false;
+        }
+        dequeue(batch, block);
+      }
+      return true;
+    });
   }
 
   #pruneDue(slice: Slice, mayPrune: boolean): number {

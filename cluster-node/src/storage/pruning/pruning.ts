@@ -5,7 +5,6 @@ import type { Replica } from '../../replication/core/replica.ts';
 import type { Comparison } from '../comparison/comparison.ts';
 import type { Members } from '../members/members.ts';
 import type { RollCall } from '../members/roll-call.ts';
-import { isPruning, setPruning } from '../notes/erased-blocks.ts';
 import { advanceKeptSince } from '../notes/kept-since.ts';
 import type { CommonHistory } from '../retention/common-history.ts';
 import { contains } from '../store/quarantine.ts';
@@ -75,10 +74,7 @@ export class Pruning implements CommonHistory {
   async prune(): Promise<boolean> {
     const { pruneAfterSeconds, store, members } = this.#parts;
     const { clock } = members;
-    if (pruneAfterSeconds === undefined) {
-      if (isPruning(store.flushed)) await store.maintain((batch) => setPruning(batch, false));
-      return false;
-    }
+    if (pruneAfterSeconds === undefined) return this.#pruner.turnOff();
     if (clock.monotonicMs() >= this.#nextRollCallMs) {
       await this.#askMembers();
       this.#nextRollCallMs = clock.monotonicMs() + this.everyMs / 2;
