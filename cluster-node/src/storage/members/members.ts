@@ -89,7 +89,7 @@ export class Members {
     const stopsWaiting = nowMs === 0 && clock.monotonicMs() >= this.#stopWaitingMs;
     if (stopsWaiting || (nowMs > 0 && nowMs < this.#lastTimeMs - maxStepBackMs)) await store.maintain(uncheckAllHoles);
     this.#hasStoppedWaiting ||= stopsWaiting;
-    this.#lastTimeMs = nowMs;
+    if (nowMs > 0) this.#lastTimeMs = nowMs;
   }
 
   differences(): MemberDifferences {

@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import { hasNewHoles, takeHoles } from '../notes/unchecked-holes.ts';
+import { RetentionRules } from '../retention/rules.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
+import { Members } from './members.ts';
+
+test('holes are checked when the time goes back, also if a member is listed before it tells its time', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  await log.maintain(takeHoles);
+  const clock = new ManualClock();
+  const [self, other] = ['self', 'other'].map((name) => ({ name, origin: new OriginLog(name).id }));
+  const others = [];
+  const membership = { self, records: () => [self, ...others], reachable: () => others, forgotten: () => [] };
+  let peer;
+  const members = new Members({
+    rules: new RetentionRules([]),
+    forgetAfterMs: 3_600_000,
+    store: log,
+    views: log.views,
+    replica: { membership, hasJoined: true },
+    clock,
+    peerNamed: () => peer,
+  });
+  await members.watch();
+  others.push(other);
+  await members.watch();
+  assert.deepEqual([members.clock.wallMs(), hasNewHoles(log.flushed)], [0, false]);
+  peer = { rollCall: async () => ({ wallMs: clock.wallMs() - 3_600_000, state: 'refused' }) };
+  await members.watch();
+  assert.equal(hasNewHoles(log.flushed), true);
+});
