@@ -7,7 +7,14 @@ import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { noteSpared } from '../notes/archived-remains.ts';
-import { type ArchivedObject, blockStart, isLarge, largeNameAt, objectNamed, objectsOf } from '../store/archive-blocks.ts';
+import {
+  type ArchivedObject,
+  blockStart,
+  isLarge,
+  largeNameAt,
+  objectNamed,
+  objectsOf,
+} from '../store/archive-blocks.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import type { LogStore } from '../store/log-store.ts';
 import type { Archive, Orphan } from './archive.ts';
