@@ -6,6 +6,7 @@ import { Problems } from '../../integrity/fsck/problems.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { noWork } from '../retention/unfinished-work.ts';
+import { seqKey, tileKey } from '../store/keys.ts';
 import { archiveFailure } from './archive-failure.ts';
 import { Archiver } from './archiver.ts';
 import { archivingNode } from './archiving-node.fixture.ts';
@@ -270,4 +271,39 @@ describe('archiving', () => {
       `Object ${name} of the archive lacks 299 bodies that this node has removed. ${remedy}`,
     ]);
   });
+});
+
+for (const [what, changeOf] of Object.entries({
+  entry: ({ origin, bytes, records }) => {
+    const value = bytes.with(Buffer.from(bytes).indexOf(records[0].bytes), 0xff);
+    return { table: 'segments', key: seqKey(origin, 0), value };
+  },
+  tree: ({ origin }) => ({ table: 'tiles', key: tileKey(origin, 0, 0), value: undefined }),
+})) {
+  test(`a damaged ${what} is reported, and the bodies of other blocks are still removed`, async () => {
+    const damage = [];
+    const { log, disk, own, run } = await openNode({ onDamage: (one) => damage.push(one.place.seq) });
+    const segments = [0, 256].map((first) => own.segment(messagesFrom(first, 256)));
+    await log.commit(segments);
+    await disk.write([changeOf(segments[0].segment)]);
+    await run();
+    assert.deepEqual([damage, log.views.entry(own.id, 256).entry.body], [[0], undefined]);
+  });
+}
+
+test('a slow search gets past the blocks whose bodies have to stay, and returns to them later', async () => {
+  let endSeq = 17 * 256;
+  const work = { ...noWork, isNeeded: (_topic, { seq }) => seq < endSeq };
+  const { log, own, clock, archiver, run } = await openNode({ work });
+  await log.commit(Array.from({ length: 18 }, () => own.segment(new Array(256).fill({ body: 'x'.repeat(100) }))));
+  const archived = () => [0, 17 * 256].map((seq) => log.views.entry(own.id, seq).entry.body === undefined);
+  for (let step = 0; step < 6; step++) {
+    clock.advance(10 * 60_000);
+    await archiver.step();
+  }
+  assert.deepEqual(archived(), [false, true]);
+  await run();
+  endSeq = 0;
+  await run(10 * 60_000);
+  assert.deepEqual(archived(), [true, true]);
 });

@@ -9,7 +9,7 @@ import { useArchive } from '../notes/archived-remains.ts';
 import { applyRemovals, type Removal, removableBodies, removalOf } from '../retention/body-remover.ts';
 import type { UnfinishedWork } from '../retention/unfinished-work.ts';
 import { type ArchivedObject, blockEntries, nextBlock, objectsOf } from '../store/archive-blocks.ts';
-import { unlessDamaged } from '../store/damage.ts';
+import { DataDamage, unlessDamaged } from '../store/damage.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { segmentAt, treeOf } from '../store/stored-log.ts';
 import { allOf } from './all-of.ts';
@@ -53,7 +53,7 @@ const retryMs = 1_000;
 const repairMs = 15_000;
 /** Nodes begin their passes over expired messages up to this much later than each other, in milliseconds. */
 const maxOffsetMs = 5 * 60_000;
-/** Time after which all logs are searched again for bodies that had to stay, in milliseconds. */
+/** Time from the end of a search until all logs are searched again for bodies that had to stay, in milliseconds. */
 const searchAgainMs = 10 * 60_000;
 /**
  * Time between two searches for orphans, and after one that failed, in milliseconds. Each reads the descriptions of all
@@ -110,7 +110,8 @@ export class Archiver implements Stoppable {
   #turn: Promise<unknown> = Promise.resolve();
   /** The end of the blocks of this node's own log that are on their way to the archive. */
   #uploadsEnd = 0;
-  #searchAgainAtMs = 0;
+  /** Undefined until the search has passed all blocks that are due, which can take long in a large database. */
+  #searchAgainAtMs: number | undefined;
   /** Suspects hurry the repairs, but the noted objects are not examined before this time. */
   #repairAtMs = 0;
   /** Removals that the database may not show yet, oldest first. */
@@ -258,9 +259,9 @@ export class Archiver implements Stoppable {
   async #oldest(): Promise<Removable[] | undefined> {
     const { clock, options, work, usedBytes, ownOrigin, store } = this.#parts;
     const nowMs = clock.monotonicMs();
-    if (nowMs >= this.#searchAgainAtMs) {
+    if (this.#searchAgainAtMs !== undefined && nowMs >= this.#searchAgainAtMs) {
       this.#blocks.startOver();
-      this.#searchAgainAtMs = nowMs + searchAgainMs;
+      this.#searchAgainAtMs = undefined;
     }
     this.#removals = this.#removals.filter(({ ms }) => nowMs - ms < shownMs);
     const used = usedBytes() - this.#removals.reduce((sum, { bytes }) => sum + bytes, 0);
@@ -273,10 +274,14 @@ export class Archiver implements Stoppable {
     await this.#blocks.search();
     for (; blocks < batchBlocks && bytes < batchBytes; blocks++) {
       const block = this.#blocks.oldest;
-      if (block === undefined || (bytes >= tooMany && hlcMs(block.hlc) >= dueMs)) break;
+      if (block === undefined || (bytes >= tooMany && hlcMs(block.hlc) >= dueMs)) {
+        this.#searchAgainAtMs ??= nowMs + searchAgainMs;
+        break;
+      }
       if (block.origin === ownOrigin && block.start >= uploaded && block.start < this.#uploadsEnd) break;
       for (const object of this.#objectsOf(block.origin, block.start) ?? []) {
-        const all = object.segments.map((segment) => [segment, removableBodies(segment, work)] as const);
+        const all = this.#updater.local(() => object.segments.map((one) => [one, removableBodies(one, work)] as const));
+        if (all === 'damaged') continue;
         const seqs = new Map(all.filter(([, ofSegment]) => ofSegment.length > 0));
         if (seqs.size > 0) found.push({ block, object, seqs });
         bytes += bytesOf([...seqs.keys()]);
@@ -288,7 +293,7 @@ export class Archiver implements Stoppable {
   }
 
   async #removeObject({ block, object, seqs }: Removable): Promise<void> {
-    const { archive, store, hash, clock } = this.#parts;
+    const { archive, store, hash, clock, onDamage } = this.#parts;
     try {
       const { stored: before, written, isBroken } = await this.#updater.update(object, storing);
       this.#countUpload(written);
@@ -310,6 +315,7 @@ export class Archiver implements Stoppable {
       this.#removals.push({ ms: clock.monotonicMs(), bytes });
       this.counts.removedBytes += bytes;
     } catch (error) {
+      if (error instanceof DataDamage) return onDamage(error);
       this.#blocks.putBack(block);
       throw error;
     }

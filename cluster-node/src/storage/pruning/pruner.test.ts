@@ -20,24 +20,28 @@ import { nodeTreeHash as hash } from '../../replication/crypto/node-tree-hash.ts
 import { decodeReceived } from '../../replication/wire/segment.ts';
 import { archivingNode } from '../archive/archiving-node.fixture.ts';
 import { MemoryArchive } from '../archive/memory-archive.fixture.ts';
+import { hasNotes } from '../notes/archived-remains.ts';
 import { tables } from '../store/key-value.ts';
 import { everything, metaKey, seqOfKey } from '../store/keys.ts';
 import { MemoryKeyValue } from '../store/memory-key-value.fixture.ts';
+import { gapAt } from '../store/stored-log.ts';
 import { appendSegment } from '../views/append-segment.ts';
 import { eraseEntries } from '../views/erasure.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { Pruner } from './pruner.ts';
+import { Pruning } from './pruning.ts';
 
 const checks = { hash, verifier: nodeHeadVerifier };
 const afterMs = 1_000;
 const upTo = (count) => Array.from({ length: count }, (_, i) => i);
 
-function prunerOf(store, clock) {
-  return new Pruner({ afterMs, store, common: { includes: () => true }, checks, clock, onDamage: assert.fail });
+function prunerOf(store, clock, settings = {}) {
+  const common = { includes: () => true };
+  return new Pruner({ afterMs, store, common, checks, clock, onDamage: assert.fail, ...settings });
 }
 
-async function pruneAll(store, clock = new ManualClock()) {
-  const pruner = prunerOf(store, clock);
+async function pruneAll(store, clock = new ManualClock(), settings = {}) {
+  const pruner = prunerOf(store, clock, settings);
   while (await pruner.slice(true));
   clock.advance(afterMs);
   while (await pruner.slice(true));
@@ -200,4 +204,53 @@ test('with an archive, objects are cleaned first, and a retained message stays r
   await expire(300);
   assert.deepEqual(await cleanAndPrune(), [0]);
   assert.equal(archive.objects.size, 0);
+});
+
+for (const [kind, bytes] of Object.entries({ shared: 200, large: 90_000 })) {
+  test(`an erased message is not pruned while its ${kind} object is broken and may still have the text`, async () => {
+    const archive = new MemoryArchive();
+    const { log, own, clock, run, erase, broken } = await archivingNode({ archive });
+    await log.commit([own.segment([{ body: 'secret'.padEnd(bytes) }]), own.segment(upTo(255).map(() => ({})))]);
+    await run();
+    const [name] = [...archive.objects].find(([, object]) => Buffer.from(object.bytes).includes('secret'));
+    archive.unreadable.add(name);
+    await erase(0);
+    for (let pass = 0; pass < 3; pass++) await run(20 * 60_000);
+    await pruneAll(log, clock);
+    archive.unreadable.clear();
+    await run(60_000);
+    assert.deepEqual([archive.has('secret'), broken.count], [false, 0]);
+    await pruneAll(log, clock);
+    assert.notEqual(gapAt(log.flushed, own.id, 0), undefined);
+  });
+}
+
+test('a node whose archive was turned off prunes, and keeps no notes for the archive', async () => {
+  const node = await archivingNode({ archive: new MemoryArchive(), options: {} });
+  const { log, own, clock } = node;
+  await log.commit([keyed(own, 1), keyed(own, 255)]);
+  await node.run();
+  await node.broken.set([...node.parts.archive.objects.keys()][0], true);
+  await node.erase(0);
+  await pruneAll(log, clock, { isArchiveOff: true });
+  assert.notEqual(gapAt(log.flushed, own.id, 0), undefined);
+  assert.equal(hasNotes(log.flushed, { origin: own.id, seq: 0 }), false);
+});
+
+test('for entries that were erased while pruning was off, the period begins when it is on again', async () => {
+  const [own, clock] = [new OriginLog('own'), new ManualClock()];
+  const { log } = await MemoryLogStore.open(hash);
+  const segment = keyed(own, 1);
+  await log.commit([segment]);
+  await prunerOf(log, clock).slice(true);
+  const off = new Pruning({ pruneAfterSeconds: undefined, store: log, members: { clock, newRollCall() {} } });
+  while (await off.prune());
+  clock.advance(afterMs);
+  await erase(log, [segment]);
+  const pruner = prunerOf(log, clock);
+  while (await pruner.slice(true));
+  assert.equal(pruner.prunedEntries, 0);
+  clock.advance(afterMs);
+  while (await pruner.slice(true));
+  assert.equal(pruner.prunedEntries, 1);
 });

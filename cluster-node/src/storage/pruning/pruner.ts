@@ -2,21 +2,25 @@ import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { dropDeadRecords } from '../notes/dead-records.ts';
-import { dequeue, firstErasedBlock, isQueued, noteErasure, requeue, setPruning } from '../notes/erased-blocks.ts';
-import type { CommonHistory } from '../retention/common-history.ts';
+import {
+  dequeue,
+  firstErasedBlock,
+  isPruning,
+  isQueued,
+  noteErasure,
+  requeue,
+  setPruning,
+} from '../notes/erased-blocks.ts';
 import { Slice } from '../retention/slice.ts';
 import { blockEntries, blockStart } from '../store/archive-blocks.ts';
 import type { DataDamage } from '../store/damage.ts';
 import { firstKey, lastKey, seqKey, seqOfKey } from '../store/keys.ts';
 import type { LogStore } from '../store/log-store.ts';
-import type { LogChecks } from '../store/stored-log.ts';
-import { pruneBlock } from './prune-block.ts';
+import { type PruneParts, pruneBlock } from './prune-block.ts';
 
-export interface PrunerParts {
+export interface PrunerParts extends PruneParts {
   readonly afterMs: number;
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
-  readonly common: CommonHistory;
-  readonly checks: LogChecks;
   readonly clock: Pick<Clock, 'wallMs'>;
   /** Called for segments that could not be read. */
   readonly onDamage: (damage: DataDamage) => void;
@@ -26,6 +30,8 @@ export interface PrunerParts {
 const retryMs = 60_000;
 /** Moving a block in the queue takes as long as reading this many bytes. */
 const noteCost = 2 * 1024;
+/** Blocks that one transaction removes from the queue, as many as a slice moves. */
+const maxDequeued = 64;
 
 /** Replaces entries that have been erased for long enough by gaps, in slices of one transaction each. */
 export class Pruner {
@@ -57,8 +63,28 @@ export class Pruner {
     return slice.isFull || (await store.maintain(dropDeadRecords));
   }
 
+  /**
+   * Replaces `slice` while pruning is off. It empties the queue, whose times would be too early after further erasures,
+   * and only then stops noting those. Returns whether more is left to do immediately.
+   */
+  async turnOff(): Promise<boolean> {
+    const { store } = this.#parts;
+    if (!isPruning(store.flushed) && firstErasedBlock(store.flushed) === undefined) return false;
+    return store.maintain((batch) => {
+      for (let count = 0; count < maxDequeued; count++) {
+        const block = firstErasedBlock(batch);
+        if (block === undefined) {
+          setPruning(batch, false);
+          return false;
+        }
+        dequeue(batch, block);
+      }
+      return true;
+    });
+  }
+
   #pruneDue(slice: Slice, mayPrune: boolean): number {
-    const { afterMs, checks, common, clock } = this.#parts;
+    const { afterMs, clock } = this.#parts;
     const { batch } = slice;
     const nowMs = Math.ceil(clock.wallMs());
     const dueMs = nowMs - afterMs;
@@ -70,7 +96,7 @@ export class Pruner {
         continue;
       }
       if (block.sinceMs > dueMs || !mayPrune) break;
-      const { entries, next } = pruneBlock(slice, checks, common, block);
+      const { entries, next } = pruneBlock(slice, this.#parts, block);
       pruned += entries;
       if (next === 'done') dequeue(batch, block);
       else requeue(batch, block, next === 'later' ? { sinceMs: Math.min(nowMs, dueMs + retryMs) } : { next });
