@@ -100,7 +100,7 @@ test('builds the console when its sources have changed, but not for changed test
   const sources = join(folder.path, 'bff-web/console/src');
   await mkdir(sources, { recursive: true });
   for (const used of ['shared/src', 'client/src', 'docs']) await mkdir(join(folder.path, used), { recursive: true });
-  await writeFile(join(folder.path, 'docs/runbooks.md'), 'a runbook');
+  await writeFile(join(folder.path, 'docs/reference/runbooks.md'), 'a runbook');
   const builds = async (): Promise<number> => {
     const { code, output } = run('setup.js');
     assert.equal(code, 0, output);
@@ -116,7 +116,7 @@ test('builds the console when its sources have changed, but not for changed test
   assert.equal(await builds(), 3);
   await rm(join(folder.path, 'bff-web/console/dist'), { recursive: true });
   assert.equal(await builds(), 4);
-  await writeFile(join(folder.path, 'docs/runbooks.md'), 'another runbook');
+  await writeFile(join(folder.path, 'docs/reference/runbooks.md'), 'another runbook');
   assert.equal(await builds(), 5);
 });
 

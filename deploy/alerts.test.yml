@@ -41,7 +41,7 @@ tests:
             exp_annotations:
               summary: No node can deliver the jobs of work queues
               description: None reaches a majority of the voters. Publishing still works.
-              runbook_url: docs/runbooks.md#grapevinequeuesstopped
+              runbook_url: docs/reference/runbooks.md#grapevinequeuesstopped
 
   - name: a job that waits for long raises an alert, short waits do not
     interval: 1m
@@ -60,7 +60,7 @@ tests:
             exp_annotations:
               summary: A job has been waiting for a worker for 20m 0s
               description: Its group has no workers, or too few. Paused groups do not count.
-              runbook_url: docs/runbooks.md#grapevinejobswait
+              runbook_url: docs/reference/runbooks.md#grapevinejobswait
 
   - name: jobs raise an alert if most attempts fail, and if some fail for good
     interval: 1m
@@ -83,7 +83,7 @@ tests:
             exp_annotations:
               summary: 75% of the attempts to process jobs fail
               description: Workers report errors, or do not settle their jobs in time.
-              runbook_url: docs/runbooks.md#grapevinejobsfail
+              runbook_url: docs/reference/runbooks.md#grapevinejobsfail
       - alertname: GrapevineDeadLetters
         eval_time: 35m
         exp_alerts:
@@ -91,7 +91,7 @@ tests:
             exp_annotations:
               summary: 6 jobs failed for good within an hour
               description: Nobody processes them any more, unless they are repeated.
-              runbook_url: docs/runbooks.md#grapevinedeadletters
+              runbook_url: docs/reference/runbooks.md#grapevinedeadletters
 
   - name: a large clock difference raises an alert, a small one does not
     interval: 15s
@@ -110,7 +110,7 @@ tests:
             exp_annotations:
               summary: Clocks in the cluster differ by 1d 0h 0m 0s
               description: The clock of one node is ahead, and so are the times of its messages.
-              runbook_url: docs/runbooks.md#grapevineclockwrong
+              runbook_url: docs/reference/runbooks.md#grapevineclockwrong
 
   - name: a wrong clock and other rules raise one alert each, however many nodes report them
     interval: 1m
@@ -133,7 +133,7 @@ tests:
             exp_annotations:
               summary: The clock of a node is more than 30 s from those of the others
               description: Servers refuse each other's requests, and nothing is pruned. grapevine status names the node.
-              runbook_url: docs/runbooks.md#grapevineclocksdiffer
+              runbook_url: docs/reference/runbooks.md#grapevineclocksdiffer
       - alertname: GrapevineRulesDiffer
         eval_time: 25m
       - alertname: GrapevineRulesDiffer
@@ -143,7 +143,7 @@ tests:
             exp_annotations:
               summary: Nodes have different rules for retention or pruning
               description: They may show different messages, and nothing is pruned. grapevine status names them.
-              runbook_url: docs/runbooks.md#grapevinerulesdiffer
+              runbook_url: docs/reference/runbooks.md#grapevinerulesdiffer
 
   - name: differing messages raise an alert, and so does a long comparison that has found none
     interval: 1m
@@ -170,7 +170,7 @@ tests:
             exp_annotations:
               summary: node-1 differs from other nodes in 50 readable messages
               description: It lacks messages that others keep, or shows messages that others have erased.
-              runbook_url: docs/runbooks.md#grapevinemessagesdiffer
+              runbook_url: docs/reference/runbooks.md#grapevinemessagesdiffer
       - alertname: GrapevineComparisonUnfinished
         eval_time: 55m
       - alertname: GrapevineComparisonUnfinished
@@ -180,7 +180,7 @@ tests:
             exp_annotations:
               summary: node-2 has not finished comparing its messages for an hour
               description: It may lack messages that others keep, or show messages that others have erased.
-              runbook_url: docs/runbooks.md#grapevinecomparisonunfinished
+              runbook_url: docs/reference/runbooks.md#grapevinecomparisonunfinished
 
   - name: pruning that is held up for hours raises an alert, unless it goes on in between
     interval: 1m
@@ -199,7 +199,7 @@ tests:
             exp_annotations:
               summary: Pruning at node-1 has been held up for 6 hours
               description: What remains of expired messages stays on its disk. grapevine status names the cause.
-              runbook_url: docs/runbooks.md#grapevinepruningheldup
+              runbook_url: docs/reference/runbooks.md#grapevinepruningheldup
 
   - name: a certificate raises an alert two weeks before it expires
     interval: 1m
@@ -218,7 +218,7 @@ tests:
             exp_annotations:
               summary: The certificate gateway.tls of gateway a:8080 expires in 13d 23h 50m 0s
               description: After that, others reject its connections.
-              runbook_url: docs/runbooks.md#grapevinecertificateexpires
+              runbook_url: docs/reference/runbooks.md#grapevinecertificateexpires
 
   - name: a gateway that is cut off from revocations raises an alert, and one without BFFs none
     interval: 1m
@@ -237,7 +237,7 @@ tests:
             exp_annotations:
               summary: The gateway a:9080 cannot read the revocations of the cluster
               description: It accepts credentials that were revoked since then, or none at all if it has just started.
-              runbook_url: docs/runbooks.md#grapevinerevocationsstale
+              runbook_url: docs/reference/runbooks.md#grapevinerevocationsstale
 
   - name: an invalid file of keys raises an alert until it is corrected
     interval: 1m
@@ -254,7 +254,7 @@ tests:
             exp_annotations:
               summary: The gateway a:9080 cannot use apiKeysFile
               description: Credentials that were removed or revoked since then stay valid.
-              runbook_url: docs/runbooks.md#grapevinecredentialsstale
+              runbook_url: docs/reference/runbooks.md#grapevinecredentialsstale
       - alertname: GrapevineCredentialsStale
         eval_time: 20m
 
@@ -277,7 +277,7 @@ tests:
             exp_annotations:
               summary: node-3 lacks 4000 messages that another node has
               description: 'This is more than 1,000 messages and one minute of publishes: gossip is not catching up.'
-              runbook_url: docs/runbooks.md#grapevinenodebehind
+              runbook_url: docs/reference/runbooks.md#grapevinenodebehind
 
   - name: nodes are not behind when they are only scraped at different times
     interval: 15s
@@ -305,7 +305,7 @@ tests:
             exp_annotations:
               summary: 2% of the requests fail with a 5xx status
               description: More than 1 % of the requests have failed for five minutes.
-              runbook_url: docs/runbooks.md#grapevineerrors
+              runbook_url: docs/reference/runbooks.md#grapevineerrors
       - alertname: GrapevineErrors
         eval_time: 18m
 
@@ -338,7 +338,7 @@ tests:
             exp_annotations:
               summary: One in a hundred requests on the route web takes 2.35s or longer
               description: Streams and long polls are not included.
-              runbook_url: docs/runbooks.md#grapevineslow
+              runbook_url: docs/reference/runbooks.md#grapevineslow
 
   - name: a half-open breaker and a stopped node raise alerts
     interval: 15s
@@ -357,7 +357,7 @@ tests:
             exp_annotations:
               summary: The breaker of http://b (web) is open or half open
               description: Half of its responses were failures, and no probe has succeeded since.
-              runbook_url: docs/runbooks.md#grapevinebreakeropen
+              runbook_url: docs/reference/runbooks.md#grapevinebreakeropen
       - alertname: GrapevineNodeDown
         eval_time: 4m
         exp_alerts:
@@ -365,7 +365,7 @@ tests:
             exp_annotations:
               summary: 127.0.0.1:7102 does not respond
               description: Prometheus cannot read its /metrics. Its newest messages with acks=1 may exist only on its disk.
-              runbook_url: docs/runbooks.md#grapevinenodedown
+              runbook_url: docs/reference/runbooks.md#grapevinenodedown
 
   - name: servers whose clocks differ are reported, one forged request is not
     interval: 15s
@@ -382,7 +382,7 @@ tests:
             exp_annotations:
               summary: 'web rejects requests of another server: its clock differs'
               description: Users who reach it through that server get 503 INTERNAL_AUTH_FAILED.
-              runbook_url: docs/runbooks.md#grapevineserversdistrust
+              runbook_url: docs/reference/runbooks.md#grapevineserversdistrust
 
   - name: errors of the cluster in GraphQL responses raise an alert, those of clients do not
     interval: 1m
@@ -403,7 +403,7 @@ tests:
             exp_annotations:
               summary: 2% of the GraphQL operations fail in the cluster
               description: Their responses have the status 200, so other alerts do not count them.
-              runbook_url: docs/runbooks.md#grapevinegraphqlerrors
+              runbook_url: docs/reference/runbooks.md#grapevinegraphqlerrors
 
   - name: a store that rejects writes and repaired damage raise alerts
     interval: 15s
@@ -424,7 +424,7 @@ tests:
             exp_annotations:
               summary: node-1 accepts no writes
               description: Its disk is full, fails or hangs. Reads still work.
-              runbook_url: docs/runbooks.md#grapevinestorenotwritable
+              runbook_url: docs/reference/runbooks.md#grapevinestorenotwritable
       - alertname: GrapevineDataDamaged
         eval_time: 1m
 
@@ -445,7 +445,7 @@ tests:
             exp_annotations:
               summary: node-1 has room for 1kiB of new messages
               description: That is less than 15 % of its disk, or will be used up within 6 hours.
-              runbook_url: docs/runbooks.md#grapevinediskfilling
+              runbook_url: docs/reference/runbooks.md#grapevinediskfilling
       - alertname: GrapevineDiskFull
         eval_time: 35m
       - alertname: GrapevineDiskFull
@@ -455,7 +455,7 @@ tests:
             exp_annotations:
               summary: node-1 refuses new messages
               description: Only the reserve of its disk is left. Revocations, erasures, settlements and retention still work.
-              runbook_url: docs/runbooks.md#grapevinediskfull
+              runbook_url: docs/reference/runbooks.md#grapevinediskfull
 
   - name: a webhook endpoint that fails for an hour raises an alert, and a single failure does not
     interval: 5m
@@ -472,7 +472,7 @@ tests:
             exp_annotations:
               summary: The webhook endpoint shop has failed for an hour
               description: Its messages wait and are tried again for three days.
-              runbook_url: docs/runbooks.md#grapevinewebhooksfailing
+              runbook_url: docs/reference/runbooks.md#grapevinewebhooksfailing
 
   - name: a route of the bridge that fails for 15 minutes raises an alert
     interval: 1m
@@ -489,7 +489,7 @@ tests:
             exp_annotations:
               summary: The route orders of the bridge has failed for 15 minutes
               description: Its messages wait, and are copied as soon as both sides work.
-              runbook_url: docs/runbooks.md#grapevinebridgefailing
+              runbook_url: docs/reference/runbooks.md#grapevinebridgefailing
 
   - name: rows of an outbox that wait for 5 minutes raise an alert
     interval: 1m
@@ -506,7 +506,7 @@ tests:
             exp_annotations:
               summary: Rows of the outbox of the route orders have waited for 5 minutes
               description: They are published when a long transaction in PostgreSQL ends.
-              runbook_url: docs/runbooks.md#grapevinebridgedelayed
+              runbook_url: docs/reference/runbooks.md#grapevinebridgedelayed
 
   - name: a growing backlog of the archive raises an alert, and one that is worked off does not
     interval: 1m
@@ -526,7 +526,7 @@ tests:
             exp_annotations:
               summary: node-1 is more than half an hour behind with storing in the archive
               description: "New messages have no copy there, or erased text stays in it."
-              runbook_url: docs/runbooks.md#grapevinearchivebacklog
+              runbook_url: docs/reference/runbooks.md#grapevinearchivebacklog
 
   - name: a broken object of the archive raises an alert, and one that is repaired does not
     interval: 1m
@@ -543,7 +543,7 @@ tests:
             exp_annotations:
               summary: node-1 cannot repair 2 objects of the archive
               description: "Their messages cannot be read, and erased text may stay in them."
-              runbook_url: docs/runbooks.md#grapevinearchiveobjectbroken
+              runbook_url: docs/reference/runbooks.md#grapevinearchiveobjectbroken
 
   - name: an archive that cannot be used raises an alert, and a short interruption does not
     interval: 1m
@@ -560,4 +560,4 @@ tests:
             exp_annotations:
               summary: node-1 cannot use the archive
               description: "Old messages cannot be read from it, and nodes keep what they would move there: their disks fill up."
-              runbook_url: docs/runbooks.md#grapevinearchiveunavailable
+              runbook_url: docs/reference/runbooks.md#grapevinearchiveunavailable

@@ -1,11 +1,11 @@
 # Prometheus configuration for a cluster started with `npm start`: prometheus --config.file=prometheus.yml. For other clusters,
-# change the hosts; docs/monitoring.md has the jobs for one with certificates, and for Kubernetes. Keep the names of the
+# change the hosts; docs/operate/monitoring.md has the jobs for one with certificates, and for Kubernetes. Keep the names of the
 # jobs, because the alert rules use them.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
   external_labels:
-    # Alerts link to this page. A copy of docs/runbooks.md elsewhere also opens while the gateway is down.
+    # Alerts link to this page. A copy of docs/reference/runbooks.md elsewhere also opens while the gateway is down.
     runbooks: http://127.0.0.1:8080/console/runbooks.html
 rule_files:
   - alerts.yml

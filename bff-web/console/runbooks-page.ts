@@ -1,4 +1,5 @@
 /** Converts the manual's runbooks to a page of the console, so that problems and alerts can link to them. */
+import { posix } from 'node:path';
 
 /** Supports the Markdown that the runbooks use: headings, paragraphs, lists, tables, code, bold text and links. */
 export function runbooksPage(markdown: string, styleSheets: readonly string[]): string {
@@ -50,6 +51,6 @@ function inline(text: string): string {
     if (bold !== undefined) return `<b>${inline(bold)}</b>`;
     const words = label.replaceAll('`', '');
     if (/^(#|https?:)/.test(target)) return `<a href="${target}">${words}</a>`;
-    return `${words} (<code>${target.startsWith('../') ? target.slice(3) : `docs/${target}`}</code>)`;
+    return `${words} (<code>${posix.join('docs/reference', target)}</code>)`;
   });
 }

@@ -6,7 +6,7 @@ const runbooks: Plugin = {
   // The style sheets must exist first.
   enforce: 'post',
   async generateBundle(_options, bundle) {
-    const path = `${this.environment.config.root}/../../docs/runbooks.md`;
+    const path = `${this.environment.config.root}/../../docs/reference/runbooks.md`;
     const styleSheets = Object.keys(bundle).filter((file) => file.endsWith('.css'));
     const source = runbooksPage(await this.fs.readFile(path, { encoding: 'utf8' }), styleSheets);
     this.emitFile({ type: 'asset', fileName: 'runbooks.html', source });

@@ -10,7 +10,7 @@ const consoleStampFile = join(root, 'node_modules/.grapevine-console');
 /** Sources of the console: its own files, the client library, and the verifier that it shares with the services. */
 const consoleSources = [consoleFolder, join(root, 'client/src'), join(root, 'shared/src')];
 /** The build converts it to a page. */
-const runbooksFile = join(root, 'docs/runbooks.md');
+const runbooksFile = join(root, 'docs/reference/runbooks.md');
 
 /**
  * Builds the console with vite if its sources have changed. Compares their content, because file times change with

@@ -102,7 +102,7 @@ function contender(name: string, client: StreamClient, published: number, receiv
 }
 
 /**
- * Publishes with a generated client, as in docs/services.md, and receives with the client library, which uses the same
+ * Publishes with a generated client, as in docs/build/services.md, and receives with the client library, which uses the same
  * API.
  */
 class OurClients implements StreamClient {

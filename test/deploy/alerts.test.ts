@@ -7,14 +7,14 @@ import { exposedLabels } from './exposition.ts';
 import { readAlerts, unknownNames } from './expressions.ts';
 
 test('every alert has a runbook, and names it', () => {
-  const runbooks = readFileSync(join(root, 'docs/runbooks.md'), 'utf8');
+  const runbooks = readFileSync(join(root, 'docs/reference/runbooks.md'), 'utf8');
   const headings = [...runbooks.matchAll(/^## (\w+)$/gm)].map(([, heading]) => heading);
   const alerts = readAlerts();
   assert.deepEqual(headings.toSorted(), alerts.map(({ alert }) => alert).toSorted());
   for (const { alert, annotations } of alerts) {
     assert.equal(
       annotations['runbook_url'],
-      `{{ or $externalLabels.runbooks "docs/runbooks.md" }}#${alert.toLowerCase()}`,
+      `{{ or $externalLabels.runbooks "docs/reference/runbooks.md" }}#${alert.toLowerCase()}`,
     );
   }
 });

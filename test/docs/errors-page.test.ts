@@ -6,9 +6,9 @@ import { catalogue } from '@grapevine/shared/errors/catalogue.ts';
 import { root } from '../runner/test-files.ts';
 import { errorsPage } from './errors-page.ts';
 
-test('docs/errors.md is what the catalogue says', () => {
-  const written = readFileSync(join(root, 'docs/errors.md'), 'utf8');
-  assert.ok(written === errorsPage(), 'docs/errors.md is out of date; run: node test/docs/main.ts');
+test('docs/reference/errors.md is what the catalogue says', () => {
+  const written = readFileSync(join(root, 'docs/reference/errors.md'), 'utf8');
+  assert.ok(written === errorsPage(), 'docs/reference/errors.md is out of date; run: node test/docs/main.ts');
 });
 
 test('codes and texts have their form, and fit into a table', () => {

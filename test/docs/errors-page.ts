@@ -11,7 +11,7 @@ in GraphQL responses \`extensions.code\`, and on the command line it is in brack
 | --- | --- | --- | --- | --- |
 `;
 
-/** The content of docs/errors.md: the catalogue in its own order, by status. */
+/** The content of docs/reference/errors.md: the catalogue in its own order, by status. */
 export function errorsPage(): string {
   const rows = Object.entries<ErrorDefinition>(catalogue).map(
     ([code, { status, title, remedy, retryable }]) =>

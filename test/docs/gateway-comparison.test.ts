@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { root } from '../runner/test-files.ts';
 
 test('every feature of the comparison names an existing test', () => {
-  const page = readFileSync(join(root, 'docs/gateway.md'), 'utf8');
+  const page = readFileSync(join(root, 'docs/operate/gateway.md'), 'utf8');
   const rows = (page.split('## Comparison with other gateways')[1] ?? '')
     .split('\n')
     .filter((line) => /^\| [^-|]/.test(line));

@@ -14,7 +14,7 @@ import { errorsPage } from './errors-page.ts';
 import { libraryPage } from './library-page.ts';
 import { everyProcess, metricsPage } from './metrics-page.ts';
 
-writeFileSync(join(root, 'docs/errors.md'), errorsPage());
+writeFileSync(join(root, 'docs/reference/errors.md'), errorsPage());
 writeFileSync(join(root, 'docs/reference/configuration.md'), configurationPage());
 writeFileSync(join(root, 'docs/reference/commands.md'), commandsPage());
 writeFileSync(join(root, 'docs/reference/library.md'), libraryPage());
@@ -25,4 +25,4 @@ const cluster = resources.adopt(
   await startCluster({ dataDir, nodes: 1, environment: await everyProcess() }),
   stopCluster,
 );
-writeFileSync(join(root, 'docs/metrics.md'), metricsPage(await scrape(cluster)));
+writeFileSync(join(root, 'docs/reference/metrics.md'), metricsPage(await scrape(cluster)));

@@ -36,7 +36,7 @@ export async function everyProcess(): Promise<Readonly<Record<string, string>>> 
   };
 }
 
-/** The content of docs/metrics.md, from the answers of /metrics by the names of the processes. */
+/** The content of docs/reference/metrics.md, from the answers of /metrics by the names of the processes. */
 export function metricsPage(texts: ReadonlyMap<string, string>): string {
   const parts = sections.map(({ title, process }) => section(title, describedMetrics(texts.get(process) ?? '')));
   return [introduction, ...parts].join('\n');

@@ -62,8 +62,8 @@ test('the first screen of 20 rooms has less than 6 kB, and a long poll from its 
   assert.deepEqual((await polled).sync, { items: [{ body: 'later' }], erased: [], more: false });
 });
 
-test('the requests for the first screen in docs/phones.md show the same room', async () => {
-  const page = readFileSync(new URL('../../../docs/phones.md', import.meta.url), 'utf8');
+test('the requests for the first screen in docs/build/phones.md show the same room', async () => {
+  const page = readFileSync(new URL('../../../docs/build/phones.md', import.meta.url), 'utf8');
   const [, path, body] = /v1(\/overview.*?)".*?-d '(.*?)'/s.exec(page);
   await mobile.publish('rooms/lobby', 'See you at eight?');
   const byRest = await (await mobile.call(path, post(body))).json();

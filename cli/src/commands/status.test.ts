@@ -94,7 +94,7 @@ test('problems are counted in the first line and have a runbook; old damage is o
     [
       0,
       'equal: all 2 replicas agree; there is 1 problem',
-      'the queue mails has 2 dead letters\n  see docs/runbooks.md#grapevinedeadletters',
+      'the queue mails has 2 dead letters\n  see docs/reference/runbooks.md#grapevinedeadletters',
       'damaged records at node-1: 11 found, 11 repaired, last at 2020-01-01T00:00:00.000Z\n',
     ],
   );

@@ -45,7 +45,7 @@ test('bytes are a string, also if their base64 looks like JSON', async () => {
 });
 
 test('the example of the guide gives whole cents, and leaves out orders without a total', async () => {
-  const guide = readFileSync(new URL('../../../docs/jsonata.md', import.meta.url), 'utf8');
+  const guide = readFileSync(new URL('../../../docs/connect/jsonata.md', import.meta.url), 'utf8');
   const { jsonata } = parse(/```yaml\n(.*?)```/s.exec(guide)[1]).bridge.routes['large-orders'];
   assert.equal(JSON.parse((await verdictOf(jsonata, { text: '{"total":139.95}' })).body.text).cents, 13_995);
   assert.deepEqual(await verdictOf(jsonata, { text: '{"total":null}' }), { kind: 'filtered' });

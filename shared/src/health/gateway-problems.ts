@@ -31,10 +31,10 @@ const place = { page: 'gateway' } as const;
 
 /** By the values of `Gateway.troubles`. */
 const troubleWords = new Map<string, readonly [words: string, runbook: Problem['runbook']]>([
-  ['config-refused', ['has rejected its configuration file', 'docs/runbooks.md#grapevineconfigrefused']],
-  ['credentials-stale', ['cannot use a source of keys or revocations', 'docs/runbooks.md#grapevinecredentialsstale']],
-  ['revocations-stale', ['cannot read the revocations of the cluster', 'docs/runbooks.md#grapevinerevocationsstale']],
-  ['rates-not-shared', ['does not share its rate limits', 'docs/runbooks.md#grapevineratesnotshared']],
+  ['config-refused', ['has rejected its configuration file', 'docs/reference/runbooks.md#grapevineconfigrefused']],
+  ['credentials-stale', ['cannot use a source of keys or revocations', 'docs/reference/runbooks.md#grapevinecredentialsstale']],
+  ['revocations-stale', ['cannot read the revocations of the cluster', 'docs/reference/runbooks.md#grapevinerevocationsstale']],
+  ['rates-not-shared', ['does not share its rate limits', 'docs/reference/runbooks.md#grapevineratesnotshared']],
 ]);
 
 export function gatewayProblems(
@@ -57,21 +57,21 @@ export function gatewayProblems(
 function outage(service: ServiceFacts): Problem {
   const what = named(service);
   return service.kind === 'gateway'
-    ? { sentence: `${what} does not respond`, place, runbook: 'docs/runbooks.md#grapevinegatewaydown' }
-    : { sentence: `${what} fails the health checks of a gateway`, place, runbook: 'docs/runbooks.md#grapevinebffdown' };
+    ? { sentence: `${what} does not respond`, place, runbook: 'docs/reference/runbooks.md#grapevinegatewaydown' }
+    : { sentence: `${what} fails the health checks of a gateway`, place, runbook: 'docs/reference/runbooks.md#grapevinebffdown' };
 }
 
 function instanceProblem({ upstream, url, state, reason }: InstanceFacts): Problem {
   const sentence = `the instance ${url} of ${upstream} is unavailable: ${reason}`;
-  if (state === 'distrusting') return { sentence, place, runbook: 'docs/runbooks.md#grapevineserversdistrust' };
+  if (state === 'distrusting') return { sentence, place, runbook: 'docs/reference/runbooks.md#grapevineserversdistrust' };
   if (state === 'broken' || state === 'ejected')
-    return { sentence, place, runbook: 'docs/runbooks.md#grapevinebreakeropen' };
-  return { sentence, place, runbook: 'docs/runbooks.md#grapevineupstreamunavailable' };
+    return { sentence, place, runbook: 'docs/reference/runbooks.md#grapevinebreakeropen' };
+  return { sentence, place, runbook: 'docs/reference/runbooks.md#grapevineupstreamunavailable' };
 }
 
 function troubles({ name, troubles: found }: GatewayFacts): Problem[] {
   return found.map((trouble) => {
-    const [words, runbook] = troubleWords.get(trouble) ?? [`reports ${trouble}`, 'docs/runbooks.md#runbooks'];
+    const [words, runbook] = troubleWords.get(trouble) ?? [`reports ${trouble}`, 'docs/reference/runbooks.md#runbooks'];
     return { sentence: `gateway ${name} ${words}`, place, runbook };
   });
 }
@@ -82,7 +82,7 @@ function expiries(service: ServiceFacts, nowMs: number): Problem[] {
     if (leftMs > certificateWarningMs) return [];
     const expiry = leftMs > 0 ? `expires at ${expiresAt}` : `has expired at ${expiresAt}, so others refuse it`;
     const sentence = `${named(service)}: the certificate of ${option} ${expiry}`;
-    return { sentence, place, runbook: 'docs/runbooks.md#grapevinecertificateexpires' } as const;
+    return { sentence, place, runbook: 'docs/reference/runbooks.md#grapevinecertificateexpires' } as const;
   });
 }
 

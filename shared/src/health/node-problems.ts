@@ -19,10 +19,10 @@ export interface NodeFacts extends NodeSpace {
 const recentDamageMs = 6 * 3_600_000;
 
 const runbookOfDifference = {
-  clocks: 'docs/runbooks.md#grapevineclocksdiffer',
-  rules: 'docs/runbooks.md#grapevinerulesdiffer',
-  'readable messages': 'docs/runbooks.md#grapevinemessagesdiffer',
-  none: 'docs/runbooks.md#grapevinecomparisonunfinished',
+  clocks: 'docs/reference/runbooks.md#grapevineclocksdiffer',
+  rules: 'docs/reference/runbooks.md#grapevinerulesdiffer',
+  'readable messages': 'docs/reference/runbooks.md#grapevinemessagesdiffer',
+  none: 'docs/reference/runbooks.md#grapevinecomparisonunfinished',
 } as const;
 
 type Found = Omit<Problem, 'place'>;
@@ -39,7 +39,7 @@ export function nodeProblems(nodes: readonly NodeFacts[], nowMs: number): Proble
     }),
     ...ofEach(fillingDisk),
     ...spaceWarnings(nodes.map((node) => ({ ...node, disk: null }))).map((sentence): Problem => {
-      return { sentence, place, runbook: 'docs/runbooks.md#grapevinepruningheldup' };
+      return { sentence, place, runbook: 'docs/reference/runbooks.md#grapevinepruningheldup' };
     }),
     ...ofEach((node) => [...quarantine(node), ...recentDamage(node, nowMs)]),
     ...brokenObjects(nodes),
@@ -48,14 +48,14 @@ export function nodeProblems(nodes: readonly NodeFacts[], nowMs: number): Proble
 
 function outage({ name, state, reachable, trouble }: NodeFacts): Found[] {
   if (reachable) {
-    const runbook = 'docs/runbooks.md#grapevinestorenotwritable';
+    const runbook = 'docs/reference/runbooks.md#grapevinestorenotwritable';
     return trouble === null ? [] : [{ sentence: `${name} accepts no messages: ${trouble}`, runbook }];
   }
   return [
     {
       sentence: `${name} did not respond${trouble === null ? '' : `: ${trouble}`}`,
       details: state === 'dead' ? [`if ${name} is gone for good, run: grapevine forget ${name}`] : [],
-      runbook: 'docs/runbooks.md#grapevinenodedown',
+      runbook: 'docs/reference/runbooks.md#grapevinenodedown',
     },
   ];
 }
@@ -63,24 +63,24 @@ function outage({ name, state, reachable, trouble }: NodeFacts): Found[] {
 function forks({ name, forks: count }: NodeFacts): Found[] {
   if (!count) return [];
   const sentence = `${name} has found ${counted(count, 'log')} with two histories`;
-  return [{ sentence, runbook: 'docs/runbooks.md#grapevineforked' }];
+  return [{ sentence, runbook: 'docs/reference/runbooks.md#grapevineforked' }];
 }
 
 function fillingDisk(node: NodeFacts): Found[] {
   const isFull = node.disk?.daysUntilFull === 0;
-  const runbook = isFull ? 'docs/runbooks.md#grapevinediskfull' : 'docs/runbooks.md#grapevinediskfilling';
+  const runbook = isFull ? 'docs/reference/runbooks.md#grapevinediskfull' : 'docs/reference/runbooks.md#grapevinediskfilling';
   return spaceWarnings([{ ...node, pruning: null }]).map((sentence) => ({ sentence, runbook }));
 }
 
 function quarantine({ name, quarantined }: NodeFacts): Found[] {
   if (!quarantined) return [];
   const sentence = `${name} has ${counted(quarantined, 'damaged segment')} in quarantine and is fetching copies from its peers`;
-  return [{ sentence, runbook: 'docs/runbooks.md#grapevinequarantine' }];
+  return [{ sentence, runbook: 'docs/reference/runbooks.md#grapevinequarantine' }];
 }
 
 function recentDamage({ name, damage, mendedViews }: NodeFacts, nowMs: number): Found[] {
   const found = (what: string): Found[] => [
-    { sentence: `${name} has ${what}: check its disk and memory`, runbook: 'docs/runbooks.md#grapevinedatadamaged' },
+    { sentence: `${name} has ${what}: check its disk and memory`, runbook: 'docs/reference/runbooks.md#grapevinedatadamaged' },
   ];
   // Release 0.4.0 reports only this count.
   if (damage === null) {
@@ -110,7 +110,7 @@ function brokenObjects(nodes: readonly NodeFacts[]): Problem[] {
         'or give their messages up: `grapevine fsck --archive` lists all such objects, with the ids for `grapevine erase`',
       ],
       place: { page: 'node', name: first.name },
-      runbook: 'docs/runbooks.md#grapevinearchiveobjectbroken',
+      runbook: 'docs/reference/runbooks.md#grapevinearchiveobjectbroken',
     },
   ];
 }

@@ -12,7 +12,7 @@ export interface Problem {
   readonly details?: readonly string[];
   readonly place: Place;
   /** The manual's page and anchor. */
-  readonly runbook: `docs/runbooks.md#${string}`;
+  readonly runbook: `docs/reference/runbooks.md#${string}`;
 }
 
 export function counted(count: number, noun: string): string {

@@ -40,26 +40,26 @@ const namedPerCheck = 5;
 const checks: readonly Check[] = [
   {
     find: (group) => stateOf(group) === 'not delivered' && 'has no node that delivers its jobs',
-    runbook: 'docs/runbooks.md#grapevinequeuesstopped',
+    runbook: 'docs/reference/runbooks.md#grapevinequeuesstopped',
   },
   {
     find: (group) => stateOf(group) === 'no worker' && `has ${counted(group.depth, 'job')} and no worker`,
-    runbook: 'docs/runbooks.md#grapevinejobswait',
+    runbook: 'docs/reference/runbooks.md#grapevinejobswait',
   },
   {
     find: (group) =>
       stateOf(group) === 'failing' &&
       `is failing: ${Math.round(100 * (group.activity?.failingShare ?? 0))} % of the attempts in the last minute failed`,
-    runbook: 'docs/runbooks.md#grapevinejobsfail',
+    runbook: 'docs/reference/runbooks.md#grapevinejobsfail',
   },
   {
     find: (group, nowMs) =>
       isStuck(group, nowMs) && 'is stuck: jobs wait, and its workers have completed none for a minute',
-    runbook: 'docs/runbooks.md#grapevinejobswait',
+    runbook: 'docs/reference/runbooks.md#grapevinejobswait',
   },
   {
     find: ({ deadLetters }) => deadLetters > 0 && `has ${counted(deadLetters, 'dead letter')}`,
-    runbook: 'docs/runbooks.md#grapevinedeadletters',
+    runbook: 'docs/reference/runbooks.md#grapevinedeadletters',
   },
 ];
 

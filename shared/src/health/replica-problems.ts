@@ -24,21 +24,21 @@ function problemsIn(finding: Finding): Problem[] {
     case 'forked': {
       const sentence = finding.reason.replace(/\.$/, '');
       return finding.kind === 'forked'
-        ? [{ sentence, place: { page: 'compare' }, runbook: 'docs/runbooks.md#grapevineforked' }]
-        : [{ sentence, place: { page: 'gateway' }, runbook: 'docs/runbooks.md#a-response-does-not-verify' }];
+        ? [{ sentence, place: { page: 'compare' }, runbook: 'docs/reference/runbooks.md#grapevineforked' }]
+        : [{ sentence, place: { page: 'gateway' }, runbook: 'docs/reference/runbooks.md#a-response-does-not-verify' }];
     }
     case 'behind':
       return finding.lags.map(({ node, lagMs }) => ({
         sentence: `${node} lacks messages that other nodes have had for at least ${Math.floor(lagMs / 1_000)} s`,
         place: { page: 'node', name: node },
-        runbook: 'docs/runbooks.md#grapevinenodebehind',
+        runbook: 'docs/reference/runbooks.md#grapevinenodebehind',
       }));
     case 'incomplete':
       return finding.missing.map((name) => ({
         sentence: `${name} is a member, but it was stopped, or the server hides it`,
         details: [`if ${name} is gone for good, run: grapevine forget ${name}`],
         place: { page: 'overview' },
-        runbook: 'docs/runbooks.md#grapevinenodedown',
+        runbook: 'docs/reference/runbooks.md#grapevinenodedown',
       }));
     default:
       return [];
@@ -49,7 +49,7 @@ function forkProblem({ a, b }: PairFacts): Problem {
   return {
     sentence: `${a} and ${b} have different entries at the same position of a log`,
     place: { page: 'compare', a, b },
-    runbook: 'docs/runbooks.md#grapevineforked',
+    runbook: 'docs/reference/runbooks.md#grapevineforked',
   };
 }
 
@@ -61,6 +61,6 @@ function comparisonProblem({ a, b }: PairFacts): Problem {
   return {
     sentence: `${a} and ${b} respond, but their logs could not be compared`,
     place: { page: 'compare', a, b },
-    runbook: 'docs/runbooks.md#grapevinearrivalslow',
+    runbook: 'docs/reference/runbooks.md#grapevinearrivalslow',
   };
 }

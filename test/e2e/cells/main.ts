@@ -1,5 +1,5 @@
 /**
- * Runs the commands of docs/cells.md on machines that are network namespaces, and checks that the two cells are
+ * Runs the commands of docs/operate/cells.md on machines that are network namespaces, and checks that the two cells are
  * separate.
  */
 import assert from 'node:assert/strict';
@@ -61,7 +61,7 @@ async function openMachines(folder: string): Promise<Shell> {
 }
 
 async function checkCells(shell: Shell, deployment: string): Promise<void> {
-  for (const { commands } of snippetsOf(await readFile(join(root, 'docs/cells.md'), 'utf8'))) await shell.run(commands);
+  for (const { commands } of snippetsOf(await readFile(join(root, 'docs/operate/cells.md'), 'utf8'))) await shell.run(commands);
   await trustDeployment(deployment);
   const [eu, us] = [await tenantOf(deployment, 'eu'), await tenantOf(deployment, 'us')];
   using _ = { [Symbol.dispose]: () => [eu, us].map(({ client }) => client.close()) };

@@ -1,4 +1,4 @@
-/** The JavaScript examples of docs/clients.md and docs/graphql.md, run as they are printed. */
+/** The JavaScript examples of docs/build/clients.md and docs/build/graphql.md, run as they are printed. */
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -21,7 +21,7 @@ let examples: readonly string[];
 before(async () => {
   const { path: dataDir } = resources.use(await temporaryFolder());
   cluster = resources.adopt(await startCluster({ dataDir, nodes: 1 }), stopCluster);
-  const pages = ['clients', 'graphql'].map((name) => readFile(join(root, `docs/${name}.md`), 'utf8'));
+  const pages = ['clients', 'graphql'].map((name) => readFile(join(root, `docs/build/${name}.md`), 'utf8'));
   const page = (await Promise.all(pages)).join('');
   examples = [...page.matchAll(/```js\n(.*?)```/gs)].map(([, code = '']) => code);
 });

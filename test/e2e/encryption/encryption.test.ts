@@ -25,7 +25,7 @@ const secret = 'a-secret-diagnosis';
 const keys = { old: randomBytes(32), new: randomBytes(32) };
 const topics = ['secret/*'];
 const sealing = encryption({ topics, keys, keyId: 'old' });
-const [example, opener] = codeBlocks('docs/encryption.md', 'js');
+const [example, opener] = codeBlocks('docs/build/encryption.md', 'js');
 const webhooks = [];
 const receiver = createServer(async (request, response) => {
   webhooks.push([request.headers['grapevine-topic'], await readText(request)]);
@@ -279,7 +279,7 @@ test('a webhook carries sealed text, which its receiver opens', async (t) => {
 
 test('the schema of the manual keeps out plain text', async (t) => {
   const schema = /The schema `(.*?)`/.exec(
-    await readFile(new URL('../../../docs/encryption.md', import.meta.url), 'utf8'),
+    await readFile(new URL('../../../docs/build/encryption.md', import.meta.url), 'utf8'),
   )[1];
   await using folder = await temporaryFolder();
   const file = join(folder.path, 'sealed.json');

@@ -1,4 +1,4 @@
-/** Every way charges an end user for the same things, and a service for none: docs/limits.md. */
+/** Every way charges an end user for the same things, and a service for none: docs/reference/limits.md. */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { after, before, test } from 'node:test';

@@ -99,8 +99,8 @@ test('what alerts, dashboard and docs say of metrics is what the processes expos
   const expressions = [...alertExpressions(), ...dashboardExpressions()];
   const unknown = expressions.flatMap((one) => unknownNames(one, exposed).map((name) => `${one.place}: ${name}`));
   assert.deepEqual(unknown, []);
-  const written = await readFile(join(root, 'docs/metrics.md'), 'utf8');
-  assert.ok(written === metricsPage(texts), 'docs/metrics.md is out of date; run: node test/docs/main.ts');
+  const written = await readFile(join(root, 'docs/reference/metrics.md'), 'utf8');
+  assert.ok(written === metricsPage(texts), 'docs/reference/metrics.md is out of date; run: node test/docs/main.ts');
 });
 
 test('a threshold that is missed ends the command with 1, whatever else is well', async () => {

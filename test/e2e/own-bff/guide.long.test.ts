@@ -1,4 +1,4 @@
-/** docs/own-bff.md and its programs, on free ports, for callers with a token, an API key and a cookie. */
+/** docs/connect/own-bff.md and its programs, on free ports, for callers with a token, an API key and a cookie. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { readFile, symlink, writeFile } from 'node:fs/promises';
@@ -23,7 +23,7 @@ import { tokenOf } from '../revocation/credentials.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-const page = await readFile(join(root, 'docs/own-bff.md'), 'utf8');
+const page = await readFile(join(root, 'docs/connect/own-bff.md'), 'utf8');
 const example = (name) => readFile(join(root, 'docs/examples/own-bff', name), 'utf8');
 const scopeFor = (room) => `messages:read:rooms/${room} messages:post:rooms/${room}`;
 /** What each program has printed. */

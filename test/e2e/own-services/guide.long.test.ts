@@ -1,4 +1,4 @@
-/** docs/own-services.md and its programs, run as they are printed, but on free ports. */
+/** docs/connect/own-services.md and its programs, run as they are printed, but on free ports. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { readdir, readFile, symlink, writeFile } from 'node:fs/promises';
@@ -16,7 +16,7 @@ import { masked, snippetsOf } from '../readme/snippets.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-const page = await readFile(join(root, 'docs/own-services.md'), 'utf8');
+const page = await readFile(join(root, 'docs/connect/own-services.md'), 'utf8');
 const examples = join(root, 'docs/examples/own-services');
 /** Free ports, by the ports of the page. */
 const ports = { 3000: await lastingPort(), 4001: await lastingPort(), 4002: await lastingPort() };

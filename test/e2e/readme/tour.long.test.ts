@@ -1,4 +1,4 @@
-/** What docs/tour.md tells its reader to type works, and prints what the page says. */
+/** What docs/start/tour.md tells its reader to type works, and prints what the page says. */
 import assert from 'node:assert/strict';
 import { mkdir, readFile, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { freshEnvironment, npmStart } from './npm-start.ts';
 import { Shell } from './shell.ts';
 import { masked, type Snippet, snippetsOf } from './snippets.ts';
 
-const snippets = snippetsOf(await readFile(join(root, 'docs/tour.md'), 'utf8'));
+const snippets = snippetsOf(await readFile(join(root, 'docs/start/tour.md'), 'utf8'));
 
 test('the tour has commands and their output', () => {
   assert.ok(snippets.length >= 6, `${snippets.length} blocks`);

@@ -1,4 +1,4 @@
-/** The examples of docs/services.md and docs/queues.md, run as they are printed. */
+/** The examples of docs/build/services.md and docs/jobs/queues.md, run as they are printed. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -18,7 +18,7 @@ import { tokenOf } from '../revocation/credentials.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-const page = await readFile(join(root, 'docs/services.md'), 'utf8');
+const page = await readFile(join(root, 'docs/build/services.md'), 'utf8');
 let cluster: Cluster;
 let environment: Readonly<Record<string, string | undefined>>;
 let folder: string;
@@ -114,7 +114,7 @@ test('the Python worker does its jobs, and stops cleanly', async () => {
 });
 
 test('the worker and the commands of the guide to work queues do what it says', async () => {
-  const guide = await readFile(join(root, 'docs/queues.md'), 'utf8');
+  const guide = await readFile(join(root, 'docs/jobs/queues.md'), 'utf8');
   const [, worker = assert.fail('no worker')] = /```js\n(.*?)```/s.exec(guide) ?? [];
   let printed = '';
   /** Starts a worker, and returns a function that stops it. */
@@ -152,7 +152,7 @@ test('the worker and the commands of the guide to work queues do what it says', 
 });
 
 test('the settings and the cron job of the guide to work queues need only the scopes that it names', async () => {
-  const guide = await readFile(join(root, 'docs/queues.md'), 'utf8');
+  const guide = await readFile(join(root, 'docs/jobs/queues.md'), 'utf8');
   const scopes = {
     bookings: 'queues:work:bookings messages:read:bookings',
     eu: 'queues:work:eu messages:read:invoices',

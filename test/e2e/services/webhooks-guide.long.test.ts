@@ -1,4 +1,4 @@
-/** The configuration and the receiver of docs/webhooks.md, run as they are printed, apart from their addresses. */
+/** The configuration and the receiver of docs/connect/webhooks.md, run as they are printed, apart from their addresses. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
@@ -17,7 +17,7 @@ import { tokenOf } from '../revocation/credentials.ts';
 
 test('the receiver gets the order of an end user, with the same id if it is sent twice', async () => {
   await using resources = new AsyncDisposableStack();
-  const page = await readFile(join(root, 'docs/webhooks.md'), 'utf8');
+  const page = await readFile(join(root, 'docs/connect/webhooks.md'), 'utf8');
   const [[, yaml], [, code]] = [/```yaml\n(.*?)```/s.exec(page), /```js\n(.*?)```/s.exec(page)];
   const port = await lastingPort();
   const save = 'const save = (id, order) => console.log(id, order.crates);';

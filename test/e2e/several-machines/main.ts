@@ -1,5 +1,5 @@
 /**
- * Runs the commands of docs/several-machines.md on machines that are network namespaces, while a client publishes and
+ * Runs the commands of docs/operate/several-machines.md on machines that are network namespaces, while a client publishes and
  * reads. `--upgrade-from FOLDER` starts the services of another checkout, which has its packages installed, upgrades
  * them to this one and back. `--all` runs all sections of the page, `--keep FOLDER` keeps the files and logs of all
  * machines.
@@ -69,7 +69,7 @@ async function runGuide(): Promise<void> {
   await shell.run(`source "$PROGRAMS"; grapevine() { ${root}/bin/grapevine.js "$@"; }`);
   const earlier = values['upgrade-from'] === undefined ? undefined : resolve(values['upgrade-from']);
   await install(shell, desk, packageOf(earlier ?? root));
-  const page = await readFile(join(root, 'docs/several-machines.md'), 'utf8');
+  const page = await readFile(join(root, 'docs/operate/several-machines.md'), 'utf8');
   const sections = sectionsOf(page);
   const clients: SteadyClient[] = [];
   const run = async (title: string, commands = sections.get(title) ?? ''): Promise<void> => {

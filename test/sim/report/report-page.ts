@@ -3,14 +3,14 @@ import { plot, type Series } from './plot.ts';
 
 const colours = ['#2a78c2', '#c2542a', '#4a9a3a'] as const;
 
-/** `docs/convergence.md`. */
+/** `docs/internals/convergence.md`. */
 export function reportPage(measured: readonly Convergence[]): string {
   return `# How fast a cluster agrees
 
 Measured by \`npm run sim -- --nodes ${measured.at(-1)?.nodes ?? 0} --report\`: whole clusters in one process, with the nodes' own gossip, on a simulated
 network without losses and with a latency of 0.2 to 1 ms. A round is one gossip interval (200 ms). Bytes include every datagram
 that a node sent in that time. The numbers are the same on every machine.
-[Architecture](../ARCHITECTURE.md#concepts) explains the terms.
+[Architecture](../../ARCHITECTURE.md#concepts) explains the terms.
 
 ![Rounds and bytes against the number of nodes](convergence.svg)
 
@@ -32,7 +32,7 @@ ${measured.map(row).join('\n')}
 `;
 }
 
-/** `docs/convergence.svg`. */
+/** `docs/internals/convergence.svg`. */
 export function reportPlot(measured: readonly Convergence[]): string {
   const sizes = measured.map(({ nodes }) => nodes);
   const messages = { name: 'one message', colour: colours[0], of: (row: Convergence) => row.oneMessage };

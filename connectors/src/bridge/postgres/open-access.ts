@@ -19,6 +19,6 @@ export async function findOpenAccess(connection: PostgresConnection, table: stri
   return (
     open &&
     `${open.part} is open to ${open.role}, so strangers may be able to read or publish its messages; ` +
-      'enable row-level security as in docs/postgres-outbox.md, or revoke the privileges'
+      'enable row-level security as in docs/connect/postgres-outbox.md, or revoke the privileges'
   );
 }

@@ -1,4 +1,4 @@
-/** The configurations in docs/permissions.md, with claims as each provider sends them. The values are made up. */
+/** The configurations in docs/access/permissions.md, with claims as each provider sends them. The values are made up. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { callerOf } from '../claims.ts';
 import { unmetClaim } from '../required-claims.ts';
 import { issuersOf } from './issuers.ts';
 
-const page = readFileSync(join(import.meta.dirname, '../../../../docs/permissions.md'), 'utf8');
+const page = readFileSync(join(import.meta.dirname, '../../../../docs/access/permissions.md'), 'utf8');
 
 const tokens = {
   Auth0: {
@@ -93,7 +93,7 @@ for (const [provider, { claims, subject, scopes }] of Object.entries(tokens)) {
   test(`tokens of ${provider} work with the documented configuration`, async () => {
     await using folder = await temporaryFolder();
     const example = page.split(`**${provider}.**`)[1]?.split('```yaml\n')[1]?.split('```')[0];
-    assert.ok(example !== undefined, `docs/permissions.md has an example for ${provider}`);
+    assert.ok(example !== undefined, `docs/access/permissions.md has an example for ${provider}`);
     const file = join(folder.path, `${provider}.yaml`);
     writeFileSync(file, example);
     const config = loadConfig({ file, environment: {} });

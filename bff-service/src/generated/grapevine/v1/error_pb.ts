@@ -13,7 +13,7 @@ export const file_grapevine_v1_error: GenFile = /*@__PURE__*/
   fileDesc("ChhncmFwZXZpbmUvdjEvZXJyb3IucHJvdG8SDGdyYXBldmluZS52MSKmAQoLRXJyb3JEZXRhaWwSDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEgwKBGhpbnQYAyABKAkSEQoJcmV0cnlhYmxlGAQgASgIEhsKE3JldHJ5X2FmdGVyX3NlY29uZHMYBSABKA0SEgoKcmVxdWVzdF9pZBgGIAEoCRILCgNrZXkYByABKAkSGQoRY29uc2lzdGVuY3lfdG9rZW4YCCABKAliBnByb3RvMw");
 
 /**
- * The reason for an error, in the details of every error that this API returns. docs/errors.md lists the codes.
+ * The reason for an error, in the details of every error that this API returns. docs/reference/errors.md lists the codes.
  *
  * @generated from message grapevine.v1.ErrorDetail
  */

@@ -1,0 +1,78 @@
+/** The manual as a site with search. Its pages are the Markdown files of the repository, as they are. */
+import { cpSync, readFileSync, statSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import { defineConfig } from 'vitepress';
+
+const root = join(import.meta.dirname, '../..');
+/** Files that pages link to and that are no pages, such as examples and schemas. The site has a copy of each. */
+const linkedFiles = new Set();
+
+export default defineConfig({
+  title: 'Grapevine',
+  description: 'Publish anywhere, read anywhere, and prove that all replicas hold the same messages.',
+  srcDir: root,
+  srcExclude: ['bin/**', 'data/**', 'deployment/**', 'test/output/**'],
+  outDir: join(root, 'site/dist'),
+  cacheDir: join(root, 'site/node_modules/.cache'),
+  rewrites: { 'README.md': 'index.md' },
+  markdown: {
+    // Pages write `<name>` as a placeholder, not as a tag.
+    html: false,
+    // Braces are text too.
+    attrs: { disable: true },
+    // GitHub's anchors, so that each link works in both places.
+    anchor: {
+      slugify: (heading) =>
+        heading
+          .toLowerCase()
+          .replace(/[^\w -]/g, '')
+          .replaceAll(' ', '-'),
+    },
+    config: adaptPages,
+  },
+  themeConfig: {
+    search: { provider: 'local' },
+    nav: [
+      { text: 'Manual', link: '/docs/README' },
+      { text: 'Release notes', link: '/CHANGELOG' },
+    ],
+    sidebar: sidebar(),
+    outline: [2, 3],
+  },
+  // The pages are outside this folder, where Vite would not find Vue.
+  vite: { resolve: { alias: [{ find: /^vue(?=\/|$)/, replacement: join(root, 'site/node_modules/vue') }] } },
+  buildEnd({ outDir }) {
+    for (const file of linkedFiles) cpSync(join(root, file), join(outDir, file), { recursive: true });
+  },
+});
+
+/** The sections of `docs/README.md`, each with the first link of every item. */
+function sidebar() {
+  const [, ...sections] = readFileSync(join(root, 'docs/README.md'), 'utf8').split(/^## /m);
+  return sections.map((section) => ({
+    text: section.slice(0, section.indexOf('\n')),
+    collapsed: true,
+    items: Array.from(section.matchAll(/^- \[(.+?)\]\((.+?)\.md\)/gm), ([, text, page]) => ({
+      text,
+      link: posix.join('/docs', page),
+    })),
+  }));
+}
+
+function adaptPages(markdown) {
+  const { rules } = markdown.renderer;
+  const { code_inline: code, link_open: link } = rules;
+  // Vue would read `{{ … }}` in code as an expression.
+  rules.code_inline = (...parts) => code(...parts).replace('<code', '<code v-pre');
+  rules.link_open = (tokens, index, options, page, renderer) => {
+    const [target, anchor] = tokens[index].attrGet('href').split('#');
+    if (target === '' || /^[a-z]+:/.test(target)) return link(tokens, index, options, page, renderer);
+    const file = posix.join(posix.dirname(page.relativePath), target);
+    if (file === 'README.md') tokens[index].attrSet('href', anchor === undefined ? '/' : `/#${anchor}`);
+    if (file.endsWith('.md')) return link(tokens, index, options, page, renderer);
+    // Throws for a dead link.
+    statSync(join(root, file));
+    linkedFiles.add(file);
+    return `<a href="/${file}" target="_blank">`;
+  };
+}
