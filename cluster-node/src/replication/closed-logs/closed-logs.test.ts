@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeToken, encodeToken, joinTokens } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { cutLog } from '../../integrity/forks/cut-log.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { closingRecord } from './closing-record.ts';
@@ -103,4 +104,13 @@ test('two nodes that close logs at the same time agree on one chain, and the oth
       own.map(({ id }) => id),
     );
   }
+});
+
+test('closed logs are named and read again after a fork has removed their closing', async () => {
+  const { log, close } = writer('a');
+  const store = await storeWith(...history, log.segment([{ body: 'kept' }]), close(gone, undefined));
+  assert.equal(store.views.vector().size, 2);
+  await store.maintain((batch, indexes) => cutLog(batch, indexes, nodeTreeHash, log.id, 1));
+  assert.deepEqual(store.views.vector(), new Map(store.heads().map(({ origin, size }) => [origin, size])));
+  assert.equal(read(store, new Map(), 30).bodies.length, 25);
 });

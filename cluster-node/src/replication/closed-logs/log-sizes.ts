@@ -44,11 +44,12 @@ export class LogSizes {
    */
   summary(): Vector {
     const { newest, closed } = this.#closedLogs;
+    if (newest === undefined) return this.#all;
     if (newest !== this.#closing) {
       // The store can be a commit ahead. Peers rely on all sizes being from the same moment (`StableClocks`).
       if (!covers(this.#all, closed)) return this.#all;
       this.#closing = newest;
-      this.#summary = new Map(newest && [[newest.origin, newest.size]]);
+      this.#summary = new Map([[newest.origin, newest.size]]);
       for (const [origin, size] of this.#all) this.#summarise(origin, size);
     }
     return this.#summary;
