@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { OriginLog, type TestMessage } from '@grapevine/test/fixtures/origin-log.ts';
+import { cutLog } from '../../integrity/forks/cut-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import { MemoryKeyValue } from '../store/memory-key-value.fixture.ts';
@@ -105,6 +106,18 @@ describe('a log store with pending writes', () => {
     assert.equal(log.views.locate(idOf(later[18] ?? fail(), 1))?.seq, 19 * 250 + 1);
     assert.equal(log.views.byIdempotencyKey('ann', '19/249')?.entry.seq, 20 * 250 - 1);
   });
+});
+
+test('a message is no duplicate of itself if a rejected branch had its idempotency key in the same place', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const [rejected, adopted] = [new OriginLog('a'), new OriginLog('a')];
+  adopted.segment([{}]);
+  await log.commit([rejected.segment([{}]), rejected.segment([{ idempotencyKey: 'k', body: 'first attempt' }])]);
+  await log.maintain((batch, indexes) => cutLog(batch, indexes, nodeTreeHash, rejected.id, 1));
+  const retry = adopted.segment([{ idempotencyKey: 'k' }]);
+  await log.commit([retry]);
+  assert.equal(log.views.since(new Map(), new Set(), 9).items.length, 2);
+  assert.equal(log.views.byIdempotencyKey('ann', 'k')?.id, idOf(retry, 0));
 });
 
 describe('opening a log store with invalid data', () => {

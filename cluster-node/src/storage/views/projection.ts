@@ -50,7 +50,9 @@ function showEntry(batch: Batch, indexes: Indexes, entry: LocalEntry, ordinal: n
   if (idempotencyKey === undefined) return true;
   // If the first message with the key cannot be read now, its duplicate stays visible until the repair: see
   // `settleDuplicates`.
-  const owner = firstOf(carriersOf(batch, indexes, author, idempotencyKey, () => undefined));
+  const carriers = carriersOf(batch, indexes, author, idempotencyKey, () => undefined);
+  // After a fork, the index can have a record of the rejected branch that leads to this very entry.
+  const owner = firstOf(carriers.filter((carrier) => compareMessages(carrier.entry, entry) !== 0));
   indexes.keys.add(hashOfKey(author, idempotencyKey), { ordinal, seq });
   if (owner === undefined) return true;
   if (compareMessages(owner.entry, entry) < 0) {
