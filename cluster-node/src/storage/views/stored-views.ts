@@ -115,7 +115,9 @@ export class StoredViews implements Views {
     const { found, more, stop } = take(this.#walk(query, forward, from), limit, inWindow, look);
     const behind = from !== undefined && hasAny(this.#walk(query, !forward, found[0] ?? bound));
     const items = found.flatMap(({ origin, firstSeq, seq }) => this.readable(origin, firstSeq, seq) ?? []);
-    const stopped = stop === undefined ? {} : { stop: positionOf(stop) };
+    // Messages that wait for their erasure shorten the page, and may leave it without an item to continue from.
+    const last = stop ?? (more && items.length < found.length ? found.at(-1) : undefined);
+    const stopped = last === undefined ? {} : { stop: positionOf(last) };
     return forward
       ? { items, hasNext: more, hasPrevious: behind, ...stopped }
       : { items: items.reverse(), hasNext: behind, hasPrevious: more, ...stopped };

@@ -54,7 +54,8 @@ export interface Views {
    *
    * With a filter for author or headers, a page may have fewer items than requested, or none, and then has `stop`.
    * `hasNext` and `hasPrevious` consider only the filter's key and time range. With `progress`, a page may also end
-   * early with `stop`, if the unread messages are scattered among very many read ones.
+   * early with `stop`, if the unread messages are scattered among very many read ones. So may any page while some of
+   * its messages wait for their erasure.
    */
   page(query: PageQuery): Page;
   /**

@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import { MemoryLogStore } from './memory-log-store.fixture.ts';
+import { erasureRecord } from './requested-erasures.ts';
+
+const idOf = ({ leafHashes }, i) => leafHashes.subarray(32 * i, 32 * (i + 1)).toHex();
+const erasureOf = (...ids) =>
+  erasureRecord(
+    'ann',
+    ids.map((id) => ({ id, topic: 'news' })),
+  );
+
+test('a page whose messages are about to be erased says where to continue', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const origin = new OriginLog('a');
+  const messages = origin.segment(Array.from({ length: 42 }, (_, i) => ({ key: `${i}` })));
+  // More than the commit of the request erases.
+  const ids = Array.from({ length: 40 }, (_, i) => idOf(messages, i + 1));
+  await log.commit([messages, origin.segment([erasureOf(...ids)])]);
+  for (const newestPerKey of [false, true]) {
+    for (const [direction, side, more] of [
+      ['forward', 'after', 'hasNext'],
+      ['backward', 'before', 'hasPrevious'],
+    ]) {
+      const seqs = [];
+      for (let page = { [more]: true }, position; page[more]; ) {
+        page = log.views.page({ topic: 'news', limit: 5, direction, newestPerKey, [side]: position });
+        seqs.push(...page.items.map(({ entry }) => entry.seq));
+        position = page.stop;
+        assert.equal(position !== undefined, page[more]);
+      }
+      assert.deepEqual(seqs, direction === 'forward' ? [0, 41] : [41, 0]);
+    }
+  }
+});
