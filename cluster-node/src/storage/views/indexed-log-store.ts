@@ -195,6 +195,7 @@ export class IndexedLogStore implements LogStore {
   }
 
   #loadRecords(): void {
+    this.erasures.forgetPlaces();
     for (const entry of this.#entriesOf(erasuresTopic)) {
       this.erasures.add(entry, false);
       this.erasedVersions.add(entry);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { cutLog } from '../../integrity/forks/cut-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { MemoryLogStore } from './memory-log-store.fixture.ts';
 import { erasureRecord } from './requested-erasures.ts';
@@ -34,4 +35,17 @@ test('a page whose messages are about to be erased says where to continue', asyn
       assert.deepEqual(seqs, direction === 'forward' ? [0, 41] : [41, 0]);
     }
   }
+});
+
+test('after a fork, the record of an erasure is its copy, not the entry that has taken its place', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const [rejected, adopted, own] = ['a', 'a', 'b'].map((name) => new OriginLog(name));
+  const message = rejected.segment([{}]);
+  adopted.segment([{}]);
+  const record = erasureOf(idOf(message, 0));
+  const copy = own.segment([record]);
+  await log.commit([message, rejected.segment([record]), copy]);
+  await log.maintain((batch, indexes) => cutLog(batch, indexes, nodeTreeHash, rejected.id, 1));
+  await log.commit([adopted.segment([{}])]);
+  assert.equal(log.views.erasureOf(idOf(message, 0))?.id, idOf(copy, 0));
 });

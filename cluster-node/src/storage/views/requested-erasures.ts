@@ -56,6 +56,13 @@ export interface DueErasure {
 
 type Place = Pick<LocalEntry, 'origin' | 'seq'>;
 
+interface KnownRequest {
+  topic: string;
+  readonly requester: Requester;
+  /** Undefined while no record can be read. */
+  record: Place | undefined;
+}
+
 interface Requester {
   readonly name: string;
   /** How many messages this principal was the first to erase. */
@@ -68,7 +75,7 @@ interface Requester {
  */
 export class RequestedErasures {
   /** By the id of the message. */
-  readonly #requests = new Map<string, { topic: string; readonly requester: Requester; readonly record: Place }>();
+  readonly #requests = new Map<string, KnownRequest>();
   /** By name. */
   readonly #requesters = new Map<string, Requester>();
   /** Ids in requests that are being written. */
@@ -130,6 +137,11 @@ export class RequestedErasures {
     return this.#requests.get(id)?.record;
   }
 
+  /** Call it before all records are added again: after a fork, other entries can be in their places. */
+  forgetPlaces(): void {
+    for (const request of this.#requests.values()) request.record = undefined;
+  }
+
   /**
    * Adds the messages that `entry` erases, if it is an erasure record. `isNew` is false for records from before the
    * start.
@@ -138,11 +150,15 @@ export class RequestedErasures {
     this.endedRepetitions.add(entry);
     for (const { id, topic } of erasedBy(entry)) {
       const known = this.#requests.get(id);
+      const record = { origin: entry.origin, seq: entry.seq };
       if (known === undefined) {
         const requester = this.#requesters.getOrInsert(entry.author, { name: entry.author, count: 0 });
         requester.count++;
-        this.#requests.set(id, { topic, requester, record: { origin: entry.origin, seq: entry.seq } });
-      } else if (topic !== '') known.topic = topic;
+        this.#requests.set(id, { topic, requester, record });
+      } else {
+        known.record ??= record;
+        if (topic !== '') known.topic = topic;
+      }
       this.#unflushed.delete(id);
       this.addDue({ id, isNew });
     }
