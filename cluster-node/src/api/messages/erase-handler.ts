@@ -108,7 +108,8 @@ async function requireSoleAuthor(views: Views, key: KeyOfTopic, author: string):
 function mayEraseAny(views: Views, identity: Identity, id: string): boolean {
   const access = topicAccess(identity, 'messages:erase');
   const topic = views.topicOfMessage(id);
-  return topic === undefined ? access.isUnlimited && views.locate(id) !== undefined : access.allows(topic);
+  if (topic !== undefined) return access.allows(topic);
+  return access.isUnlimited && views.locate(id) !== undefined && !views.isRecord(id);
 }
 
 /**

@@ -5,7 +5,7 @@ import type { TopicPosition } from '@grapevine/shared/contracts/positions/cursor
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { everyTopic, type TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
-import { erasuresTopic, isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
+import { erasuresTopic, isInternalTopic, recordMark } from '@grapevine/shared/log/internal-topics.ts';
 import type { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { type Segment, segmentFirstHlc } from '../../replication/wire/segment.ts';
@@ -147,9 +147,19 @@ export class StoredViews implements Views {
 
   erasureOf(id: string): StoredEntry | undefined {
     const place = this.#erasures.recordOf(id);
-    if (place === undefined) return undefined;
-    const firstSeq = this.#segments.startOf(place.origin, place.seq);
-    return firstSeq === undefined ? undefined : this.#segments.entry(place.origin, firstSeq, place.seq);
+    return place && this.#storedAt(place);
+  }
+
+  isRecord(id: string): boolean {
+    const place = this.locate(id);
+    const entry = place && this.#storedAt(place)?.entry;
+    return entry !== undefined && isInternalTopic(entry.topic) && entry.body?.[0] === recordMark;
+  }
+
+  /** The entry in a place, even if clients may not read it. */
+  #storedAt({ origin, seq }: Pick<LocalEntry, 'origin' | 'seq'>): StoredEntry | undefined {
+    const firstSeq = this.#segments.startOf(origin, seq);
+    return firstSeq === undefined ? undefined : this.#segments.entry(origin, firstSeq, seq);
   }
 
   copiesOf(id: string): readonly string[] {

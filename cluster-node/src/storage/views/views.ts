@@ -66,6 +66,8 @@ export interface Views {
   message(id: string): StoredEntry | undefined;
   /** Finds a message by its id, even if its body has been erased. */
   locate(id: string): { readonly origin: string; readonly seq: number } | undefined;
+  /** Whether the id is that of a record of the nodes, such as a revocation. Proofs show such ids to clients. */
+  isRecord(id: string): boolean;
   /** The topic of a message, also after its erasure was requested; undefined if it is not known. */
   topicOfMessage(id: string): string | undefined;
   /**
