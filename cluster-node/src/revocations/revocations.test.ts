@@ -13,7 +13,7 @@ const hourMs = 3_600_000;
 /** A node whose logs are lists of entries. */
 function node({ isFarBehind = false } = {}) {
   const clock = new ManualClock();
-  const logged = new LoggedRevocations();
+  const logged = new LoggedRevocations(clock);
   const entries = [];
   const append = (origin, record) => {
     const entry = { ...record, origin, seq: entries.length, hlc: packHlc(clock.wallMs(), 0) + BigInt(entries.length) };
@@ -115,4 +115,22 @@ test('an id is refused if it becomes too long by its normalization, because its 
   await one.revocations.revoke('operator', longest.data);
   assert.deepEqual(idsIn(await follow(one, {})), [longest.data.tokenId]);
   assert.equal(tooLong.success, false);
+});
+
+test('a revocation is served again after the clock of its node was ahead for a moment', async (t) => {
+  const one = node();
+  one.add('a', 'leaked');
+  t.mock.method(one.clock, 'wallMs', () => Date.UTC(2200, 0), { times: 1 });
+  assert.deepEqual(idsIn(await follow(one, {})), []);
+  assert.deepEqual(idsIn(await follow(one, {})), ['leaked']);
+});
+
+test('the records of a node whose clock is far ahead make no other revocation obsolete', async () => {
+  const one = node();
+  one.add('a', 'leaked');
+  const aheadMs = one.clock.wallMs() + 1_000 * hourMs;
+  const signOut = revocationRecord('ada', { kind: 'session', id: 'hers', expiresMs: aheadMs });
+  const entries = Array.from({ length: 1_100 }, (_, seq) => ({ ...signOut, origin: 'b', hlc: packHlc(aheadMs, seq) }));
+  one.logged.committed({ entries });
+  assert.deepEqual(idsIn(one.revocations.list({ limit: 10, kind: 'token' })), ['leaked']);
 });

@@ -5,6 +5,7 @@ import {
   type RevocationPosition,
 } from '@grapevine/shared/contracts/edge/revocation.ts';
 import { hlcMs, hlcToHex, maxAheadMs } from '@grapevine/shared/log/hlc.ts';
+import { type Clock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import { revocationIn } from './revocation-record.ts';
@@ -34,6 +35,11 @@ export class LoggedRevocations {
   /** The number of revocations at which obsolete ones are dropped next. */
   #pruneAt = leastPruned;
   #onChange: () => void = () => undefined;
+  readonly #clock: Clock;
+
+  constructor(clock = systemClock) {
+    this.#clock = clock;
+  }
 
   /** Sets the function that is called after revocations were added. */
   onChange(listener: () => void): void {
@@ -48,7 +54,8 @@ export class LoggedRevocations {
     this.#tally = noTally();
     for (const [origin, items] of this.#byOrigin) {
       const kept = items.filter((one) => !isObsolete(one, nowMs));
-      this.#byOrigin.set(origin, kept);
+      if (kept.length === 0) this.#byOrigin.delete(origin);
+      else this.#byOrigin.set(origin, kept);
       for (const one of kept) this.#count(one);
     }
     this.#pruneAt = Math.max(leastPruned, 2 * this.#tally.all);
@@ -66,10 +73,7 @@ export class LoggedRevocations {
   after(after: RevocationPosition, limit: number, nowMs: number): FollowResponse {
     const page: FollowResponse = { items: [], position: {}, hasMore: false };
     for (const [origin, items] of this.#byOrigin) {
-      if (items.findLast((one) => !isObsolete(one, nowMs)) === undefined) {
-        this.#byOrigin.delete(origin);
-        continue;
-      }
+      if (items.findLast((one) => !isObsolete(one, nowMs)) === undefined) continue;
       let last = after[origin];
       const first = items.findLastIndex(({ hlc }) => last !== undefined && hlc <= last) + 1;
       for (const { hlc, author: _author, atMs: _atMs, ...revocation } of items.values().drop(first)) {
@@ -104,8 +108,8 @@ export class LoggedRevocations {
     const logged = { ...revocation, author: entry.author, atMs: hlcMs(entry.hlc), hlc: hlcToHex(entry.hlc) };
     this.#byOrigin.getOrInsert(entry.origin, []).push(logged);
     this.#count(logged);
-    // The store has no clock, and that of the record may be ahead.
-    if (this.#tally.all >= this.#pruneAt) this.dropObsolete(logged.atMs - maxAheadMs);
+    // The clock of the record or that of this node may be ahead, and one wrong clock must not lift a ban.
+    if (this.#tally.all >= this.#pruneAt) this.dropObsolete(Math.min(logged.atMs - maxAheadMs, this.#clock.wallMs()));
     return true;
   }
 
