@@ -43,7 +43,7 @@ export function requestedRevocation(request: RevokeRequest, nowMs: number): Revo
 
 /** The signature needs no check: revoking a forged token harms no other. */
 function expiryOf(token: string): number {
-  const payload = /^[\w-]+\.([\w-]+)\.[\w-]+$/.exec(token)?.[1] ?? '';
+  const payload = /^[\w-]+\.([\w-]+)\.[\w-]+=*$/.exec(token)?.[1] ?? '';
   try {
     const { exp } = claimsSchema.parse(JSON.parse(Buffer.from(payload, 'base64url').toString()));
     return Math.max(0, Math.min(latestMs, Math.ceil(exp * 1_000)));

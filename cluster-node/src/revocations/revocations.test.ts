@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { revocationLimits, revokeRequestSchema } from '@grapevine/shared/contracts/edge/revocation.ts';
+import { tokenDigest } from '@grapevine/shared/identity/token-digest.ts';
 import { packHlc } from '@grapevine/shared/log/hlc.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { LoggedRevocations } from '../storage/views/logged-revocations.ts';
@@ -133,4 +134,12 @@ test('the records of a node whose clock is far ahead make no other revocation ob
   const entries = Array.from({ length: 1_100 }, (_, seq) => ({ ...signOut, origin: 'b', hlc: packHlc(aheadMs, seq) }));
   one.logged.committed({ entries });
   assert.deepEqual(idsIn(one.revocations.list({ limit: 10, kind: 'token' })), ['leaked']);
+});
+
+test('a token can be revoked with a padded signature, which gateways accept', async () => {
+  const { revocations } = node();
+  const token = `e30.${Buffer.from('{"exp":4000000000}').toString('base64url')}.AA`;
+  const { revocation } = await revocations.revoke('operator', { token: `${token}==` });
+  assert.equal(revocation.id, tokenDigest(token));
+  await assert.rejects(revocations.revoke('operator', { token: `Bearer ${token}` }), { code: 'INVALID_ARGUMENT' });
 });
