@@ -5,7 +5,7 @@ import { requirePosition } from '@grapevine/shared/contracts/messages/message-co
 import { messageFilterSchema } from '@grapevine/shared/contracts/messages/message-filter.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import type { Topic } from '@grapevine/shared/contracts/node-api.ts';
-import { decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { NodeFacade } from '../../node/node-facade.ts';
@@ -44,11 +44,11 @@ export function topicHandlers(
     },
     readPage: pageHandler(service, false),
     readState: pageHandler(service, true),
-    countMessages({ topic, ...position }, { identity }) {
+    async countMessages({ topic, ...position }, { identity }) {
       const { after, since } = requirePosition(position);
       const views = viewsFor(identity, service);
       if (after !== undefined) return views.unread(topic, progressAt(after));
-      return views.unread(topic, since === undefined ? new Map() : decodeToken(since));
+      return views.unread(topic, (await resumeVector(service, since)) ?? new Map());
     },
     async countUnread({ topic, since }, { identity }) {
       const read = (await resumeVector(service, since)) ?? new Map();

@@ -8,7 +8,7 @@ import {
   topicSchema,
   topicsResponseSchema,
 } from '@grapevine/shared/contracts/node-api.ts';
-import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { closingPrefix, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { hlcFromHex, hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { codeOf, TestNode } from '@grapevine/test/fixtures/node-http.ts';
@@ -171,4 +171,13 @@ test('the state of a topic has the newest message of each key, and its own entit
   await publish('x', '');
   const later = await node.get(path, { 'if-none-match': etag });
   assert.deepEqual(textsOf(messagesResponseSchema.parse(later.body).items), ['1']);
+});
+
+test('no count is made from a token with a closing that the node does not know yet', async (t) => {
+  await using node = await TestNode.start();
+  t.mock.method(node.service, 'waitFor', async (required) => required.size === 0);
+  const since = encodeToken(new Map([[closingPrefix.padEnd(32, '0'), 1]]));
+  for (const route of ['unread', 'count']) {
+    assert.equal(codeOf(await node.get(`/v1/topics/a/${route}?since=${since}`)), 'NOT_YET', route);
+  }
 });
