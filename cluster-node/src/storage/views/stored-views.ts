@@ -5,7 +5,7 @@ import type { TopicPosition } from '@grapevine/shared/contracts/positions/cursor
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { everyTopic, type TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
-import { erasuresTopic, isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
+import { erasuresTopic, isInternalTopic, recordMark } from '@grapevine/shared/log/internal-topics.ts';
 import type { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { type Segment, segmentFirstHlc } from '../../replication/wire/segment.ts';
@@ -115,7 +115,9 @@ export class StoredViews implements Views {
     const { found, more, stop } = take(this.#walk(query, forward, from), limit, inWindow, look);
     const behind = from !== undefined && hasAny(this.#walk(query, !forward, found[0] ?? bound));
     const items = found.flatMap(({ origin, firstSeq, seq }) => this.readable(origin, firstSeq, seq) ?? []);
-    const stopped = stop === undefined ? {} : { stop: positionOf(stop) };
+    // Messages that wait for their erasure shorten the page, and may leave it without an item to continue from.
+    const last = stop ?? (more && items.length < found.length ? found.at(-1) : undefined);
+    const stopped = last === undefined ? {} : { stop: positionOf(last) };
     return forward
       ? { items, hasNext: more, hasPrevious: behind, ...stopped }
       : { items: items.reverse(), hasNext: behind, hasPrevious: more, ...stopped };
@@ -145,9 +147,19 @@ export class StoredViews implements Views {
 
   erasureOf(id: string): StoredEntry | undefined {
     const place = this.#erasures.recordOf(id);
-    if (place === undefined) return undefined;
-    const firstSeq = this.#segments.startOf(place.origin, place.seq);
-    return firstSeq === undefined ? undefined : this.#segments.entry(place.origin, firstSeq, place.seq);
+    return place && this.#storedAt(place);
+  }
+
+  isRecord(id: string): boolean {
+    const place = this.locate(id);
+    const entry = place && this.#storedAt(place)?.entry;
+    return entry !== undefined && isInternalTopic(entry.topic) && entry.body?.[0] === recordMark;
+  }
+
+  /** The entry in a place, even if clients may not read it. */
+  #storedAt({ origin, seq }: Pick<LocalEntry, 'origin' | 'seq'>): StoredEntry | undefined {
+    const firstSeq = this.#segments.startOf(origin, seq);
+    return firstSeq === undefined ? undefined : this.#segments.entry(origin, firstSeq, seq);
   }
 
   copiesOf(id: string): readonly string[] {

@@ -54,7 +54,8 @@ export interface Views {
    *
    * With a filter for author or headers, a page may have fewer items than requested, or none, and then has `stop`.
    * `hasNext` and `hasPrevious` consider only the filter's key and time range. With `progress`, a page may also end
-   * early with `stop`, if the unread messages are scattered among very many read ones.
+   * early with `stop`, if the unread messages are scattered among very many read ones. So may any page while some of
+   * its messages wait for their erasure.
    */
   page(query: PageQuery): Page;
   /**
@@ -65,6 +66,8 @@ export interface Views {
   message(id: string): StoredEntry | undefined;
   /** Finds a message by its id, even if its body has been erased. */
   locate(id: string): { readonly origin: string; readonly seq: number } | undefined;
+  /** Whether the id is that of a record of the nodes, such as a revocation. Proofs show such ids to clients. */
+  isRecord(id: string): boolean;
   /** The topic of a message, also after its erasure was requested; undefined if it is not known. */
   topicOfMessage(id: string): string | undefined;
   /**
