@@ -15,6 +15,7 @@ export default defineConfig({
   outDir: join(root, 'site/dist'),
   cacheDir: join(root, 'site/node_modules/.cache'),
   rewrites: { 'README.md': 'index.md' },
+  ignoreDeadLinks: 'localhostLinks',
   markdown: {
     // Pages write `<name>` as a placeholder, not as a tag.
     html: false,
