@@ -46,8 +46,8 @@ export class SignalPace {
   #turn(topic: string): Promise<boolean> {
     return new Promise((begin) => {
       const turns = this.#turns;
-      const [oldest, ...others] = turns.filter((turn) => turn.topic === topic);
-      if (oldest && others.length + 1 >= maxWaiting) turns.splice(turns.indexOf(oldest), 1)[0]?.begin(false);
+      const ofTopic = (turn: Turn): boolean => turn.topic === topic;
+      if (turns.filter(ofTopic).length >= maxWaiting) turns.splice(turns.findIndex(ofTopic), 1)[0]?.begin(false);
       turns.push({ topic, begin });
       if (!this.#isPacing) void this.#pace();
     });

@@ -75,9 +75,9 @@ export class JobHandle<Result = unknown, Progress = unknown> {
    * It waits through failures of the connection and of nodes.
    */
   async result(options: JobWaitOptions = {}): Promise<Result> {
-    let last: JobStatus<Result, Progress> | undefined;
+    // `updates` throws unless it has yielded a final status.
+    let last!: JobStatus<Result, Progress>;
     for await (const status of this.updates(options)) last = status;
-    if (last === undefined) throw this.#notFound();
     if (last.state !== 'done' || last.reason !== undefined) throw new JobFailed(this.id, last);
     return last.result as Result;
   }
@@ -99,14 +99,12 @@ export class JobHandle<Result = unknown, Progress = unknown> {
   }
 
   async #known(data: JobStatusData): Promise<NarrowedJobStatus<Result, Progress>> {
-    if (data.state === 'unknown') throw this.#notFound(data.reason);
+    if (data.state === 'unknown') {
+      throw new GrapevineError(
+        'NOT_FOUND',
+        data.reason ?? `The group ${this.group} has no job ${this.id} that this client may see.`,
+      );
+    }
     return statusFrom(data.state, (await this.#parts.api.sealing?.openStatus(this.group, data)) ?? data);
-  }
-
-  #notFound(reason?: string | null): GrapevineError {
-    return new GrapevineError(
-      'NOT_FOUND',
-      reason ?? `The group ${this.group} has no job ${this.id} that this client may see.`,
-    );
   }
 }

@@ -62,8 +62,8 @@ async function release(api: Api, group: string, jobs: readonly JobData[]): Promi
 }
 
 /**
- * Releases the jobs of a request whose response was not received. Never rejects: servers of release 0.2.0 lack this
- * method.
+ * Releases the jobs of a request whose response was not received. Never rejects: after a failure, they return when
+ * their leases end.
  */
 async function abandon(api: Api, group: string, leaseRequest: string): Promise<void> {
   await callQueues(api, 'Abandon', { group, leaseRequest }, { retryForMs: 0, timeoutMs: abandonMs }).catch(
