@@ -69,3 +69,28 @@ test('a page of another origin that gets no response is told about CORS', async 
   const message = /Failed to fetch\. .*gateway\.cors\.origins.* http:\/\/localhost:5173\.$/;
   await Promise.all([assert.rejects(client.topics(), { code: 'CONNECTION_FAILED', message }), pass(45)]);
 });
+
+test('a listener that throws is logged, and affects no call, outbox or other listener', async (context) => {
+  const logged = context.mock.method(console, 'error', () => undefined);
+  const pass = simulateTime(context);
+  let respond = offline;
+  let scopes = ['messages:post'];
+  const fetch = async (url) => (url.endsWith('/auth/user') ? Response.json({ tag: 'ada', scopes }) : respond());
+  const failing = (name) => () => assert.fail(name);
+  const client = connect({ url: 'http://gateway.invalid', fetch, onConnection: failing('connection') });
+  context.after(() => client.close());
+  const reported = [];
+  client.watchToken(failing('token'));
+  client.session.watch(failing('session'));
+  client.watchConnection((error) => reported.push(error?.code ?? 'online'));
+  const outbox = client.outbox({ storage: memoryStorage() });
+  const calls = Promise.all([client.publish('chat', 'Hello'), outbox.publish('chat', 'Hello')]);
+  await Promise.race([calls, pass(2)]);
+  respond = responding({ id: '1' });
+  await Promise.all([calls, pass(15)]);
+  scopes = [];
+  await client.session.user();
+  assert.deepEqual([reported, await outbox.size()], [['online', 'CONNECTION_FAILED', 'online'], 0]);
+  const names = logged.mock.calls.map((call) => call.arguments[0].message);
+  assert.deepEqual(names, ['session', 'connection', 'connection', 'token', 'session']);
+});

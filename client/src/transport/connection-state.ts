@@ -1,4 +1,5 @@
 import type { GrapevineError } from '../client-error.ts';
+import { notify } from './notify.ts';
 
 /** Least time between two probes during an outage, in milliseconds. With jitter it is up to twice as long. */
 const probeMs = 3_000;
@@ -68,7 +69,7 @@ export class ConnectionState {
     if (error?.code === this.#error?.code || (error?.retryable && this.#error?.retryable)) return;
     this.#error = error;
     this.#probeSoon();
-    for (const listener of this.#listeners) listener(error);
+    notify(this.#listeners, error);
   }
 
   get #needsProbe(): boolean {

@@ -1,6 +1,7 @@
 import { GrapevineError } from '../client-error.ts';
 import type { ConnectionState } from './connection-state.ts';
 import { type Fetch, sendJson } from './json-request.ts';
+import { notify } from './notify.ts';
 import { isRetryable, pause, pauseMs } from './retry.ts';
 import { recall, remember, type User } from './user.ts';
 import { whenAwake } from './waking.ts';
@@ -185,7 +186,7 @@ export class CookieSession implements Session {
     this.#onChange(userIn(state));
     if (state instanceof GrapevineError && this.#owner !== undefined) this.#connection.fails(this, state);
     else this.#connection.works(this);
-    for (const listener of this.#listeners) listener(userIn(state));
+    notify(this.#listeners, userIn(state));
     return state;
   }
 

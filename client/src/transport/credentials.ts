@@ -1,4 +1,5 @@
 import { GrapevineError } from '../client-error.ts';
+import { notify } from './notify.ts';
 import { claimsOf, type TokenClaims } from './token-claims.ts';
 
 /**
@@ -53,7 +54,7 @@ export class Credentials {
   setGrant(grant: string): void {
     const before = this.#grant ?? grant;
     this.#grant = grant;
-    if (grant !== before && !(grant && this.#isRefused)) this.#report();
+    if (grant !== before && !(grant && this.#isRefused)) notify(this.#listeners, undefined);
   }
 
   /**
@@ -68,7 +69,7 @@ export class Credentials {
   accepted(): void {
     if (!this.#isRefused) return;
     this.#isRefused = false;
-    this.#report();
+    notify(this.#listeners, undefined);
   }
 
   /** Whether there can be another token than the current one. */
@@ -111,10 +112,6 @@ export class Credentials {
   async replace(forbidden: string): Promise<boolean> {
     if (this.#token === forbidden) await this.#next().catch(() => undefined);
     return this.#token !== forbidden;
-  }
-
-  #report(): void {
-    for (const listener of [...this.#listeners]) listener();
   }
 
   #next(): Promise<string> {
