@@ -107,12 +107,7 @@ export class LiveConnection {
       () => this.#listeners.has(id) && this.#send({ id, type: 'subscribe', payload: { query, variables } }),
       () => undefined,
     );
-    return () => {
-      if (!this.#listeners.delete(id) || this.#isLost) return;
-      this.#spend(1);
-      this.ready.then(() => this.#send({ id, type: 'complete' })).catch(() => undefined);
-      this.#closeIfUnused();
-    };
+    return () => this.#unsubscribe(id);
   }
 
   /** Closes the connection as soon as it has no subscriptions, without waiting for a new subscription. */
@@ -154,16 +149,26 @@ export class LiveConnection {
     if (type === 'next') {
       const { data, errors } = payload as { data?: unknown; errors?: readonly unknown[] };
       if (errors === undefined) this.#listeners.get(id)?.next(data, text.length);
-      else this.#end(id, errorFrom(errors[0], 'The subscription failed.'));
+      else {
+        this.#listeners.get(id)?.end(errorFrom(errors[0], 'The subscription failed.'));
+        // The server can continue after a result with errors.
+        this.#unsubscribe(id);
+      }
     }
     if (type === 'error') this.#end(id, errorFrom((payload as readonly unknown[])[0], 'The subscription failed.'));
     if (type === 'complete') this.#end(id);
   }
 
+  #unsubscribe(id: string): void {
+    if (!this.#listeners.delete(id)) return;
+    this.#spend(1);
+    this.ready.then(() => this.#send({ id, type: 'complete' })).catch(() => undefined);
+    this.#closeIfUnused();
+  }
+
   #end(id: string, error?: GrapevineError): void {
-    const listener = this.#listeners.get(id);
+    this.#listeners.get(id)?.end(error);
     this.#listeners.delete(id);
-    listener?.end(error);
     this.#closeIfUnused();
   }
 

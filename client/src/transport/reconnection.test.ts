@@ -123,3 +123,11 @@ test('reconnect also replaces the dead connection of an outbox that has failed m
   await pass(20);
   assert.deepEqual(gateway.stored, ['ada: Hello']);
 });
+
+test('a subscription that fails in one of its results is ended at the server, which would continue it', async (t) => {
+  const { gateway, pass } = await startReading(t);
+  const sent = t.mock.method(gateway.sockets[0], 'send');
+  gateway.subscribers[0].send('next', { data: null, errors: [{ extensions: { code: 'INTERNAL' } }] });
+  await pass(0.75);
+  assert.deepEqual(JSON.parse(sent.mock.calls[0].arguments[0]), { id: '1', type: 'complete' });
+});
