@@ -24,7 +24,7 @@ export async function* resubscribe<Event>(
   variables: object,
   signal: AbortSignal,
 ): AsyncGenerator<Received<Event>, void> {
-  // Counted from the first failure, because a busy server can take long to get to a subscription.
+  // Counted from the server's first error, because a busy server can take long to get to a subscription.
   let lastRetryMs: number | undefined;
   try {
     for (let attempt = 0; ; ) {
@@ -43,10 +43,12 @@ export async function* resubscribe<Event>(
         if (signal.aborted || !isRetryable(error)) throw error;
         // `streams` reports a lost connection, and a member that changes too often is not offline.
         if (!['CONNECTION_FAILED', 'RATE_LIMITED'].includes(error.code)) api.connection.fails(signal, error);
-        lastRetryMs ??= Date.now() + retryForMs;
         if (error.code === 'CONNECTION_FAILED') await streams.reconnected(signal);
-        else if (Date.now() > lastRetryMs) throw error;
-        else await pause(pauseMs(attempt++, error), signal);
+        else {
+          lastRetryMs ??= Date.now() + retryForMs;
+          if (Date.now() > lastRetryMs) throw error;
+          await pause(pauseMs(attempt++, error), signal);
+        }
       }
     }
   } catch (error) {

@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { jwt, startGateway } from '../transport/gateway.fixture.ts';
+
+const unavailable = (retryAfter) => [{ extensions: { code: 'UNAVAILABLE', retryAfter } }];
+
+test('the time without a connection does not count towards the 30 s of errors from the server', async (t) => {
+  const { gateway, clientWith, pass } = startGateway(t);
+  gateway.isReachable = false;
+  gateway.subscribers.push = ({ send }) => send('error', unavailable(0));
+  let failure = 'none';
+  const { ready } = clientWith({ token: jwt('ada') }).signals('board');
+  ready.catch(({ code }) => (failure = code));
+  await pass(60);
+  gateway.isReachable = true;
+  await pass(25);
+  assert.equal(failure, 'none');
+  await pass(30);
+  assert.equal(failure, 'UNAVAILABLE');
+});
