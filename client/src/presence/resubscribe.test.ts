@@ -18,3 +18,15 @@ test('the time without a connection does not count towards the 30 s of errors fr
   await pass(30);
   assert.equal(failure, 'UNAVAILABLE');
 });
+
+test('reconnect ends the pause after an error from the server', async (t) => {
+  const { gateway, clientWith, pass } = startGateway(t);
+  const client = clientWith({ token: jwt('ada') });
+  client.signals('board');
+  await pass(1);
+  gateway.subscribers.pop().send('error', unavailable(10));
+  await pass(1);
+  client.reconnect();
+  await pass(1);
+  assert.equal(gateway.subscribers.length, 1);
+});

@@ -1,5 +1,5 @@
 import type { Api } from '../transport/api.ts';
-import { isRetryable, pause, pauseMs, retryForMs } from '../transport/retry.ts';
+import { isRetryable, pauseMs, retryForMs } from '../transport/retry.ts';
 import type { Streams } from '../transport/streams.ts';
 
 export interface Transports {
@@ -47,7 +47,7 @@ export async function* resubscribe<Event>(
         else {
           lastRetryMs ??= Date.now() + retryForMs;
           if (Date.now() > lastRetryMs) throw error;
-          await pause(pauseMs(attempt++, error), signal);
+          await api.pause(pauseMs(attempt++, error), signal);
         }
       }
     }
