@@ -41,7 +41,7 @@ export class HeldLeases {
   /** Calls `onLost` once if the lease ends before the job does. */
   add(receipt: string, leaseMs: number, onLost: () => void): void {
     this.#leases.set(receipt, { onLost, endsAtMs: 0, expiry: undefined });
-    this.#renew(receipt, leaseMs);
+    this.#renew(receipt, Date.now() + leaseMs);
     // A third leaves time for several attempts.
     if (this.#next === undefined) this.#extendAfter(leaseMs / 3, leaseMs / 3);
   }
@@ -72,6 +72,7 @@ export class HeldLeases {
     this.#extendAfter(everyMs / 2, everyMs);
     if (this.#leases.size === 0) return;
     const call = ++this.#sent;
+    const sentMs = Date.now();
     const receipts = [...this.#leases.keys()];
     const options = { signal: this.#ended, retryForMs: everyMs / 2 };
     const calls = [];
@@ -83,19 +84,20 @@ export class HeldLeases {
       const leaseMs = (await Promise.all(calls)).flatMap((response) => response.leaseMs);
       if (call < this.#used) return;
       this.#used = call;
-      for (const [i, receipt] of receipts.entries()) this.#renew(receipt, leaseMs[i] ?? 0);
+      // The response may have been on its way for most of that time.
+      for (const [i, receipt] of receipts.entries()) this.#renew(receipt, sentMs + (leaseMs[i] ?? 0));
       if (call === this.#sent) this.#extendAfter(everyMs, everyMs);
     } catch {
       // The next call may succeed before the leases end.
     }
   }
 
-  #renew(receipt: string, leaseMs: number): void {
+  #renew(receipt: string, endsAtMs: number): void {
     const lease = this.#leases.get(receipt);
     if (lease === undefined) return;
     clearTimeout(lease.expiry);
-    lease.endsAtMs = Date.now() + leaseMs;
-    lease.expiry = setTimeout(() => lose(lease), leaseMs);
+    lease.endsAtMs = endsAtMs;
+    lease.expiry = setTimeout(() => lose(lease), Math.max(0, endsAtMs - Date.now()));
   }
 }
 

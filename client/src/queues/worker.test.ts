@@ -167,6 +167,15 @@ test('a late response to an extension does not replace a newer one', async (t) =
   assert.equal(jobs[0].signal.aborted, false);
 });
 
+test('an extension counts from its request, because its response may have been slow', async (t) => {
+  const slow = () => new Promise((resolve) => setTimeout(resolve, 15_000, { leaseMs: [30_000] }));
+  const { jobs, pass } = workerWithLongJob(t, (call) => (call === 1 ? slow() : stalls));
+  await pass(39_500);
+  assert.equal(jobs[0].signal.aborted, false);
+  await pass(1_000);
+  assert.equal(jobs[0].signal.aborted, true);
+});
+
 test('a worker renews each token that expires while it waits', async (t) => {
   let tokens = 0;
   const expired = () => new Promise((resolve) => setTimeout(resolve, 5_000, { status: 401, code: 'UNAUTHENTICATED' }));
