@@ -161,6 +161,13 @@ test('refuses invalid times, invalid settings and workers without a function, be
   await assert.rejects(queue.work(handle), { name: 'TypeError', message: /a function .* found object/ });
 });
 
+test('refuses settings that JSON would turn into absent ones', async () => {
+  const queue = queueWith(async () => ({}));
+  for (const settings of [{ maxAttempts: Infinity }, { maxDepth: NaN }, { filter: { headers: new Map([[1, 2]]) } }]) {
+    await assert.rejects(queue.define(settings), TypeError);
+  }
+});
+
 test('the next job starts before the last one is settled', async () => {
   const stop = new AbortController();
   const secondStarted = Promise.withResolvers<void>();

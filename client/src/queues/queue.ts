@@ -1,4 +1,5 @@
 import type { Received } from '../declared-types.ts';
+import { jsonText } from '../json-text.ts';
 import type { PublishOptions } from '../message.ts';
 import type { MessageFilter } from '../message-filter.ts';
 import type { Copies, Published } from '../publishing/publishing.ts';
@@ -171,6 +172,8 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
       maxDepth: maxDepth === null ? 0 : maxDepth,
       skipBeforeMs: skipBefore && msOf(skipBefore),
     };
+    // Throws for `NaN` and `Infinity`. They would be sent as null, which the API takes as left out.
+    jsonText(body);
     await this.#call('Define', body, signal);
   }
 
