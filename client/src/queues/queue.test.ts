@@ -144,6 +144,12 @@ test('a failure that cannot be reported as it is affects no other job', async ()
   );
 });
 
+test('a job takes null for an absent cron, as a message does', async () => {
+  const id = 'a'.repeat(64);
+  const queue = queueWith(async () => ({ results: [{ id }] }));
+  assert.equal((await queue.add('remind', { cron: null })).id, id);
+});
+
 test('a replay from before 1970 repeats everything', async () => {
   const sent = [];
   const queue = queueWith(async ({ body }) => sent.push(body));

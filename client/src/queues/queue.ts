@@ -141,7 +141,7 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
     body: JobBody,
     { topic = this.#group, ...options }: AddOptions = {},
   ): Promise<JobHandle<Result, Progress>> {
-    if ((options as PublishOptions).cron !== undefined) {
+    if ((options as PublishOptions).cron) {
       throw new TypeError('A repeated job never ends, and has no result. Use publish() for it.');
     }
     const headers = { ...options.headers, 'keep-result': 'true' };
