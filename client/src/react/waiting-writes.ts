@@ -108,10 +108,9 @@ export class WaitingWrites {
     this.#apply({ state: 'waiting', message });
     try {
       if (outbox !== undefined) return await outbox.publish(topic, body, options);
-      // The client would read a `Blob` again, and send the next write meanwhile.
-      const [content, { contentType }] = isBlob(body) ? [message.bytes, message] : [body, given];
-      const send = () => this.#client.publish(topic, content, { ...options, ...(contentType && { contentType }) });
-      await this.#order.run(name, send);
+      // Not `body`: the application can change it meanwhile, and a `Blob` would be read again and overtaken.
+      const { topic: _topic, body: text, ...sent } = draft;
+      await this.#order.run(name, () => this.#client.publish(topic, text, sent));
       this.#apply({ state: 'sent', message });
     } catch (error) {
       this.#apply({ state: 'refused', message });
