@@ -65,8 +65,9 @@ export class ShownWrites<Body> {
     const write = message as UnsentMessage<Body>;
     if (write.topic !== this.#source.topic) return;
     if (state === 'sent') return void this.#awaitArrival(write).catch(() => undefined);
-    if (state !== 'waiting') this.#shown.delete(write.idempotencyKey);
-    else if (!this.#source.hasArrived(write)) this.#shown.set(write.idempotencyKey, write);
+    // A write that is reported again moves to the end.
+    this.#shown.delete(write.idempotencyKey);
+    if (state === 'waiting' && !this.#source.hasArrived(write)) this.#shown.set(write.idempotencyKey, write);
     this.#host.wrote();
   }
 

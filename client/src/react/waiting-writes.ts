@@ -135,7 +135,7 @@ export class WaitingWrites {
   }
 
   #takeFromOutbox({ state, message, error }: OutboxChange): void {
-    if (this.#isHidden || message.headers[writeHeader] !== message.idempotencyKey) return;
+    if (this.#isHidden || !isOfHooks(message)) return;
     if (state === 'refused') this.#refused = [...this.#refused, { ...message, error }].slice(-maxRefused);
     this.#apply({ state, message });
   }
@@ -167,10 +167,19 @@ export class WaitingWrites {
     for (const [key, message] of this.#waiting) {
       if (stored !== undefined && !keys.has(key) && !changed.has(key)) this.#apply({ state: 'sent', message });
     }
-    for (const message of stored ?? []) {
-      if (!changed.has(message.idempotencyKey)) this.#takeFromOutbox({ state: 'waiting', message, error: undefined });
-    }
+    const unsent = stored?.filter(({ idempotencyKey: key }) => this.#waiting.has(key) || !changed.has(key)) ?? [];
+    this.#takeInOrder(unsent.filter(isOfHooks));
     this.#recheckLater();
+  }
+
+  /** A write that was found in the outbox can be older than known ones, so all are then reported in their order. */
+  #takeInOrder(stored: readonly UnsentMessage[]): void {
+    const known = new Map(this.#waiting);
+    if (stored.every(({ idempotencyKey }) => known.has(idempotencyKey))) return;
+    this.#waiting.clear();
+    for (const write of [...stored, ...known.values()]) {
+      this.#apply({ state: 'waiting', message: known.get(write.idempotencyKey) ?? write });
+    }
   }
 
   #recheckLater(): void {
@@ -180,4 +189,9 @@ export class WaitingWrites {
       void this.#readOutbox();
     }, recheckMs);
   }
+}
+
+/** The application can put other messages into the same outbox. */
+function isOfHooks({ headers, idempotencyKey }: UnsentMessage): boolean {
+  return headers[writeHeader] === idempotencyKey;
 }
