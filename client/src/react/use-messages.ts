@@ -98,7 +98,9 @@ function useWrites<Body>(topic: string | undefined, pageSize: number): Writes<Bo
         await write(key, body, { ...options, ...(contentType && { contentType }), headers });
       },
       remove: async (message) => {
-        if (message.isWaiting) throw new Error('An edit of this message waits, and would bring it back.');
+        if (message.isWaiting || stores.writes.willReplace(message)) {
+          throw new Error('An edit of this message waits, and would bring it back.');
+        }
         // If an end user ends the key `status` of a service, that ends their own `~ada~status`.
         const listed = stores.live<WindowValue<Body>>(['messages', topic, pageSize])?.value?.messages ?? [];
         const hasNamesake = listed.some(({ key }) => key?.endsWith(`~${message.key}`));

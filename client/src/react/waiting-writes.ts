@@ -1,4 +1,4 @@
-import type { Grapevine, Outbox, OutboxChange, PublishOptions, UnsentMessage } from '../connect.ts';
+import type { Grapevine, Message, Outbox, OutboxChange, PublishOptions, UnsentMessage } from '../connect.ts';
 import { isBlob } from '../json-text.ts';
 import { draftOf, randomKey, readDraft, unsentFrom } from '../message.ts';
 import { InOrder } from './in-order.ts';
@@ -54,6 +54,14 @@ export class WaitingWrites {
   /** Oldest first. */
   refusedIn(topic: string): WaitingMessage[] {
     return this.#refused.filter((write) => write.topic === topic);
+  }
+
+  /** Whether a write waits that will replace a stored message. Its own write can still wait for the response. */
+  willReplace({ topic, key, headers }: Message): boolean {
+    if (key === undefined) return false;
+    const writes = this.waitingIn(topic).filter((write) => write.key === key);
+    const last = writes.at(-1)?.idempotencyKey;
+    return this.#reading.has(`${topic} ${key}`) || (last !== undefined && last !== headers[writeHeader]);
   }
 
   readonly dismiss = (refused: WaitingMessage): void => {

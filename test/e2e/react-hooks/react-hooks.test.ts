@@ -296,6 +296,17 @@ for (const hasOutbox of [false, true]) {
     await shows(() => board().refused, []);
   });
 
+  test(`a message is not removed while an edit waits, also by an object from before it, ${how}`, async () => {
+    const topic = `rooms/removing-${hasOutbox}`;
+    await ada.publish(topic, 'first', { key: 'text' });
+    await ada.publish(topic, 'first', { key: 'blob' });
+    using room = mount(providedFor(await clientOf('ada')), () => useMessages(topic));
+    await shows(() => bodiesOf(room.now), ['first', 'first']);
+    const { messages, edit, remove } = room.now;
+    const edits = [edit(messages[0], 'second'), edit(messages[1], new Blob(['second']))];
+    await Promise.all([...edits, ...messages.map((message) => assert.rejects(remove(message), /waits/))]);
+  });
+
   test(`a Blob is not overtaken by the next writes of its key, ${how}`, async () => {
     const topic = `boards/blob-${hasOutbox}`;
     const sending = Promise.withResolvers();
