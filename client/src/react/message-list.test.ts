@@ -48,3 +48,8 @@ test('messages that have not changed stay the same objects', () => {
   const next = list([...versions, stored(3, 'b', 'edited')], { previous });
   assert.deepEqual([next[0] === previous[0], next[1].body], [true, 'edited']);
 });
+
+test('a message that could not be decrypted is replaced when it has been read again with its key', () => {
+  const previous = list([{ ...stored(1, 'a', undefined), error: new Error('There is no such key.') }]);
+  assert.deepEqual(fields(list([stored(1, 'a', 'secret')], { previous }), 'body'), ['secret']);
+});

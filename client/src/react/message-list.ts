@@ -71,7 +71,9 @@ export function listOf<Body>(
     const isEdited =
       isEdit(newest) || (newest !== first && (write === undefined || write !== first.headers[writeHeader]));
     const known = listed.get(newest.id);
-    if (known?.writtenAt.getTime() === +writtenAt && known.isEdited === isEdited && !known.isWaiting) return known;
+    const isSame = known?.writtenAt.getTime() === +writtenAt && known.isEdited === isEdited;
+    // Another read can decrypt what an earlier one could not.
+    if (isSame && !known.isWaiting && known.error === newest.error) return known;
     return { ...newest, writtenAt, isEdited, isWaiting: false };
   });
 }
