@@ -59,13 +59,13 @@ class Counter {
   constructor(
     client: Grapevine,
     topic: string,
-    { since = beginning, reader }: UnreadOptions,
+    { since, reader }: UnreadOptions,
     show: (count: UnreadCount) => void,
     signal: AbortSignal,
   ) {
     this.#client = client;
     this.#topic = topic;
-    this.#position = since;
+    this.#position = since ?? beginning;
     this.#reader = reader;
     this.#show = show;
     this.#signal = signal;

@@ -501,6 +501,12 @@ test('only new messages of others are unread, until they are deleted', async () 
   await until('50 unread messages', () => unread.now.count === 50);
 });
 
+test('all messages are unread with the null that a storage returns before a position is saved', async () => {
+  await bob.publish('rooms/never-opened', 'Hello');
+  using unread = mount({ client: ada }, () => useUnread('rooms/never-opened', { since: null }));
+  await until('one unread message', () => unread.now.count === 1);
+});
+
 test('a count stops at 99, and continues when messages are erased', async () => {
   const topic = 'rooms/many';
   const results = await publishAll(topic, numbers(0, 100));
