@@ -18,7 +18,7 @@ export function useJob<Result = unknown, Progress = unknown, Group extends strin
   type Status = NarrowedJobStatus<JobPartOf<Group, 'result', Result>, JobPartOf<Group, 'progress', Progress>>;
   const client = useGrapevine();
   const { value, error } = useStore<Status>(
-    id === undefined ? undefined : ['job', group, id],
+    id ? ['job', group, id] : undefined,
     following(async (show, signal) => {
       const job = client.queue<string>(group).job(id ?? '');
       await keepTrying(async () => {

@@ -70,13 +70,13 @@ export function useMessages<Body = unknown, Name extends string = string>(
   type Stored = BodyOf<Name, Body>;
   const stores = useStores();
   // A page from the middle of a topic would leave a gap.
-  const hasInitial = topic !== undefined && initial?.hasNextPage === false;
+  const hasInitial = !!topic && initial?.hasNextPage === false;
   const { value = unread, error } = useStore<WindowValue<Stored>, Page<Stored>>(
-    topic === undefined ? undefined : ['messages', topic, pageSize],
+    topic ? ['messages', topic, pageSize] : undefined,
     (host, data) => new MessageWindow(stores, { topic: requireTopic(topic), pageSize }, host, data),
     hasInitial ? { topic, data: initial, toValue: initialWindow } : undefined,
   );
-  const isLoading = topic !== undefined && value.position === undefined && error === undefined;
+  const isLoading = !!topic && value.position === undefined && error === undefined;
   return { ...value, isLoading, error, ...useWrites<Stored>(topic, pageSize) };
 }
 

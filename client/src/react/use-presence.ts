@@ -34,7 +34,7 @@ export function usePresence<State = unknown>(topic: string | undefined, state?: 
   // Components that only look share a store. Each member has its own, because each has its own state.
   const memberId = useId();
   const joined = useStore<Joined<State>>(
-    topic === undefined ? undefined : ['presence', topic, isMember && memberId],
+    topic ? ['presence', topic, isMember && memberId] : undefined,
     following(async (show, signal) => {
       const options = { signal, ...(isMember && latest.current !== undefined && { state: latest.current }) };
       const presence = await keepTrying(() => client.presence<State>(requireTopic(topic), options), signal);

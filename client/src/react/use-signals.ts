@@ -28,7 +28,7 @@ export function useSignals<Body = unknown>(
   useEffect(() => {
     latest.current = listener;
   });
-  const { value: listeners, error } = useStore(topic === undefined ? undefined : ['signals', topic], () =>
+  const { value: listeners, error } = useStore(topic ? ['signals', topic] : undefined, () =>
     signalModel<Body>(client, requireTopic(topic)),
   );
   useEffect(() => {
@@ -38,7 +38,7 @@ export function useSignals<Body = unknown>(
   const [refusal, setRefusal] = useState<{ readonly send: unknown; readonly error: Error }>();
   const send: Signals<Body>['send'] = useCallback(
     function sendToTopic(body: Body): void {
-      if (topic === undefined) return;
+      if (!topic) return;
       client.signal(topic, body).then(
         () => setRefusal(undefined),
         (error: GrapevineError) => setRefusal(error.retryable ? undefined : { send: sendToTopic, error }),

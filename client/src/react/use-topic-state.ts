@@ -53,9 +53,9 @@ export function useTopicState<Body = unknown, Name extends string = string>(
   type Stored = BodyOf<Name, Body>;
   const stores = useStores();
   const { value = unread, error } = useStore<StateValue<Stored>, StateSnapshot<Stored>>(
-    topic === undefined ? undefined : ['state', topic],
+    topic ? ['state', topic] : undefined,
     (host, data) => new StateView(stores, requireTopic(topic), host, data),
-    topic === undefined || !initial ? undefined : { topic, data: initial, toValue: initialState },
+    topic && initial ? { topic, data: initial, toValue: initialState } : undefined,
   );
   const writes = useMemo((): Pick<LiveState<Stored>, 'set' | 'update' | 'remove' | 'dismiss'> => {
     const write = (key: string, body: unknown, options: WriteOptions): Promise<void> =>

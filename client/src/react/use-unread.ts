@@ -14,7 +14,7 @@ export function useUnread(
 ): UnreadCount & { readonly error: Error | undefined } {
   const client = useGrapevine();
   const { value = { count: 0, exact: true }, error } = useStore<UnreadCount>(
-    topic === undefined ? undefined : ['unread', topic, since, reader],
+    topic ? ['unread', topic, since, reader] : undefined,
     following((show, signal) => followUnread(client, requireTopic(topic), { since, reader }, show, signal)),
   );
   return { ...value, error };

@@ -245,21 +245,23 @@ test('components share one read and one set of subscriptions, which end with the
   await shows(subscriptions, []);
 });
 
-test('hooks without a topic read nothing and cannot write', async () => {
-  const { options, requests } = recording();
-  using page = mount({ client: await clientOf('ada', undefined, options) }, () => [
-    useMessages(undefined),
-    useTopicState(undefined),
-    useUnread(undefined),
-    usePresence(undefined, {}),
-    useSignals(undefined, assert.fail),
-    useJob('reports', undefined),
-  ]);
-  const [list, board] = page.now;
-  assert.deepEqual([list.isLoading, list.messages, board.state], [false, [], undefined]);
-  for (const write of [() => list.send('Hi'), () => board.set('k', 1)]) await assert.rejects(write, /no topic/);
-  assert.deepEqual(requests, []);
-});
+for (const none of [undefined, null, '']) {
+  test(`hooks with ${JSON.stringify(none)} as topic read nothing and cannot write`, async () => {
+    const { options, requests } = recording();
+    using page = mount({ client: await clientOf('ada', undefined, options) }, () => [
+      useMessages(none),
+      useTopicState(none),
+      useUnread(none),
+      usePresence(none, {}),
+      useSignals(none, assert.fail),
+      useJob('reports', none),
+    ]);
+    const [list, board] = page.now;
+    assert.deepEqual([list.isLoading, list.messages, board.state], [false, [], undefined]);
+    for (const write of [() => list.send('Hi'), () => board.set('k', 1)]) await assert.rejects(write, /no topic/);
+    assert.deepEqual(requests, []);
+  });
+}
 
 for (const hasOutbox of [false, true]) {
   const how = hasOutbox ? 'with an outbox' : 'without an outbox';
