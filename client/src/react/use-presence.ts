@@ -1,5 +1,5 @@
 import { useEffect, useId, useRef, useState } from 'react';
-import type { Member, Presence } from '../connect.ts';
+import type { Member, Presence, PresenceOptions } from '../connect.ts';
 import { jsonText } from '../json-text.ts';
 import { keepTrying } from '../reading/keep-trying.ts';
 import { useGrapevine } from './provider.ts';
@@ -36,8 +36,11 @@ export function usePresence<State = unknown>(topic: string | undefined, state?: 
   const joined = useStore<Joined<State>>(
     topic ? ['presence', topic, isMember && memberId] : undefined,
     following(async (show, signal) => {
-      const options = { signal, ...(isMember && latest.current !== undefined && { state: latest.current }) };
-      const presence = await keepTrying(() => client.presence<State>(requireTopic(topic), options), signal);
+      const open = (options: PresenceOptions<State>): Promise<Presence<State>> =>
+        keepTrying(() => client.presence<State>(requireTopic(topic), { ...options, signal }), signal);
+      const first = isMember ? latest.current : undefined;
+      // If the state is refused, `useUpdate` reports that, and joins with the next one.
+      const presence = await (first === undefined ? open({}) : open({ state: first }).catch(() => open({})));
       show({ presence, members: presence.members, count: presence.count });
       for await (const { members, count } of presence.changes()) show({ presence, members, count });
     }),

@@ -565,6 +565,15 @@ test('a state that JSON would change is refused, at first and later, and the las
   }
 });
 
+test('a member whose first state the server refuses joins with the next one', async () => {
+  let state = 'x'.repeat(2_000);
+  using member = mount({ client: ada }, () => usePresence('rooms/large-state', state));
+  await until('the state is refused', () => member.now.error !== undefined);
+  state = 'small';
+  member.render();
+  await shows(() => [member.now.error, member.now.members.map((one) => one.state)], [undefined, ['small']]);
+});
+
 test('a job is followed to its result', async (context) => {
   const { operator } = cluster;
   const { id } = await operator.queue('reports').add('May');
