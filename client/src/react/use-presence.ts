@@ -66,11 +66,15 @@ function useUpdate<State>(presence: Presence<State> | undefined, json: string | 
     readonly error: Error;
   }>();
   useEffect(() => {
-    if (json === undefined) return;
-    presence?.update(JSON.parse(json)).then(
+    if (presence === undefined || json === undefined) return undefined;
+    const replaced = new AbortController();
+    keepTrying(() => presence.update(JSON.parse(json)), replaced.signal).then(
       () => setRefusal(undefined),
-      (error: Error) => setRefusal({ presence, json, error }),
+      (error: Error) => {
+        if (!replaced.signal.aborted) setRefusal({ presence, json, error });
+      },
     );
+    return () => replaced.abort();
   }, [presence, json]);
   return refusal?.presence === presence && refusal?.json === json ? refusal?.error : undefined;
 }

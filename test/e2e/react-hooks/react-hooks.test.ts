@@ -574,6 +574,22 @@ test('a member whose first state the server refuses joins with the next one', as
   await shows(() => [member.now.error, member.now.members.map((one) => one.state)], [undefined, ['small']]);
 });
 
+test('a state is sent after an outage that has outlasted the retries of the client', async (context) => {
+  let state = 'here';
+  const client = await clientOf('ada');
+  const opened = context.mock.method(client, 'presence');
+  using member = mount({ client }, () => usePresence('rooms/outage', state));
+  const shown = () => [member.now.error, member.now.members.map((one) => one.state)];
+  await shows(shown, [undefined, ['here']]);
+  const presence = await opened.mock.calls[0].result;
+  const update = presence.update.bind(presence);
+  let failures = 1;
+  presence.update = (next) => (next === 'away' && failures-- > 0 ? Promise.reject({ retryable: true }) : update(next));
+  state = 'away';
+  member.render();
+  await shows(shown, [undefined, ['away']]);
+});
+
 test('a job is followed to its result', async (context) => {
   const { operator } = cluster;
   const { id } = await operator.queue('reports').add('May');
