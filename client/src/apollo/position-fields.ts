@@ -99,7 +99,15 @@ function mayHaveEdges({ selectionSet }: FieldNode): boolean {
 }
 
 function selectionOf({ topic, topics, filter, newestPerKey }: Variables): string {
-  return JSON.stringify([[topic ?? [], topics ?? []].flat(), filter ?? {}, newestPerKey ?? false]);
+  const { headers, ...others } = (filter ?? {}) as Variables;
+  const names = [topic ?? [], topics ?? []].flat();
+  return JSON.stringify([names, membersOf(others), membersOf(headers), newestPerKey ?? false]);
+}
+
+/** Sorted, and without null, which the server takes as absent. */
+function membersOf(object: unknown): [string, unknown][] {
+  const members: [string, unknown][] = Object.entries(object ?? {});
+  return members.filter(([, value]) => value != null).sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
 function argumentsOf(field: FieldNode, variables: Variables): Variables {
