@@ -7,7 +7,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, unlinkSync } from 'node:fs';
 import module from 'node:module';
 import { constants, homedir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
@@ -61,9 +61,10 @@ function isRecentEnough(found, wanted) {
   return Number.parseInt(found, 10) >= Number.parseInt(wanted, 10);
 }
 
+/** An absolute path, because npm runs in another folder. */
 function cacheFolder() {
   const usual = process.platform === 'darwin' ? join(homedir(), 'Library/Caches') : join(homedir(), '.cache');
-  return process.env.GRAPEVINE_CACHE_DIR ?? join(process.env.XDG_CACHE_HOME || usual, 'grapevine');
+  return resolve(process.env.GRAPEVINE_CACHE_DIR || join(process.env.XDG_CACHE_HOME || usual, 'grapevine'));
 }
 
 /**

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { cp, readdir, readFile, writeFile } from 'node:fs/promises';
+import { globSync } from 'node:fs';
+import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
@@ -52,4 +53,32 @@ test("the first start asks the project's registry for Node, with its token, from
   await assert.rejects(runCommand(bin, home.path), { code: 1, stderr: /cannot install the Node version.*\.npmrc/s });
   assert.match(requests.join('\n'), /^\/node-\S+ Bearer secret$/m);
   assert.deepEqual(await readdir(join(home.path, 'grapevine')), [], 'a failed installation leaves nothing');
+});
+
+/** Installs a Node that only says that it has started. */
+const fakeNpm = `#!/bin/sh
+[ "$1" = install ] || exec pwd
+for last; do :; done
+bin="$3/node_modules/\${last%@*}/bin"
+mkdir -p "$bin" && printf '#!/bin/sh\\necho started\\n' > "$bin/node" && chmod +x "$bin/node"
+`;
+
+/** Returns a function that runs a package which needs a newer Node, in the folder `home` outside its project. */
+async function needingNewerNode(project: string, home: string) {
+  const bin = await installUnbuilt(project);
+  const runtime = join(bin, 'runtime/package.json');
+  await writeFile(runtime, (await readFile(runtime, 'utf8')).replaceAll(/"\d\d\./g, '"999.'));
+  await writeFile(join(project, 'npm'), fakeNpm, { mode: 0o755 });
+  return async (variables = {}) => {
+    const env = { PATH: `${project}:${process.env.PATH}`, HOME: home, XDG_CACHE_HOME: home, ...variables };
+    return (await promisify(execFile)(process.execPath, [join(bin, 'grapevine.js')], { cwd: home, env })).stdout;
+  };
+}
+
+test('a relative cache folder is below the current one, and an empty variable names none', async () => {
+  await using project = await temporaryFolder();
+  await using home = await temporaryFolder();
+  const run = await needingNewerNode(project.path, home.path);
+  for (const GRAPEVINE_CACHE_DIR of ['cache', '']) assert.equal(await run({ GRAPEVINE_CACHE_DIR }), 'started\n');
+  assert.deepEqual((await readdir(home.path)).sort(), ['cache', 'grapevine']);
 });
