@@ -33,7 +33,7 @@ export async function runInstalled() {
   }
   const folder = join(cache, `${packageName}-${version}`);
   const runtime = join(folder, 'node_modules', packageName, 'bin/node');
-  if (!existsSync(runtime)) await install(`${packageName}@${version}`, cache, folder);
+  if (!existsSync(runtime)) await install(`${packageName}@${version}`, cache, folder, runtime);
   handOver(runtime);
 }
 
@@ -71,7 +71,7 @@ function cacheFolder() {
  * Installs into a temporary folder and renames it, so that an interrupted or concurrent start leaves no incomplete
  * installation.
  */
-async function install(specifier, cache, folder) {
+async function install(specifier, cache, folder, runtime) {
   process.stderr.write(`Installing ${specifier} into ${cache} (first start only) `);
   const progress = setInterval(() => process.stderr.write('.'), progressMs);
   let unfinished;
@@ -80,6 +80,8 @@ async function install(specifier, cache, folder) {
     mkdirSync(cache, { recursive: true });
     unfinished = mkdtempSync(join(cache, 'new-'));
     await installWithProjectSettings(specifier, unfinished);
+    // Programs that clean caches remove old files, and may leave their folders.
+    if (existsSync(folder) && !existsSync(runtime)) rmSync(folder, { recursive: true, force: true });
     renameSync(unfinished, folder);
   } catch (error) {
     failure = error;
@@ -87,8 +89,8 @@ async function install(specifier, cache, folder) {
   clearInterval(progress);
   if (unfinished !== undefined) rmSync(unfinished, { recursive: true, force: true });
   // Another start may have finished the installation meanwhile.
-  process.stderr.write(existsSync(folder) ? ' done.\n' : '\n');
-  if (existsSync(folder)) return;
+  process.stderr.write(existsSync(runtime) ? ' done.\n' : '\n');
+  if (existsSync(runtime)) return;
   fail(
     `cannot install the Node version that it needs: ${failure.message}\n` +
       'Check that npm is installed and reaches the registry in your .npmrc, or set GRAPEVINE_CACHE_DIR to a folder ' +

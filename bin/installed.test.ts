@@ -82,3 +82,13 @@ test('a relative cache folder is below the current one, and an empty variable na
   for (const GRAPEVINE_CACHE_DIR of ['cache', '']) assert.equal(await run({ GRAPEVINE_CACHE_DIR }), 'started\n');
   assert.deepEqual((await readdir(home.path)).sort(), ['cache', 'grapevine']);
 });
+
+test('a Node that was removed from the cache without its folders is installed again', async () => {
+  await using project = await temporaryFolder();
+  await using home = await temporaryFolder();
+  const run = await needingNewerNode(project.path, home.path);
+  await run();
+  const [node] = globSync('grapevine/*/node_modules/*/bin/node', { cwd: home.path });
+  await rm(join(home.path, node));
+  assert.equal(await run(), 'started\n');
+});
