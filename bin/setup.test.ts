@@ -51,6 +51,16 @@ test('installs once, and again only when the lock file has changed', async () =>
   assert.equal((await calls()).length, 3, 'a runtime that is gone is installed again');
 });
 
+test('packaging installs for a changed lock file, but not the packages that npm itself has installed', async () => {
+  await using folder = await temporaryFolder();
+  const run = await projectWith(folder.path, { npm: workingNpm });
+  run('setup.js');
+  await writeFile(join(folder.path, 'package-lock.json'), '{"lockfileVersion": 3, "packages": {}}');
+  assert.match(run('setup.js', '--package').output, /^Setting up/);
+  await rm(join(folder.path, 'node_modules/.grapevine-setup'));
+  assert.deepEqual(run('setup.js', '--package'), { code: 0, output: '' });
+});
+
 test("a failed installation shows npm's error and a remedy, and the next start retries it", async () => {
   await using folder = await temporaryFolder();
   const run = await projectWith(folder.path, { npm: brokenNpm });

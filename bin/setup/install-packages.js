@@ -12,9 +12,11 @@ const maxOutputBytes = 16 * 1024 * 1024;
 /** Brings node_modules in line with package-lock.json, including the pinned Node. */
 export function installPackages({ isPackaging }) {
   const stamp = expectedStamp();
-  if (existsSync(runtime) && readStamp(stampFile) === stamp) return;
+  const installed = readStamp(stampFile);
+  if (existsSync(runtime) && installed === stamp) return;
   // npm installs the packages itself before it prepares a package, for example from a git address.
-  if (isPackaging && linkRuntime()) return;
+  const isFromNpm = installed === undefined || process.env.npm_lifecycle_event === 'prepare';
+  if (isPackaging && isFromNpm && linkRuntime()) return;
   const started = Date.now();
   process.stderr.write('Setting up (first start only) … ');
   const result = runNpm([
