@@ -144,6 +144,12 @@ test('a failure that cannot be reported as it is affects no other job', async ()
   );
 });
 
+test('a job takes null for an absent cron, as a message does', async () => {
+  const id = 'a'.repeat(64);
+  const queue = queueWith(async () => ({ results: [{ id }] }));
+  assert.equal((await queue.add('remind', { cron: null })).id, id);
+});
+
 test('a replay from before 1970 repeats everything', async () => {
   const sent = [];
   const queue = queueWith(async ({ body }) => sent.push(body));
@@ -159,6 +165,13 @@ test('refuses invalid times, invalid settings and workers without a function, be
   await assert.rejects(queue.define({ maxAttempts: 0 }), /Expected maxAttempts of at least 1/);
   const handle = { concurrency: 10 } as unknown as () => void;
   await assert.rejects(queue.work(handle), { name: 'TypeError', message: /a function .* found object/ });
+});
+
+test('refuses settings that JSON would turn into absent ones', async () => {
+  const queue = queueWith(async () => ({}));
+  for (const settings of [{ maxAttempts: Infinity }, { maxDepth: NaN }, { filter: { headers: new Map([[1, 2]]) } }]) {
+    await assert.rejects(queue.define(settings), TypeError);
+  }
 });
 
 test('the next job starts before the last one is settled', async () => {

@@ -70,13 +70,13 @@ export function useMessages<Body = unknown, Name extends string = string>(
   type Stored = BodyOf<Name, Body>;
   const stores = useStores();
   // A page from the middle of a topic would leave a gap.
-  const hasInitial = topic !== undefined && initial?.hasNextPage === false;
+  const hasInitial = !!topic && initial?.hasNextPage === false;
   const { value = unread, error } = useStore<WindowValue<Stored>, Page<Stored>>(
-    topic === undefined ? undefined : ['messages', topic, pageSize],
+    topic ? ['messages', topic, pageSize] : undefined,
     (host, data) => new MessageWindow(stores, { topic: requireTopic(topic), pageSize }, host, data),
     hasInitial ? { topic, data: initial, toValue: initialWindow } : undefined,
   );
-  const isLoading = topic !== undefined && value.position === undefined && error === undefined;
+  const isLoading = !!topic && value.position === undefined && error === undefined;
   return { ...value, isLoading, error, ...useWrites<Stored>(topic, pageSize) };
 }
 
@@ -98,7 +98,9 @@ function useWrites<Body>(topic: string | undefined, pageSize: number): Writes<Bo
         await write(key, body, { ...options, ...(contentType && { contentType }), headers });
       },
       remove: async (message) => {
-        if (message.isWaiting) throw new Error('An edit of this message waits, and would bring it back.');
+        if (message.isWaiting || stores.writes.willReplace(message)) {
+          throw new Error('An edit of this message waits, and would bring it back.');
+        }
         // If an end user ends the key `status` of a service, that ends their own `~ada~status`.
         const listed = stores.live<WindowValue<Body>>(['messages', topic, pageSize])?.value?.messages ?? [];
         const hasNamesake = listed.some(({ key }) => key?.endsWith(`~${message.key}`));

@@ -1,5 +1,5 @@
 import { useEffect, useId, useRef, useState } from 'react';
-import type { Member, Presence } from '../connect.ts';
+import type { Member, Presence, PresenceOptions } from '../connect.ts';
 import { jsonText } from '../json-text.ts';
 import { keepTrying } from '../reading/keep-trying.ts';
 import { useGrapevine } from './provider.ts';
@@ -34,10 +34,13 @@ export function usePresence<State = unknown>(topic: string | undefined, state?: 
   // Components that only look share a store. Each member has its own, because each has its own state.
   const memberId = useId();
   const joined = useStore<Joined<State>>(
-    topic === undefined ? undefined : ['presence', topic, isMember && memberId],
+    topic ? ['presence', topic, isMember && memberId] : undefined,
     following(async (show, signal) => {
-      const options = { signal, ...(isMember && latest.current !== undefined && { state: latest.current }) };
-      const presence = await keepTrying(() => client.presence<State>(requireTopic(topic), options), signal);
+      const open = (options: PresenceOptions<State>): Promise<Presence<State>> =>
+        keepTrying(() => client.presence<State>(requireTopic(topic), { ...options, signal }), signal);
+      const first = isMember ? latest.current : undefined;
+      // If the state is refused, `useUpdate` reports that, and joins with the next one.
+      const presence = await (first === undefined ? open({}) : open({ state: first }).catch(() => open({})));
       show({ presence, members: presence.members, count: presence.count });
       for await (const { members, count } of presence.changes()) show({ presence, members, count });
     }),
@@ -63,11 +66,15 @@ function useUpdate<State>(presence: Presence<State> | undefined, json: string | 
     readonly error: Error;
   }>();
   useEffect(() => {
-    if (json === undefined) return;
-    presence?.update(JSON.parse(json)).then(
+    if (presence === undefined || json === undefined) return undefined;
+    const replaced = new AbortController();
+    keepTrying(() => presence.update(JSON.parse(json)), replaced.signal).then(
       () => setRefusal(undefined),
-      (error: Error) => setRefusal({ presence, json, error }),
+      (error: Error) => {
+        if (!replaced.signal.aborted) setRefusal({ presence, json, error });
+      },
     );
+    return () => replaced.abort();
   }, [presence, json]);
   return refusal?.presence === presence && refusal?.json === json ? refusal?.error : undefined;
 }

@@ -1,4 +1,4 @@
-import type { Grapevine, Outbox, OutboxChange, PublishOptions, UnsentMessage } from '../connect.ts';
+import type { Grapevine, Message, Outbox, OutboxChange, PublishOptions, UnsentMessage } from '../connect.ts';
 import { isBlob } from '../json-text.ts';
 import { draftOf, randomKey, readDraft, unsentFrom } from '../message.ts';
 import { InOrder } from './in-order.ts';
@@ -56,6 +56,14 @@ export class WaitingWrites {
     return this.#refused.filter((write) => write.topic === topic);
   }
 
+  /** Whether a write waits that will replace a stored message. Its own write can still wait for the response. */
+  willReplace({ topic, key, headers }: Message): boolean {
+    if (key === undefined) return false;
+    const writes = this.waitingIn(topic).filter((write) => write.key === key);
+    const last = writes.at(-1)?.idempotencyKey;
+    return this.#reading.has(`${topic} ${key}`) || (last !== undefined && last !== headers[writeHeader]);
+  }
+
   readonly dismiss = (refused: WaitingMessage): void => {
     this.#refused = this.#refused.filter((write) => write !== refused);
     this.#report({ state: 'dismissed', message: refused });
@@ -108,10 +116,9 @@ export class WaitingWrites {
     this.#apply({ state: 'waiting', message });
     try {
       if (outbox !== undefined) return await outbox.publish(topic, body, options);
-      // The client would read a `Blob` again, and send the next write meanwhile.
-      const [content, { contentType }] = isBlob(body) ? [message.bytes, message] : [body, given];
-      const send = () => this.#client.publish(topic, content, { ...options, ...(contentType && { contentType }) });
-      await this.#order.run(name, send);
+      // Not `body`: the application can change it meanwhile, and a `Blob` would be read again and overtaken.
+      const { topic: _topic, body: text, ...sent } = draft;
+      await this.#order.run(name, () => this.#client.publish(topic, text, sent));
       this.#apply({ state: 'sent', message });
     } catch (error) {
       this.#apply({ state: 'refused', message });
@@ -136,7 +143,7 @@ export class WaitingWrites {
   }
 
   #takeFromOutbox({ state, message, error }: OutboxChange): void {
-    if (this.#isHidden || message.headers[writeHeader] !== message.idempotencyKey) return;
+    if (this.#isHidden || !isOfHooks(message)) return;
     if (state === 'refused') this.#refused = [...this.#refused, { ...message, error }].slice(-maxRefused);
     this.#apply({ state, message });
   }
@@ -168,10 +175,19 @@ export class WaitingWrites {
     for (const [key, message] of this.#waiting) {
       if (stored !== undefined && !keys.has(key) && !changed.has(key)) this.#apply({ state: 'sent', message });
     }
-    for (const message of stored ?? []) {
-      if (!changed.has(message.idempotencyKey)) this.#takeFromOutbox({ state: 'waiting', message, error: undefined });
-    }
+    const unsent = stored?.filter(({ idempotencyKey: key }) => this.#waiting.has(key) || !changed.has(key)) ?? [];
+    this.#takeInOrder(unsent.filter(isOfHooks));
     this.#recheckLater();
+  }
+
+  /** A write that was found in the outbox can be older than known ones, so all are then reported in their order. */
+  #takeInOrder(stored: readonly UnsentMessage[]): void {
+    const known = new Map(this.#waiting);
+    if (stored.every(({ idempotencyKey }) => known.has(idempotencyKey))) return;
+    this.#waiting.clear();
+    for (const write of [...stored, ...known.values()]) {
+      this.#apply({ state: 'waiting', message: known.get(write.idempotencyKey) ?? write });
+    }
   }
 
   #recheckLater(): void {
@@ -181,4 +197,9 @@ export class WaitingWrites {
       void this.#readOutbox();
     }, recheckMs);
   }
+}
+
+/** The application can put other messages into the same outbox. */
+function isOfHooks({ headers, idempotencyKey }: UnsentMessage): boolean {
+  return headers[writeHeader] === idempotencyKey;
 }

@@ -245,21 +245,23 @@ test('components share one read and one set of subscriptions, which end with the
   await shows(subscriptions, []);
 });
 
-test('hooks without a topic read nothing and cannot write', async () => {
-  const { options, requests } = recording();
-  using page = mount({ client: await clientOf('ada', undefined, options) }, () => [
-    useMessages(undefined),
-    useTopicState(undefined),
-    useUnread(undefined),
-    usePresence(undefined, {}),
-    useSignals(undefined, assert.fail),
-    useJob('reports', undefined),
-  ]);
-  const [list, board] = page.now;
-  assert.deepEqual([list.isLoading, list.messages, board.state], [false, [], undefined]);
-  for (const write of [() => list.send('Hi'), () => board.set('k', 1)]) await assert.rejects(write, /no topic/);
-  assert.deepEqual(requests, []);
-});
+for (const none of [undefined, null, '']) {
+  test(`hooks with ${JSON.stringify(none)} as topic read nothing and cannot write`, async () => {
+    const { options, requests } = recording();
+    using page = mount({ client: await clientOf('ada', undefined, options) }, () => [
+      useMessages(none),
+      useTopicState(none),
+      useUnread(none),
+      usePresence(none, {}),
+      useSignals(none, assert.fail),
+      useJob('reports', none),
+    ]);
+    const [list, board] = page.now;
+    assert.deepEqual([list.isLoading, list.messages, board.state], [false, [], undefined]);
+    for (const write of [() => list.send('Hi'), () => board.set('k', 1)]) await assert.rejects(write, /no topic/);
+    assert.deepEqual(requests, []);
+  });
+}
 
 for (const hasOutbox of [false, true]) {
   const how = hasOutbox ? 'with an outbox' : 'without an outbox';
@@ -294,6 +296,17 @@ for (const hasOutbox of [false, true]) {
     );
     for (const write of board().refused) board().dismiss(write);
     await shows(() => board().refused, []);
+  });
+
+  test(`a message is not removed while an edit waits, also by an object from before it, ${how}`, async () => {
+    const topic = `rooms/removing-${hasOutbox}`;
+    await ada.publish(topic, 'first', { key: 'text' });
+    await ada.publish(topic, 'first', { key: 'blob' });
+    using room = mount(providedFor(await clientOf('ada')), () => useMessages(topic));
+    await shows(() => bodiesOf(room.now), ['first', 'first']);
+    const { messages, edit, remove } = room.now;
+    const edits = [edit(messages[0], 'second'), edit(messages[1], new Blob(['second']))];
+    await Promise.all([...edits, ...messages.map((message) => assert.rejects(remove(message), /waits/))]);
   });
 
   test(`a Blob is not overtaken by the next writes of its key, ${how}`, async () => {
@@ -490,6 +503,12 @@ test('only new messages of others are unread, until they are deleted', async () 
   await until('50 unread messages', () => unread.now.count === 50);
 });
 
+test('all messages are unread with the null that a storage returns before a position is saved', async () => {
+  await bob.publish('rooms/never-opened', 'Hello');
+  using unread = mount({ client: ada }, () => useUnread('rooms/never-opened', { since: null }));
+  await until('one unread message', () => unread.now.count === 1);
+});
+
 test('a count stops at 99, and continues when messages are erased', async () => {
   const topic = 'rooms/many';
   const results = await publishAll(topic, numbers(0, 100));
@@ -544,6 +563,31 @@ test('a state that JSON would change is refused, at first and later, and the las
     member.render();
     await shows(shown, expected);
   }
+});
+
+test('a member whose first state the server refuses joins with the next one', async () => {
+  let state = 'x'.repeat(2_000);
+  using member = mount({ client: ada }, () => usePresence('rooms/large-state', state));
+  await until('the state is refused', () => member.now.error !== undefined);
+  state = 'small';
+  member.render();
+  await shows(() => [member.now.error, member.now.members.map((one) => one.state)], [undefined, ['small']]);
+});
+
+test('a state is sent after an outage that has outlasted the retries of the client', async (context) => {
+  let state = 'here';
+  const client = await clientOf('ada');
+  const opened = context.mock.method(client, 'presence');
+  using member = mount({ client }, () => usePresence('rooms/outage', state));
+  const shown = () => [member.now.error, member.now.members.map((one) => one.state)];
+  await shows(shown, [undefined, ['here']]);
+  const presence = await opened.mock.calls[0].result;
+  const update = presence.update.bind(presence);
+  let failures = 1;
+  presence.update = (next) => (next === 'away' && failures-- > 0 ? Promise.reject({ retryable: true }) : update(next));
+  state = 'away';
+  member.render();
+  await shows(shown, [undefined, ['away']]);
 });
 
 test('a job is followed to its result', async (context) => {
