@@ -84,15 +84,17 @@ export class OwnedSlot {
    */
   serve(request: GroupRequest, now: Now): void {
     const { type, ticket, group } = request;
-    const { effects, pending, agenda } = this.#ports;
-    const queue = this.#load(group);
+    const { effects, pending, known } = this.#ports;
     if (type === 'define' || type === 'remove' || type === 'replay') this.#changes.change(request, now);
     else if (this.#changes.isBlocked(group)) effects.refuse(ticket, 'no-owner');
     // `no-group` makes workers stop, so it is sent only once the removal is confirmed. Until then, the next owner may
     // not know of the removal.
-    else if (queue.state.isRemoved) effects.refuse(ticket, pending.has(group) ? 'no-owner' : 'no-group');
-    else this.#pass(request, queue, now);
-    agenda.touch(queue);
+    else if (known.groups.find(group)?.isRemoved === true)
+      effects.refuse(ticket, pending.has(group) ? 'no-owner' : 'no-group');
+    // An empty extension only asks for the owner. Any client can cause one for any name, so it must take no room.
+    else if (type === 'extend' && request.receipts.length === 0)
+      effects.emit({ type: 'extended', ticket, leaseMs: [] });
+    else this.#pass(request, this.#use(group), now);
   }
 
   /** Reads the first messages of a group. Its queue is removed again if it stays without workers. */

@@ -140,3 +140,14 @@ it('an owner that is cut off ends the waits of its workers, who can then look fo
   node.settle(receipt, { kind: 'release' });
   assert.equal(node.lease().length, 1);
 });
+
+it('asking for the owner of a group takes none of the room for groups with workers', () => {
+  const node = new SingleNode();
+  const ask = (group) => node.request({ type: 'extend', ticket: node.nextTicket(), group, receipts: [] }).type;
+  const names = Array.from({ length: 1_000 }, (_, i) => `group-${i}`);
+  assert.ok(names.map(ask).includes('extended'));
+  assert.deepEqual(
+    names.filter((group) => node.queues.state(group) !== undefined),
+    [],
+  );
+});
