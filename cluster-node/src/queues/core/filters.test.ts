@@ -109,3 +109,15 @@ describe('a stored filter', () => {
     assert.deepEqual(encodeRecord(definition(stored)), encodeRecord(definition(long)));
   });
 });
+
+it('inspecting a group does not start it, and its first worker still settles what it skips', () => {
+  const node = new SingleNode();
+  const seq = node.disk.size('a');
+  node.publish({ onlyGroup: 'billing' }, { deliverAtMs: node.now.wallMs + 60_000 });
+  node.queues.inspect('jobs', node.now);
+  node.wait(1);
+  assert.equal(node.queues.explain('jobs', { origin: 'a', seq: seq + 1 }, node.now).kind, 'scheduled');
+  assert.deepEqual(node.queues.groups(), []);
+  assert.deepEqual(node.lease(), []);
+  assert.ok(node.queues.state('jobs').isSettled({ origin: 'a', seq }));
+});

@@ -48,7 +48,7 @@ export class GroupQueue {
     this.firstRules = ports.state.rules;
     this.backlog = new Backlog(ports.state, ports.reader);
     this.inFlight = new InFlight(ports, this.backlog);
-    this.waiting = new WaitingMessages(ports, this.backlog, this.inFlight);
+    this.waiting = new WaitingMessages(ports, this.backlog, this.inFlight, () => this.exists);
     this.reports = new WorkerReports(ports, this.backlog, this.inFlight);
   }
 

@@ -202,9 +202,7 @@ export class OwnedSlot {
 
   #readJobs(queue: GroupQueue, ticket: number, jobs: readonly JobQuery[], now: Now): void {
     const { state, exists } = queue;
-    // Only a group that exists is loaded. Loading writes a settlement for messages that are meant for other groups.
-    // That record would create the group that the reader has merely named, and retention would then keep the topic's
-    // messages for a group without workers.
+    // End users can name any group, so the backlog is read only if the group exists.
     if (exists) queue.waiting.load(now);
     const ports: JobStatePorts = {
       ...queue.ports,

@@ -19,13 +19,13 @@ export class WaitingMessages {
   readonly #backlog: Backlog;
   readonly #inFlight: InFlight;
   readonly #repairWait: RepairWait;
+  readonly #groupExists: () => boolean;
   #hasLoaded = false;
-  /**
-   * Monotonic time at which messages are read again that no worker will get, because the disk refused their settlement.
-   */
+  /** Monotonic time at which messages are read again that no worker will get, but that could not be settled. */
   #dropAgainMs = Number.POSITIVE_INFINITY;
 
-  constructor(ports: GroupPorts, backlog: Backlog, inFlight: InFlight) {
+  constructor(ports: GroupPorts, backlog: Backlog, inFlight: InFlight, groupExists: () => boolean) {
+    this.#groupExists = groupExists;
     this.#ports = ports;
     this.#backlog = backlog;
     this.#inFlight = inFlight;
@@ -40,7 +40,7 @@ export class WaitingMessages {
     if (loaded.length > 0) this.#admit(loaded, now);
   }
 
-  /** Like `load`, and reads the messages again whose settlement the disk refused. */
+  /** Like `load`, and reads the messages again that could not be settled. */
   refill(now: Now): void {
     if (now.monotonicMs >= this.#dropAgainMs) {
       this.#dropAgainMs = Number.POSITIVE_INFINITY;
@@ -193,6 +193,13 @@ export class WaitingMessages {
   }
 
   #drop(gone: readonly Message[], now: Now): void {
+    // A settlement would create a group that a reader has merely named. Retention would then turn the expired messages
+    // of its topic into dead letters.
+    if (gone.length > 0 && !this.#groupExists()) {
+      for (const message of gone) this.#backlog.remove(message, now);
+      this.#dropAgainMs = now.monotonicMs;
+      return;
+    }
     this.#inFlight.drop(gone, now, (confirmation, { monotonicMs }) => {
       if (confirmation === 'failed') this.#dropAgainMs = Math.min(this.#dropAgainMs, monotonicMs + rewriteMs);
     });
