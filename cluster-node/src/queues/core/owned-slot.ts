@@ -185,7 +185,9 @@ export class OwnedSlot {
         effects.emit({ type: 'noted', ticket });
         break;
       case 'expire':
-        queue.waiting.expire(ticket, request.places, now);
+        // Without the right, the workers of another owner may have completed these jobs.
+        if (mayDeliver(group, now.monotonicMs)) queue.waiting.expire(ticket, request.places, now);
+        else effects.refuse(ticket, 'no-quorum');
         break;
       case 'read-jobs':
         this.#readJobs(queue, ticket, request.jobs, now);

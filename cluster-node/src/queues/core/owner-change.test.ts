@@ -151,3 +151,13 @@ it('asking for the owner of a group takes none of the room for groups with worke
     [],
   );
 });
+
+it('an owner without its right lets no job expire, because the next owner may have completed it', () => {
+  const node = new SingleNode();
+  const places = [{ origin: 'a', seq: node.disk.size('a') }];
+  node.publish({});
+  node.now = { ...node.now, monotonicMs: node.now.monotonicMs + 5_000 };
+  const expire = () => node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', places });
+  assert.deepEqual([expire().why, node.deadLetters], ['no-quorum', []]);
+  assert.equal(expire().count, 1, 'the sole voter has agreed again');
+});
