@@ -161,3 +161,27 @@ it('an owner without its right lets no job expire, because the next owner may ha
   assert.deepEqual([expire().why, node.deadLetters], ['no-quorum', []]);
   assert.equal(expire().count, 1, 'the sole voter has agreed again');
 });
+
+describe('a job that expires before the next owner has read it', () => {
+  const expire = (node, place) =>
+    node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', places: [place] }).count;
+
+  it('stays with its worker, and keeps its key', () => {
+    const node = new SingleNode();
+    node.define({ isOrdered: true });
+    node.publish({ key: 'ada' }, { key: 'ada' });
+    const [receipt] = node.lease(10);
+    node.restart();
+    assert.deepEqual([expire(node, receipt), node.lease(10), node.settle(receipt)], [0, [], 'settled']);
+  });
+
+  it('becomes a dead letter of the run that is due, if it is repeated', () => {
+    const node = new SingleNode();
+    node.publish({ deliverAtMs: node.now.wallMs, repetition: { cron: '* * * * * *', timezone: 'UTC' } });
+    const [receipt] = node.lease();
+    node.settle(receipt);
+    node.restart();
+    expire(node, receipt);
+    assert.equal(node.deadLetters[0].runMs, receipt.runMs + 1_000);
+  });
+});

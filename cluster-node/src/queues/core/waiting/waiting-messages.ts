@@ -93,7 +93,7 @@ export class WaitingMessages {
     const expired: FailedMessage[] = [];
     const gone: Message[] = [];
     for (const place of places) {
-      const message = state.isSettled(place) ? undefined : this.#backlog.find(place);
+      const message = state.isSettled(place) ? undefined : (this.#backlog.get(place) ?? this.#readUnheld(place, now));
       if (message === undefined || message.position.isDamaged === true || !this.#withhold(message)) continue;
       const attempts = state.failure(place)?.attempts ?? 0;
       if (this.#isForeign(message) || isGone(place, message.runMs)) gone.push(message);
@@ -111,6 +111,15 @@ export class WaitingMessages {
   erased(place: Place, now: Now): void {
     const message = this.#backlog.get(place);
     if (message?.state === 'waiting') this.#drop([message], now);
+  }
+
+  /** Reads a message without scheduling it. Returns undefined if a worker still has it from an earlier owner. */
+  #readUnheld(place: Place, now: Now): Message | undefined {
+    const { state, inherited } = this.#ports;
+    if (inherited.leaseOf(state.hold(place), now.monotonicMs) !== undefined) return undefined;
+    const [message, failure] = [this.#backlog.find(place), state.failure(place)];
+    if (message !== undefined && failure !== undefined) applyFailure(message, failure, now);
+    return message;
   }
 
   /** Keeps a message from workers, unless one has it or a record about it is being written. Returns whether it did. */
