@@ -81,3 +81,14 @@ describe('an ordered group with a long backlog keeps its order after the disk ha
     });
   }
 });
+
+for (const outcome of [{ kind: 'retry', reason: 'busy' }, { kind: 'release' }]) {
+  it(`a job is not worked on after a ${outcome.kind}, so that its bytes count when it expires`, () => {
+    const node = new SingleNode();
+    node.publish({});
+    const [receipt] = node.lease();
+    assert.equal(node.queues.isWorkedOn('jobs', receipt), true);
+    node.settle(receipt, outcome);
+    assert.equal(node.queues.isWorkedOn('jobs', receipt), false);
+  });
+}

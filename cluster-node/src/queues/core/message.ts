@@ -102,6 +102,7 @@ export interface Message {
   failures: number;
   /** Monotonic time of the next attempt. */
   retryMs: number;
+  /** The last one. It stays when the message waits again, and then shows that this owner has delivered it. */
   lease: Lease | undefined;
 }
 

@@ -154,8 +154,8 @@ export class Queues {
 
   /** Whether a worker has the message. Only the owner of the group knows. */
   isWorkedOn(group: string, place: Place): boolean {
-    const lease = this.#queueOf(group)?.backlog.get(place)?.lease;
-    return lease !== undefined && lease.isOver !== true;
+    const message = this.#queueOf(group)?.backlog.get(place);
+    return message?.lease !== undefined && message.state !== 'waiting' && message.lease.isOver !== true;
   }
 
   /** Returns how many messages of a group workers have. Only the owner knows; others return undefined. */
