@@ -31,6 +31,20 @@ describe('the next owner', () => {
     assert.deepEqual(attempts(), [1]);
   });
 
+  it('ends a job twelve hours after its delivery', () => {
+    const { node, extend } = nodeWithLeasedJob();
+    for (let minutes = 0; minutes < 12 * 60; minutes += 0.25) {
+      assert.ok(extend().leaseMs[0] > 0, `after ${minutes} minutes`);
+      if (minutes === 60) node.restart();
+      node.sleep(15_000);
+    }
+    for (let i = 0; i < 4; i++) {
+      extend();
+      node.sleep(15_000);
+    }
+    assert.deepEqual(extend().leaseMs, [0]);
+  });
+
   it('accepts the receipt of the delivery after a release', () => {
     const { node, receipt, extend } = nodeWithLeasedJob();
     extend();

@@ -133,7 +133,8 @@ describe('a work queue', () => {
       assert.ok(extend() > 0, `after ${minutes} minutes`);
       node.sleep(15_000);
     }
-    node.wait(30_000);
+    extend();
+    node.sleep(15_000);
     assert.equal(extend(), 0);
   });
 

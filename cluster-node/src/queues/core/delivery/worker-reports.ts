@@ -150,15 +150,18 @@ export class WorkerReports {
   #resume(message: Message | undefined, receipt: Receipt, failures: number, now: Now): Message | undefined {
     // A damaged message may be a repeated one, and would then be settled for good.
     if (message?.state !== 'waiting' || message.position.isDamaged === true) return undefined;
-    const { state, options } = this.#ports;
+    const { state, options, inherited } = this.#ports;
     const runMs = state.failure(receipt)?.runMs ?? message.runMs;
     if (message.position.repetition !== undefined && receipt.runMs !== runMs) return undefined;
     message.runMs = runMs;
     message.failures = failures;
     this.#backlog.adopt(message);
     this.#backlog.schedule.suspend(message, 0);
-    const [{ token, attempt }, sinceMs] = [receipt, now.monotonicMs];
-    this.#inFlight.resume(message, { token, attempt, sinceMs, untilMs: sinceMs + options.leaseMs });
+    const { token, attempt } = receipt;
+    const recorded = inherited.leaseOf(state.hold(receipt), now.monotonicMs);
+    const isRecorded = recorded !== undefined && compareTokens(recorded.token, token) === 0;
+    const sinceMs = isRecorded ? recorded.sinceMs : now.monotonicMs;
+    this.#inFlight.resume(message, { token, attempt, sinceMs, untilMs: now.monotonicMs + options.leaseMs });
     return message;
   }
 
