@@ -28,6 +28,14 @@ describe('a call whose response has reached no worker', () => {
     assert.deepEqual([leaseIn(node, call).type, attempts(node)], ['refused', [1]]);
   });
 
+  it('does not get the job that it names either', () => {
+    const node = new SingleNode();
+    const place = { origin: 'a', seq: node.disk.size('a') };
+    node.publish({});
+    send(node, { type: 'abandon', calls: [call] });
+    assert.deepEqual([send(node, { type: 'lease-job', place, call }).why, attempts(node)], ['abandoned', [1]]);
+  });
+
   it('returns its job at the next owner too', () => {
     const node = new SingleNode();
     node.define({ isOrdered: true });

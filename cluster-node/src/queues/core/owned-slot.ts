@@ -198,6 +198,7 @@ export class OwnedSlot {
         if (pending.isReplaying(group)) effects.refuse(ticket, 'no-owner');
         else if (!mayDeliver(group, now.monotonicMs)) effects.refuse(ticket, 'no-quorum');
         else if (request.type === 'cancel-job') cancelJob(queue, request, now);
+        else if (abandoned.has(request.call)) effects.refuse(ticket, 'abandoned');
         else leaseJob(queue, request, now);
     }
   }
