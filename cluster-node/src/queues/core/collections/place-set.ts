@@ -19,6 +19,11 @@ export class PlaceSet {
     return this.#logs.get(origin)?.endAt(seq) ?? seq;
   }
 
+  /** Returns the first entry of the log, from a place on, that the set has; infinite if there is none. */
+  firstAt({ origin, seq }: Place): number {
+    return this.#logs.get(origin)?.firstAt(seq) ?? Number.POSITIVE_INFINITY;
+  }
+
   add(added: readonly LogRanges[]): void {
     for (const { origin, ranges } of added) {
       const all = this.#logs.get(origin) ?? new RangeSet();

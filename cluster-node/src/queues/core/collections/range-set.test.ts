@@ -16,6 +16,8 @@ describe('a set of ranges', () => {
           let end = seq;
           while (isIn(end)) end++;
           assert.equal(set.endAt(seq), end);
+          const later = Array.from({ length: 50 }, (_, i) => seq + i).find(isIn);
+          assert.equal(set.firstAt(seq), later ?? Number.POSITIVE_INFINITY);
         }
         const expected: Range[] = [];
         for (let seq = 0; seq < 50; seq++) {

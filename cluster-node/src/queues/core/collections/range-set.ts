@@ -43,6 +43,12 @@ export class RangeSet {
     return before % 2 === 1 ? (this.#bounds[before] ?? seq) : seq;
   }
 
+  /** Returns the first number from `seq` on that the set has; infinite if there is none. */
+  firstAt(seq: number): number {
+    const before = this.#boundsUpTo(seq);
+    return before % 2 === 1 ? seq : (this.#bounds[before] ?? Number.POSITIVE_INFINITY);
+  }
+
   add([from, end]: Range): void {
     if (from >= end) return;
     // Most ranges continue the last one.

@@ -123,3 +123,15 @@ it('after any replays and checkpoints, a message is settled if that was the last
     { seed: 1, numRuns: 300 },
   );
 });
+
+it('finds the end of settled messages among any number of replayed ones', () => {
+  const state = new GroupState(group);
+  const token = { epoch: 1, counter: 1 };
+  const all = [{ origin: 'a', ranges: [[0, 600_000]] }];
+  const ranges = Array.from({ length: 200_000 }, (_, i) => [3 * i, 3 * i + 2]);
+  state.apply({ kind: 'settle', group, replay: noReplay, settled: all });
+  state.apply({ kind: 'replay', group, token, places: all });
+  state.apply({ kind: 'settle', group, replay: token, settled: [{ origin: 'a', ranges }] });
+  const ends = [0, 2, 4, 599_997].map((seq) => state.settledUntil({ origin: 'a', seq }));
+  assert.deepEqual([ends, state.floor().get('a')], [[2, 2, 5, 599_999], 2]);
+});

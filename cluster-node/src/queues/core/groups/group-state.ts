@@ -155,20 +155,15 @@ export class GroupState {
 
   /** Returns the first entry of a log, from a place on, that is not settled. */
   settledUntil(place: Place): number {
-    const { origin, seq } = place;
-    if (!this.isSettled(place)) return seq;
-    const end = this.#settled.endAt(place);
-    const again = this.#replays.unsettled().find((log) => log.origin === origin)?.ranges ?? [];
-    return Math.min(end, ...again.flatMap(([from]) => (from > seq ? [from] : [])));
+    if (!this.isSettled(place)) return place.seq;
+    return Math.min(this.#settled.endAt(place), this.#replays.unsettled().firstAt(place));
   }
 
   /** For each log, a number of first entries in which everything is settled. */
   floor(): Vector {
     const floor = new Map(this.#settled.floor());
-    for (const { origin, ranges } of this.#replays.unsettled()) {
-      const first = ranges[0]?.[0];
-      if (first !== undefined) floor.set(origin, Math.min(first, floor.get(origin) ?? 0));
-    }
+    const again = this.#replays.unsettled();
+    for (const [origin, size] of floor) floor.set(origin, Math.min(size, again.firstAt({ origin, seq: 0 })));
     return floor;
   }
 
@@ -281,7 +276,7 @@ export class GroupState {
   }
 
   #settledWithout(places: readonly LogRanges[]): LogRanges[] {
-    return this.#settled.without(new PlaceSet([...places, ...this.#replays.unsettled()]));
+    return this.#settled.without(new PlaceSet([...places, ...this.#replays.unsettled().ranges()]));
   }
 
   #note<Item extends Place>(

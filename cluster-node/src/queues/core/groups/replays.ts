@@ -19,7 +19,7 @@ export class Replays {
    * many replays as unsettled messages.
    */
   #all: Replay[] = [];
-  #unsettled: readonly LogRanges[] | undefined;
+  #unsettled: PlaceSet | undefined;
 
   /** `noReplay` if there was none. */
   get last(): Token {
@@ -46,15 +46,15 @@ export class Replays {
   }
 
   /** The places for which `isUnsettled` is true. */
-  unsettled(): readonly LogRanges[] {
+  unsettled(): Pick<PlaceSet, 'firstAt' | 'ranges'> {
     if (this.#unsettled !== undefined) return this.#unsettled;
     const [unsettled, settledSince] = [new PlaceSet(), new PlaceSet()];
     for (const { places, settled } of this.#all) {
       settledSince.add(settled.ranges());
       unsettled.add(places.without(settledSince));
     }
-    this.#unsettled = unsettled.ranges();
-    return this.#unsettled;
+    this.#unsettled = unsettled;
+    return unsettled;
   }
 
   /** Whether a replay after `token` includes the message. */
