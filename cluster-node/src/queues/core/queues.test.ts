@@ -607,6 +607,21 @@ describe('an ordered work queue', () => {
     assert.equal(seen.length, count);
   });
 
+  it('delivers thousands of messages of a key that a repeated message of another topic has too', () => {
+    const node = new SingleNode();
+    node.define({ isOrdered: true, topics: ['jobs', 'reminders'] });
+    const repetition = { cron: '0 0 1 1 *', timezone: 'UTC' };
+    node.publish({ topic: 'reminders', key: 'ann', deliverAtMs: node.now.wallMs + 86_400_000, repetition });
+    const first = node.disk.size('a');
+    node.publish(...Array.from({ length: 3_100 }, () => ({ key: 'ann' })));
+    // More than the 1,024 that one key can keep in memory.
+    for (let i = 0; i < 1_100; i++) {
+      const delivery = node.lease()[0] ?? node.leaseAll('jobs')[0];
+      assert.equal(delivery?.seq, first + i);
+      node.settle(delivery);
+    }
+  });
+
   it("accepts the settlement of a previous owner's delivery, while a worker has another message of the key", () => {
     const node = new SingleNode();
     assert.equal(define(node, ['orders']), 'defined');

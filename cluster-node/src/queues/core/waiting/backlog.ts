@@ -171,7 +171,7 @@ export class Backlog {
       others?.delete(message);
       if (others?.size === 0) this.#repeated.delete(key);
     }
-    if (lane === 'all') this.#overflow.removed(position.key);
+    if (lane === 'all') this.#overflow.removed(countedKey(position));
     const progress = this.#lanes.find((each) => each.lane === lane);
     if (progress !== undefined) progress.loaded--;
   }
@@ -243,7 +243,7 @@ export class Backlog {
     if (repetition !== undefined) this.#repeatedCount++;
     if (key !== undefined && repetition !== undefined)
       this.#repeated.getOrInsertComputed(key, () => new Set()).add(message);
-    if (message.lane === 'all') this.#overflow.added(message.position.key);
+    if (message.lane === 'all') this.#overflow.added(countedKey(message.position));
     const progress = this.#lanes.find(({ lane }) => lane === message.lane);
     if (progress !== undefined) progress.loaded++;
   }
@@ -287,7 +287,7 @@ export class Backlog {
    * memory.
    */
   #shareMemory(): void {
-    const byKey = Map.groupBy(this.#messages.values(), ({ position }) => position.key);
+    const byKey = Map.groupBy(this.#messages.values(), ({ position }) => countedKey(position));
     const share = Math.max(minShare, Math.floor(laneSize / 4 / byKey.size));
     for (const [key, messages] of byKey) {
       if (key === undefined || messages.length <= share) continue;
@@ -318,6 +318,14 @@ function messageAt(position: MessagePosition, lane: Lane): Message {
     retryMs: 0,
     lease: undefined,
   };
+}
+
+/**
+ * Returns the key for whose share of the memory a message counts. A repeated message counts for none: it is never
+ * settled, so the rest of its key would never be read.
+ */
+function countedKey({ key, repetition }: MessagePosition): string | undefined {
+  return repetition === undefined ? key : undefined;
 }
 
 function laneOf({ priority, deliverAtMs }: MessagePosition, lanes: readonly LaneProgress[]): Lane {
