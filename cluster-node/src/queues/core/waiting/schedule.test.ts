@@ -38,3 +38,25 @@ for (const end of ['add', 'remove']) {
     assert.equal(schedule.take(now), next);
   });
 }
+
+for (const retryMs of [0, 1_000]) {
+  test(`removed messages that were due in ${retryMs} ms leave the schedule, although none is taken`, () => {
+    const schedule = new Schedule(false);
+    const now = { wallMs: 0, monotonicMs: 0 };
+    let visits = 0;
+    for (let seq = 0; seq < 20_000; seq++) {
+      const message = { position: { origin: 'a', seq, hlc: BigInt(seq), priority: 1 }, runMs: 0, retryMs };
+      schedule.add(message, now);
+      schedule.remove(message, now);
+      Object.defineProperty(message, 'state', {
+        get() {
+          visits++;
+          return 'gone';
+        },
+      });
+    }
+    visits = 0;
+    assert.equal(schedule.take({ ...now, monotonicMs: retryMs }), undefined);
+    assert.ok(visits < 5_000, `${visits} were left`);
+  });
+}

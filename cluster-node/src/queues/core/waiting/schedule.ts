@@ -14,7 +14,7 @@ interface Line {
   heldUntilMs: number;
 }
 
-/** Below this number of scheduled messages, those that are gone are not worth removing. */
+/** Below this number of queued messages, those that are gone are not worth removing. */
 const smallHeap = 4_096;
 
 interface Timed {
@@ -81,9 +81,10 @@ export class Schedule {
   take(now: Now): Message | undefined {
     this.#wake(now);
     for (let message = this.#ready.pop(); message !== undefined; message = this.#ready.pop()) {
-      const line = this.#lineOf(message);
       // A message can be queued several times, for example each time it becomes the first of its line.
-      if (message.state !== 'waiting' || !isNext(message, line)) continue;
+      if (message.state !== 'waiting') continue;
+      const line = this.#lineOf(message);
+      if (!isNext(message, line)) continue;
       if (dueMs(message, line) > now.monotonicMs || message.runMs > now.wallMs) {
         this.#enqueue(message, now);
         continue;
@@ -157,19 +158,23 @@ export class Schedule {
   #enqueue(message: Message, { monotonicMs, wallMs }: Now): void {
     const atMs = dueMs(message, this.#lineOf(message));
     if (atMs > monotonicMs) this.#retries.push({ atMs, message });
-    else if (message.runMs > wallMs) this.#schedule(message);
+    else if (message.runMs > wallMs) this.#scheduled.push({ atMs: message.runMs, message });
     else this.#ready.push(message);
+    if (this.#queued >= this.#pruneAt) this.#prune();
+  }
+
+  get #queued(): number {
+    return this.#ready.size + this.#retries.size + this.#scheduled.size;
   }
 
   /**
-   * Adds a message that is due later. Whenever the heap has doubled, it drops the messages that have left the backlog,
-   * which could otherwise stay here for a year, until their time.
+   * Drops the messages that have left the backlog, whenever the heaps have doubled. They could otherwise stay for a
+   * year until their time, or for as long as the group is paused.
    */
-  #schedule(message: Message): void {
-    this.#scheduled.push({ atMs: message.runMs, message });
-    if (this.#scheduled.size < this.#pruneAt) return;
-    this.#scheduled.keep((timed) => timed.message.state !== 'gone');
-    this.#pruneAt = smallHeap + 2 * this.#scheduled.size;
+  #prune(): void {
+    this.#ready.keep(({ state }) => state !== 'gone');
+    for (const timed of [this.#retries, this.#scheduled]) timed.keep(({ message }) => message.state !== 'gone');
+    this.#pruneAt = smallHeap + 2 * this.#queued;
   }
 
   #lineOf({ position: { key } }: Message): Line | undefined {
