@@ -1,4 +1,4 @@
-import type { Settlement } from '../events.ts';
+import type { DeliveryOutcome, Receipt, Settlement } from '../events.ts';
 import { compareTokens } from '../records/records.ts';
 
 /** Enough for the responses that can be lost when a connection breaks. */
@@ -10,20 +10,21 @@ const most = 1_000;
  */
 export class RecentSettlements {
   /** A ring. Every job is added and hardly any is looked for, so a map would cost more than it saves. */
-  readonly #settled: Settlement[] = [];
+  readonly #settled: { readonly receipt: Receipt; readonly kind: DeliveryOutcome['kind'] }[] = [];
   #next = 0;
 
   add(settlements: readonly Settlement[]): void {
-    for (const settlement of settlements) {
-      this.#settled[this.#next] = settlement;
+    for (const { receipt, outcome } of settlements) {
+      // The outcome itself can have a result of 64 KiB.
+      this.#settled[this.#next] = { receipt, kind: outcome.kind };
       this.#next = (this.#next + 1) % most;
     }
   }
 
   /** Whether this delivery was settled with the same kind of outcome. */
-  has({ receipt: { origin, seq, token }, outcome: { kind } }: Settlement): boolean {
+  has({ receipt: { origin, seq, token }, outcome }: Settlement): boolean {
     return this.#settled.some(
-      ({ receipt, outcome }) =>
+      ({ receipt, kind }) =>
         receipt.seq === seq &&
         receipt.origin === origin &&
         compareTokens(receipt.token, token) === 0 &&
