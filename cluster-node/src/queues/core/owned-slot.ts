@@ -331,8 +331,8 @@ export class OwnedSlot {
     const writeId = effects.write([...records, ...(checkpoint?.summary ?? [])], deadLetters, kind);
     confirmations.add(writeId, this.claim.slot, (confirmation, now) => {
       if (confirmation === 'held' && checkpoint !== undefined) {
-        effects.write([checkpoint.end]);
-        this.#checkpoints.ended(state);
+        // Until its end is flushed, the group would seem due for another checkpoint.
+        confirmations.add(effects.write([checkpoint.end]), this.claim.slot, () => this.#checkpoints.ended(state));
       }
       confirmed(confirmation, now);
     });

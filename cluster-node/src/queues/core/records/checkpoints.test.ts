@@ -71,3 +71,21 @@ it('a group whose workers wait in vain writes one checkpoint, unless that would 
     assert.equal(checkpoints.length, isWritten ? 1 : 0);
   }
 });
+
+it('a group writes no second checkpoint while the end of the first is being written', () => {
+  for (const every of [20, 21]) {
+    const node = new SingleNode(every);
+    node.define({ isOrdered: true });
+    node.publish(...Array.from({ length: 40 }, () => ({ key: 'ada' })));
+    let [delivery] = node.lease();
+    for (let i = 1; i < 40; i++) {
+      const ticket = node.nextTicket();
+      node.step({ type: 'lease', ticket, group: 'jobs', count: 1, timeoutMs: 1_000 });
+      node.settle(delivery);
+      [delivery] = node.response(ticket).deliveries;
+    }
+    const ends = node.disk.records(new Map()).filter(({ record }) => record.kind === 'checkpoint');
+    const distances = ends.slice(1).map(({ seq }, i) => seq - ends[i].seq);
+    assert.ok(distances.length > 0 && distances.every((distance) => distance > every), `${distances}`);
+  }
+});

@@ -65,7 +65,7 @@ export class Checkpoints {
     return { summary: state.summary(), end: { kind: 'checkpoint', group, replaces: new Map(this.#applied) } };
   }
 
-  /** The checkpoint is complete. */
+  /** The write of the checkpoint's `end` is over. */
   ended({ group }: GroupState): void {
     this.#dueAt.delete(group);
   }
