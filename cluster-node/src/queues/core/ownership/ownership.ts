@@ -104,7 +104,7 @@ export class Ownership {
   #isBehind = false;
   /** For each slot, the claims since this node last owned it. */
   readonly #vainClaims = new Map<number, number>();
-  /** Requests without a response from every voter, by id. */
+  /** The requests of the last `voteMs`, by id. A response to an older one would give no right. */
   readonly #requests = new Map<number, { readonly sentMs: number; readonly tenures: ReadonlyMap<number, Tenure> }>();
   #requestId = 0;
   #nextAskMs = 0;

@@ -24,11 +24,6 @@ export interface ConditionalPublish {
   readonly draft: EntryDraft | undefined;
 }
 
-interface StoredMessage {
-  readonly id: string;
-  readonly entry: LocalEntry;
-}
-
 /** How a conditional publish has ended. */
 export type Verdict =
   | { readonly kind: 'stored' | 'repeated'; readonly message: StoredMessage }

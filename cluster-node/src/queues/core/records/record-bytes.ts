@@ -65,7 +65,7 @@ const kinds = [
 const originBytes = 16;
 const callBytes = 8;
 /**
- * Ranges, failures or holds in one entry. With the longest reasons, 256 failures take 150 KB, which fits into any
+ * Ranges, failures or holds in one entry. With the longest reasons, 256 failures take 215 KB, which fits into any
  * node's segments.
  */
 const maxItems = 256;

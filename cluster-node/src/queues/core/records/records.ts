@@ -25,7 +25,7 @@ export interface Claim {
 export interface Token {
   /** The epoch of the claim under which the message was delivered. */
   readonly epoch: number;
-  /** Counts the deliveries of that owner. */
+  /** Grows with each delivery, result and change of that owner, in all its groups. */
   readonly counter: number;
 }
 
