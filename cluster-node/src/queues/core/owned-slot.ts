@@ -84,15 +84,17 @@ export class OwnedSlot {
    */
   serve(request: GroupRequest, now: Now): void {
     const { type, ticket, group } = request;
-    const { effects, pending, agenda } = this.#ports;
-    const queue = this.#load(group);
+    const { effects, pending, known } = this.#ports;
     if (type === 'define' || type === 'remove' || type === 'replay') this.#changes.change(request, now);
     else if (this.#changes.isBlocked(group)) effects.refuse(ticket, 'no-owner');
     // `no-group` makes workers stop, so it is sent only once the removal is confirmed. Until then, the next owner may
     // not know of the removal.
-    else if (queue.state.isRemoved) effects.refuse(ticket, pending.has(group) ? 'no-owner' : 'no-group');
-    else this.#pass(request, queue, now);
-    agenda.touch(queue);
+    else if (known.groups.find(group)?.isRemoved === true)
+      effects.refuse(ticket, pending.has(group) ? 'no-owner' : 'no-group');
+    // An empty extension only asks for the owner. Any client can cause one for any name, so it must take no room.
+    else if (type === 'extend' && request.receipts.length === 0)
+      effects.emit({ type: 'extended', ticket, leaseMs: [] });
+    else this.#pass(request, this.#use(group), now);
   }
 
   /** Reads the first messages of a group. Its queue is removed again if it stays without workers. */
@@ -183,7 +185,9 @@ export class OwnedSlot {
         effects.emit({ type: 'noted', ticket });
         break;
       case 'expire':
-        queue.waiting.expire(ticket, request.places, now);
+        // Without the right, the workers of another owner may have completed these jobs.
+        if (mayDeliver(group, now.monotonicMs)) queue.waiting.expire(ticket, request.places, now);
+        else effects.refuse(ticket, 'no-quorum');
         break;
       case 'read-jobs':
         this.#readJobs(queue, ticket, request.jobs, now);
@@ -194,15 +198,14 @@ export class OwnedSlot {
         if (pending.isReplaying(group)) effects.refuse(ticket, 'no-owner');
         else if (!mayDeliver(group, now.monotonicMs)) effects.refuse(ticket, 'no-quorum');
         else if (request.type === 'cancel-job') cancelJob(queue, request, now);
+        else if (abandoned.has(request.call)) effects.refuse(ticket, 'abandoned');
         else leaseJob(queue, request, now);
     }
   }
 
   #readJobs(queue: GroupQueue, ticket: number, jobs: readonly JobQuery[], now: Now): void {
     const { state, exists } = queue;
-    // Only a group that exists is loaded. Loading writes a settlement for messages that are meant for other groups.
-    // That record would create the group that the reader has merely named, and retention would then keep the topic's
-    // messages for a group without workers.
+    // End users can name any group, so the backlog is read only if the group exists.
     if (exists) queue.waiting.load(now);
     const ports: JobStatePorts = {
       ...queue.ports,
@@ -328,8 +331,8 @@ export class OwnedSlot {
     const writeId = effects.write([...records, ...(checkpoint?.summary ?? [])], deadLetters, kind);
     confirmations.add(writeId, this.claim.slot, (confirmation, now) => {
       if (confirmation === 'held' && checkpoint !== undefined) {
-        effects.write([checkpoint.end]);
-        this.#checkpoints.ended(state);
+        // Until its end is flushed, the group would seem due for another checkpoint.
+        confirmations.add(effects.write([checkpoint.end]), this.claim.slot, () => this.#checkpoints.ended(state));
       }
       confirmed(confirmation, now);
     });

@@ -31,6 +31,20 @@ describe('the next owner', () => {
     assert.deepEqual(attempts(), [1]);
   });
 
+  it('ends a job twelve hours after its delivery', () => {
+    const { node, extend } = nodeWithLeasedJob();
+    for (let minutes = 0; minutes < 12 * 60; minutes += 0.25) {
+      assert.ok(extend().leaseMs[0] > 0, `after ${minutes} minutes`);
+      if (minutes === 60) node.restart();
+      node.sleep(15_000);
+    }
+    for (let i = 0; i < 4; i++) {
+      extend();
+      node.sleep(15_000);
+    }
+    assert.deepEqual(extend().leaseMs, [0]);
+  });
+
   it('accepts the receipt of the delivery after a release', () => {
     const { node, receipt, extend } = nodeWithLeasedJob();
     extend();
@@ -139,4 +153,49 @@ it('an owner that is cut off ends the waits of its workers, who can then look fo
   node.step({ type: 'nodes', available: ['node-1'] });
   node.settle(receipt, { kind: 'release' });
   assert.equal(node.lease().length, 1);
+});
+
+it('asking for the owner of a group takes none of the room for groups with workers', () => {
+  const node = new SingleNode();
+  const ask = (group) => node.request({ type: 'extend', ticket: node.nextTicket(), group, receipts: [] }).type;
+  const names = Array.from({ length: 1_000 }, (_, i) => `group-${i}`);
+  assert.ok(names.map(ask).includes('extended'));
+  assert.deepEqual(
+    names.filter((group) => node.queues.state(group) !== undefined),
+    [],
+  );
+});
+
+it('an owner without its right lets no job expire, because the next owner may have completed it', () => {
+  const node = new SingleNode();
+  const places = [{ origin: 'a', seq: node.disk.size('a') }];
+  node.publish({});
+  node.now = { ...node.now, monotonicMs: node.now.monotonicMs + 5_000 };
+  const expire = () => node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', places });
+  assert.deepEqual([expire().why, node.deadLetters], ['no-quorum', []]);
+  assert.equal(expire().count, 1, 'the sole voter has agreed again');
+});
+
+describe('a job that expires before the next owner has read it', () => {
+  const expire = (node, place) =>
+    node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', places: [place] }).count;
+
+  it('stays with its worker, and keeps its key', () => {
+    const node = new SingleNode();
+    node.define({ isOrdered: true });
+    node.publish({ key: 'ada' }, { key: 'ada' });
+    const [receipt] = node.lease(10);
+    node.restart();
+    assert.deepEqual([expire(node, receipt), node.lease(10), node.settle(receipt)], [0, [], 'settled']);
+  });
+
+  it('becomes a dead letter of the run that is due, if it is repeated', () => {
+    const node = new SingleNode();
+    node.publish({ deliverAtMs: node.now.wallMs, repetition: { cron: '* * * * * *', timezone: 'UTC' } });
+    const [receipt] = node.lease();
+    node.settle(receipt);
+    node.restart();
+    expire(node, receipt);
+    assert.equal(node.deadLetters[0].runMs, receipt.runMs + 1_000);
+  });
 });
