@@ -1,5 +1,5 @@
 import type { FetchInit, FetchResponse } from '@grapevine/client/transport/json-request.ts';
-import { Turns } from '@grapevine/shared/bff/shares/turns.ts';
+import { Turns } from '@grapevine/shared/resilience/turns.ts';
 import { Agent, request } from 'undici';
 
 /** One for each client would exceed this process's limit on open files. */

@@ -1,8 +1,8 @@
 /** Tests that an archive loses nothing and keeps no erased text, whatever happens to its connections. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { Turns } from '@grapevine/shared/bff/shares/turns.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { Turns } from '@grapevine/shared/resilience/turns.ts';
 import { type Fault, faultKinds, type Relay, randomFault } from '@grapevine/test/fixtures/relay.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { objectsOf } from '../store/archive-blocks.ts';

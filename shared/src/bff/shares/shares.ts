@@ -3,11 +3,11 @@ import type { ErrorCode } from '../../errors/catalogue.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 import type { Identity } from '../../identity/identity.ts';
 import type { Clock } from '../../ports/clock.ts';
+import { Turns } from '../../resilience/turns.ts';
 import { isEndUser } from '../../shares/end-user.ts';
 import type { LimitedPrincipals } from '../../shares/limited-principals.ts';
 import { Quota } from '../../shares/quota.ts';
 import { Allowance } from './allowance.ts';
-import { Turns } from './turns.ts';
 
 /**
  * Reads of one end user that run at nodes at the same time. Their size and cost are known only afterwards, and a node

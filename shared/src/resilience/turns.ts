@@ -1,4 +1,4 @@
-/** Runs a few tasks of each principal at a time, in order. Callers limit how many wait. */
+/** Runs a few tasks with each key at a time, in order. Callers limit how many wait. */
 export class Turns {
   readonly #maxRunning: number;
   readonly #lines = new Map<string, { running: number; readonly waiting: (() => void)[] }>();
@@ -7,8 +7,8 @@ export class Turns {
     this.#maxRunning = maxRunning;
   }
 
-  async run<Result>(principal: string, task: () => Promise<Result>): Promise<Result> {
-    const line = this.#lines.getOrInsertComputed(principal, () => ({ running: 0, waiting: [] }));
+  async run<Result>(key: string, task: () => Promise<Result>): Promise<Result> {
+    const line = this.#lines.getOrInsertComputed(key, () => ({ running: 0, waiting: [] }));
     if (line.running < this.#maxRunning) line.running++;
     else await new Promise<void>((resolve) => line.waiting.push(resolve));
     try {
@@ -16,7 +16,7 @@ export class Turns {
     } finally {
       const next = line.waiting.shift();
       if (next !== undefined) next();
-      else if (--line.running === 0) this.#lines.delete(principal);
+      else if (--line.running === 0) this.#lines.delete(key);
     }
   }
 }
