@@ -16,7 +16,16 @@ export const marginBytes = overheadBytes / 2;
 const pageBytes = 4096;
 
 /** Determined once, because it reads the system's list of users. */
-const isRoot = userInfo().uid === 0;
+const isRoot = runsAsRoot();
+
+function runsAsRoot(): boolean {
+  try {
+    return userInfo().uid === 0;
+  } catch {
+    // The list lacks this user, as in a container that runs under an arbitrary id.
+    return false;
+  }
+}
 
 export interface DiskSpace {
   readonly freeBytes: number;

@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
+import os from 'node:os';
+import { afterEach, mock, test } from 'node:test';
+import { diskSpace } from './disk-room.ts';
+
+afterEach(() => {
+  mock.restoreAll();
+  syncBuiltinESMExports();
+});
+
+function reportSpace(space) {
+  mock.method(fs, 'statfs', async () => ({ bsize: 4096, frsize: 4096, blocks: 100, bfree: 10, bavail: 10, ...space }));
+  syncBuiltinESMExports();
+}
+
+test('a user without an entry in the list of users, as in many containers, is not root', async () => {
+  mock.method(os, 'userInfo', () => {
+    throw new Error('uv_os_get_passwd returned ENOENT');
+  });
+  reportSpace({ bavail: 5 });
+  const loadedAgain = await import('./disk-room.ts?unlisted');
+  assert.equal((await loadedAgain.diskSpace('.')).freeBytes, 5 * 4096);
+});
