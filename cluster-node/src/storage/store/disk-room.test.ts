@@ -23,3 +23,8 @@ test('a user without an entry in the list of users, as in many containers, is no
   const loadedAgain = await import('./disk-room.ts?unlisted');
   assert.equal((await loadedAgain.diskSpace('.')).freeBytes, 5 * 4096);
 });
+
+test('blocks have the size in which the file system counts, not that of its transfers', async () => {
+  reportSpace({ bsize: 1024 * 1024 });
+  assert.deepEqual(await diskSpace('.'), { freeBytes: 10 * 4096, totalBytes: 100 * 4096 });
+});

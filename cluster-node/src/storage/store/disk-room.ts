@@ -40,7 +40,8 @@ export async function diskSpace(folder: string): Promise<DiskSpace | undefined> 
   if (found === undefined || found.blocks === 0) return undefined;
   // Some file systems reserve a part for root.
   const freeBlocks = isRoot ? found.bfree : found.bavail;
-  return { freeBytes: freeBlocks * found.bsize, totalBytes: found.blocks * found.bsize };
+  // `bsize` is only the preferred size of a transfer, which is far larger on some file systems.
+  return { freeBytes: freeBlocks * found.frsize, totalBytes: found.blocks * found.frsize };
 }
 
 /** The space for a value of `length` bytes. Short ones share pages that may be half empty; long ones have their own. */
