@@ -1,9 +1,9 @@
+import { constants } from 'node:os';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 
 /** Error codes for a full device, an exceeded quota and an exceeded file size. */
-const fullCodes = new Set(['ENOSPC', 'EDQUOT', 'EFBIG']);
-/** LMDB reports the same errors as system error numbers or as text. */
-const fullNumbers = new Set([28, 122, 27]);
+const fullCodes = ['ENOSPC', 'EDQUOT', 'EFBIG'] as const;
+/** LMDB reports some of these errors only as text. */
 const fullWords = /no space left|quota exceeded|file too large/i;
 
 /**
@@ -43,8 +43,11 @@ function reasonWithoutPaths(cause: unknown): string {
 
 function isFull(cause: unknown, reason: string): boolean {
   const code = cause instanceof Error && 'code' in cause ? cause.code : undefined;
-  if (typeof code === 'string' && fullCodes.has(code)) return true;
-  return (typeof code === 'number' && fullNumbers.has(code)) || fullWords.test(reason);
+  const errno = cause instanceof Error && 'errno' in cause ? cause.errno : undefined;
+  // LMDB's code is the number. Node has no name for EDQUOT, only its negated number.
+  const has = (name: (typeof fullCodes)[number]): boolean =>
+    code === name || code === constants.errno[name] || errno === -constants.errno[name];
+  return fullCodes.some(has) || fullWords.test(reason);
 }
 
 function options(cause: unknown): { cause: unknown; retryAfterSeconds: number } {
