@@ -70,25 +70,27 @@ describe('a database behind a journal', () => {
     }
   });
 
-  test('transfers writes that arrive during a transfer, however long that takes', async (t) => {
-    t.mock.timers.enable({ apis: ['setTimeout'] });
-    const turnUntil = async (condition: () => boolean): Promise<void> => {
-      for (let turns = 0; !condition(); turns++) {
-        assert.ok(turns < 100_000, 'the condition is met');
-        t.mock.timers.tick(10);
-        await new Promise((resolve) => setImmediate(resolve));
-      }
-    };
-    const database = new MemoryKeyValue();
-    const store = await open(database, newFolder());
-    database.hold();
-    await store.write([put(1, 1)]);
-    await turnUntil(() => database.waiting);
-    await store.write([put(2, 2)]);
-    t.mock.timers.tick(1_000);
-    database.release();
-    await turnUntil(() => contentOf(database).length === 2);
-  });
+  for (const bytes of [1, 3_000_000]) {
+    test(`transfers ${bytes} bytes that arrive during a transfer, however long that takes`, async (t) => {
+      t.mock.timers.enable({ apis: ['setTimeout'] });
+      const turnUntil = async (condition: () => boolean): Promise<void> => {
+        for (let turns = 0; !condition(); turns++) {
+          assert.ok(turns < 100_000, 'the condition is met');
+          t.mock.timers.tick(10);
+          await new Promise((resolve) => setImmediate(resolve));
+        }
+      };
+      const database = new MemoryKeyValue();
+      const store = await open(database, newFolder());
+      database.hold();
+      await store.write([put(1, 1)]);
+      await turnUntil(() => database.waiting);
+      await store.write([{ ...put(2), value: new Uint8Array(bytes) }]);
+      t.mock.timers.tick(1_000);
+      database.release();
+      await turnUntil(() => database.get('topics', Uint8Array.of(2)) !== undefined);
+    });
+  }
 
   test('transfers writes although more keep arriving', async () => {
     const database = new MemoryKeyValue();

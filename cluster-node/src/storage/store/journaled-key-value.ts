@@ -269,7 +269,8 @@ export class JournaledKeyValue implements KeyValueStore {
   }
 
   #applySoon(): void {
-    if (this.#waitingBytes >= applyBytes) this.#applyInBackground();
+    // No transfer can start during another one, or at its end. The timer starts it then, unless a later write does.
+    if (this.#waitingBytes >= applyBytes && this.#applying === undefined) this.#applyInBackground();
     else if (this.#timer === undefined) {
       this.#timer = setTimeout(() => this.#applyDue(), applyDelayMs);
       this.#putOffUntilMs = performance.now() + putOffMs;
