@@ -107,3 +107,13 @@ test('a failure that had another cause than space changes nothing', async () => 
   reserve.recovered();
   reserve.requireRoom();
 });
+
+test('scattered pages that writes have used since do not count against those that become free later', async () => {
+  const { reserve, space } = await reserveWith(1_000, 0, 900);
+  reserve.recovered();
+  for (const reusable of [10, 400]) {
+    space.reusableBytes = reusable * mebibyte;
+    await reserve.measure();
+  }
+  reserve.requireRoom();
+});

@@ -64,6 +64,8 @@ export class DiskReserve {
     const { appliedBytes } = this.#ports.written;
     const space = await this.#ports.measure();
     this.#isMeasuring = false;
+    // Pages that have been used since are no longer scattered free ones.
+    if (space !== undefined) this.#scatteredBytes = Math.min(this.#scatteredBytes, space.reusableBytes);
     const wasFull = this.roomBytes === 0;
     const measured = space && {
       ...space,
