@@ -72,12 +72,13 @@ export class Indexes {
 
   /** Rebuilds the records in memory from the flushed logs, starting at the last checkpoint. */
   load(reader: KeyValueReader): void {
+    // Read first: if the database is closed, the records in memory have to stay for later reads.
+    const [checkpoint, heads] = [readCheckpoint(reader), readHeads(reader)];
     this.ids.clear();
     this.keys.clear();
     this.ordinals.load(reader);
     this.#recent = 0;
-    const checkpoint = readCheckpoint(reader);
-    for (const { ordinal, head } of readHeads(reader)) {
+    for (const { ordinal, head } of heads) {
       const indexed = checkpoint.get(head.origin) ?? 0;
       for (const [seq, id] of storedLeaves(reader, { origin: head.origin, firstSeq: indexed, endSeq: head.size })) {
         this.ids.add(id, { ordinal, seq });

@@ -119,9 +119,10 @@ describe('a write queue', () => {
     assert.deepEqual(events.slice(4), ['flushed', 'nothing more']);
   });
 
-  test('rejects all writes if it cannot start over', async () => {
-    const { disk, queue, events, append } = heldQueue(() => {
-      throw new Error('damaged');
+  test('rejects all writes as long as it cannot start over', async () => {
+    let isDamaged = true;
+    const { disk, queue, events, append, content } = heldQueue(() => {
+      if (isDamaged) throw new Error('damaged');
     });
     append('a');
     await turn();
@@ -129,6 +130,11 @@ describe('a write queue', () => {
     await turn();
     append('b');
     await queue.idle();
-    assert.deepEqual(events, ['a: full', 'start over', 'b: damaged']);
+    assert.deepEqual(events, ['a: full', 'start over', 'start over', 'b: damaged']);
+    isDamaged = false;
+    append('c');
+    disk.release();
+    await queue.idle();
+    assert.equal(content(), 'c');
   });
 });

@@ -22,7 +22,7 @@ export interface WriteQueueHooks {
   projected(batch: Batch): () => void;
   /**
    * Resets all state in memory to the flushed data, because the pending transactions were lost. Throws if that is
-   * impossible.
+   * impossible now; the next write then tries again.
    */
   startOver(): void;
 }
@@ -53,10 +53,8 @@ export class WriteQueue {
   /** Pending transactions, oldest first. */
   readonly #underWay: Transaction[] = [];
   #isBeginning = false;
-  /** The error of a failed transaction, until no other is pending. */
+  /** The error of a failed transaction, until the queue has started over. */
   #failure: Error | undefined;
-  /** The reason why all further writes are rejected. */
-  #broken: Error | undefined;
   #idle: (() => void)[] = [];
 
   constructor(data: KeyValueStore, hooks: WriteQueueHooks) {
@@ -66,10 +64,6 @@ export class WriteQueue {
 
   /** Queues a write. `bytes` is its approximate size. Calls either the callback that `project` returns, or `reject`. */
   add(bytes: number, project: Project, reject: (error: Error) => void): void {
-    if (this.#broken !== undefined) {
-      reject(this.#broken);
-      return;
-    }
     this.#waiting.push({ bytes, project, reject });
     if (this.#isBeginning) return;
     this.#isBeginning = true;
@@ -144,11 +138,12 @@ export class WriteQueue {
   }
 
   #startOver(): void {
-    this.#failure = undefined;
     try {
       this.#hooks.startOver();
+      this.#failure = undefined;
     } catch (error) {
-      this.#broken = error instanceof Error ? error : new Error(String(error));
+      const reason = error instanceof Error ? error : new Error(String(error));
+      for (const { reject } of this.#waiting.splice(0)) reject(reason);
     }
   }
 }

@@ -44,6 +44,18 @@ describe('a log store with pending writes', () => {
     assert.equal(views.byIdempotencyKey('ann', 'k')?.entry.seq, 1);
   });
 
+  test('finds recent messages and accepts commits after its database was closed for a while', async (t) => {
+    const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
+    const origin = new OriginLog('a');
+    const [first, second] = [origin.segment([{}]), origin.segment([{}])];
+    await log.commit([first]);
+    for (const read of ['get', 'range'] as const) t.mock.method(disk, read, () => assert.fail('closed'));
+    await assert.rejects(log.commit([second]), /closed/);
+    t.mock.restoreAll();
+    assert.equal(log.views.locate(idOf(first, 0))?.seq, 0);
+    await log.commit([second]);
+  });
+
   test('has all flushed data after a crash and accepts new commits', async () => {
     const origin = new OriginLog('a');
     let store = await MemoryLogStore.open(nodeTreeHash);
