@@ -1,9 +1,9 @@
-import { closeSync, existsSync, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { unusable } from '../store/disk-trouble.ts';
-import { readIfPresent } from '../store/durable-file.ts';
+import { readIfPresent, syncFolder } from '../store/durable-file.ts';
 
 const fileName = 'boot-epoch';
 /** Datagrams have 48 bits for the epoch. */
@@ -55,14 +55,4 @@ function writeEpoch(dataDir: string, epoch: number): void {
   writeFileSync(`${path}.new`, text, { mode: 0o600, flush: true });
   renameSync(`${path}.new`, path);
   syncFolder(dataDir);
-}
-
-/** Flushes the folder, so that a crash cannot undo the renaming. */
-function syncFolder(path: string): void {
-  const folder = openSync(path, 'r');
-  try {
-    fsyncSync(folder);
-  } finally {
-    closeSync(folder);
-  }
 }

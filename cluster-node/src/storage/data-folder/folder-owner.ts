@@ -1,4 +1,4 @@
-import { closeSync, fsyncSync, openSync, writeSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { unusable } from '../store/disk-trouble.ts';
@@ -30,10 +30,7 @@ export function claimFolder(dataDir: string, node: string): void {
 
 function write(path: string, node: string): void {
   try {
-    const file = openSync(path, 'w', 0o600);
-    writeSync(file, `${node}\n`);
-    fsyncSync(file);
-    closeSync(file);
+    writeFileSync(path, `${node}\n`, { mode: 0o600, flush: true });
   } catch (error) {
     throw unusable(`write ${path}`, error);
   }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import fs, { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
@@ -38,6 +39,20 @@ describe('the key of an origin', () => {
     const secret = readOrCreateOriginKey(folder);
     assert.equal(secret.length, 32);
     assert.equal(toHex(readOrCreateOriginKey(folder)), toHex(secret));
+  });
+
+  test('leaves no file open when the disk is full, because the start repeats the attempt', (t) => {
+    t.mock.method(fs, 'fsyncSync', () => {
+      throw new Error('no space left on device');
+    });
+    syncBuiltinESMExports();
+    t.after(() => {
+      t.mock.restoreAll();
+      syncBuiltinESMExports();
+    });
+    const before = readdirSync('/dev/fd').length;
+    assert.throws(() => readOrCreateOriginKey(join(root, 'full')), { code: 'DISK_FULL' });
+    assert.equal(readdirSync('/dev/fd').length, before);
   });
 
   test('is reported as damaged if invalid, and never silently replaced', () => {

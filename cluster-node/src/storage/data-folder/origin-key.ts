@@ -1,14 +1,4 @@
-import {
-  closeSync,
-  fsyncSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeSync,
-} from 'node:fs';
+import { readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -16,7 +6,7 @@ import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
 import type { HeadSigner } from '@grapevine/shared/log/head.ts';
 import { generateOriginKey, signerFromKey } from '../../replication/crypto/ed25519.ts';
 import { unusable } from '../store/disk-trouble.ts';
-import { readIfPresent } from '../store/durable-file.ts';
+import { readIfPresent, syncFolder } from '../store/durable-file.ts';
 
 const fileName = 'origin.key';
 /** The secret in hex, followed by a line end. */
@@ -97,21 +87,11 @@ function createKey(dataDir: string, path: string): Uint8Array {
   try {
     makeFolder(dataDir);
     rmSync(unfinished, { force: true });
-    const file = openSync(unfinished, 'wx', 0o600);
-    writeSync(file, `${toHex(secret)}\n`);
-    fsyncSync(file);
-    closeSync(file);
+    writeFileSync(unfinished, `${toHex(secret)}\n`, { flag: 'wx', mode: 0o600, flush: true });
     renameSync(unfinished, path);
     syncFolder(dataDir);
   } catch (error) {
     throw unusable(`write ${path}`, error);
   }
   return secret;
-}
-
-/** Flushes the folder. Otherwise a crash could undo the renaming. */
-function syncFolder(folder: string): void {
-  const handle = openSync(folder, 'r');
-  fsyncSync(handle);
-  closeSync(handle);
 }

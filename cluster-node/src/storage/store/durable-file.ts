@@ -1,4 +1,4 @@
-import { readFileSync, rmSync } from 'node:fs';
+import { closeSync, fsyncSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { type FileHandle, open, rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { unusable } from './disk-trouble.ts';
@@ -32,6 +32,16 @@ export async function renameDurably(file: string, path: string): Promise<void> {
 /** Flushes the content of a file, or the names in a folder. */
 export function flushPath(path: string): Promise<void> {
   return withFile(path, 'r', (file) => file.sync());
+}
+
+/** Flushes a folder synchronously, so that a crash cannot undo a renaming in it. */
+export function syncFolder(path: string): void {
+  const folder = openSync(path, 'r');
+  try {
+    fsyncSync(folder);
+  } finally {
+    closeSync(folder);
+  }
 }
 
 async function withFile(path: string, flags: string, use: (file: FileHandle) => Promise<void>): Promise<void> {
