@@ -10,8 +10,9 @@
  */
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
+import { minSegmentBytes, segmentFirstSeq, segmentHeadSize } from '../../replication/wire/segment.ts';
 import type { Batch } from './batch.ts';
-import { readStored } from './damage.ts';
+import { readStored, unlessDamaged } from './damage.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
 import { everything, seqKey, seqOfKey, seqsDownFrom, seqsFrom } from './keys.ts';
 
@@ -99,11 +100,20 @@ export function putQuarantined(batch: Batch, record: Quarantined): void {
 
 /** Deletes the damaged bytes that are kept of entry `seq`, because they may contain an erased text. */
 export function forgetDamagedBytes(batch: Batch, origin: string, seq: number): boolean {
-  const [pair] = batch.range('quarantine', seqsDownFrom(origin, seq));
-  const record = pair === undefined ? undefined : decode(pair);
-  if (record === undefined || seq >= record.endSeq || record.bytes.length === 0) return false;
-  batch.put('quarantine', seqKey(origin, record.firstSeq), encode({ ...record, bytes: new Uint8Array(0) }));
-  return true;
+  const records = Array.from(batch.range('quarantine', everything), (pair) => unlessDamaged(() => decode(pair)));
+  const holders = records.filter((record) => record !== undefined).filter((record) => mayHold(record, origin, seq));
+  for (const record of holders) {
+    batch.put('quarantine', seqKey(record.origin, record.firstSeq), encode({ ...record, bytes: new Uint8Array(0) }));
+  }
+  return holders.length > 0;
+}
+
+/** A segment whose key was damaged is kept under any other place. Only its own header tells which entries it has. */
+function mayHold(record: Quarantined, origin: string, seq: number): boolean {
+  const { bytes } = record;
+  if (record.origin === origin && contains(record, seq)) return bytes.length > 0;
+  if (bytes.length < minSegmentBytes || toHex(bytes.subarray(1, 1 + originLength)) !== origin) return false;
+  return contains({ firstSeq: segmentFirstSeq(bytes), endSeq: segmentHeadSize(bytes) }, seq);
 }
 
 function encode({ endSeq, foundMs, repairedMs = 0, reason, bytes }: Quarantined): Uint8Array {
