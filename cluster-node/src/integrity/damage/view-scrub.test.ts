@@ -21,10 +21,11 @@ import { scrubTopics } from './topic-scrub.ts';
 const deadlineMs = 30_000;
 const alice = new OriginLog('alice');
 const bob = new OriginLog('bob', startHlc + 10_000n);
+const keyed = ['a', 'b', 'a', 'c'].map((key, i) => ({ key, idempotencyKey: `keyed ${i}` }));
 const segments: readonly CheckedSegment[] = [
   alice.segment([...messages(30), { topic: 'more' }, { idempotencyKey: 'k' }, { idempotencyKey: 'l' }]),
   alice.segment([{ topic: 'more' }, { erased: true }, {}]),
-  alice.segment([...['a', 'b', 'a', 'c'].map((key) => ({ key })), { key: 'c', body: '' }]),
+  alice.segment([...keyed, { key: 'c', body: '' }]),
   // More messages than the scrub counts in one turn.
   ...Array.from({ length: 12 }, () => alice.segment(messages(200))),
   bob.segment([{}, { idempotencyKey: 'k' }, { topic: 'more', idempotencyKey: 'l' }]),
@@ -157,6 +158,8 @@ describe('the scrub of views', () => {
       () => [{ table: 'topics', key: news, value: store.disk.get('topics', news)?.with(50, 9) }],
     ],
     ['a truncated topic record', () => [{ table: 'topics', key: news, value: Uint8Array.of(1) }]],
+    ['a topic record of zeros', () => [{ table: 'topics', key: news, value: new Uint8Array(52) }]],
+    ['a topic record of ones', () => [{ table: 'topics', key: news, value: new Uint8Array(52).fill(0xff) }]],
     ['an unmarked duplicate', () => [{ table: 'hidden', key: seqKey(bob.id, 1), value: undefined }]],
     [
       'a message marked as a duplicate by mistake',
@@ -192,6 +195,22 @@ describe('the scrub of views', () => {
       assert.ok(counts.viewRecords > 0);
       assert.deepEqual(contents(store), before);
       assert.deepEqual(fsck(store), []);
+    });
+  }
+
+  const withoutChunks = () => all('runs').map(([key]) => ({ table: 'runs' as const, key, value: undefined }));
+  for (const [what, damage] of [...damages, ['missing chunks of the indexes', withoutChunks] as const]) {
+    it(`commits in spite of ${what}`, async () => {
+      await store.disk.write(damage());
+      // These messages are older, so they hide the present owners of their idempotency keys.
+      const late = new OriginLog('carol', startHlc - 5_000n);
+      await store.log.commit([late.segment([{ topic: 'more', idempotencyKey: 'k' }])]);
+      await store.log.commit([late.segment([{ idempotencyKey: 'l' }, ...keyed])]);
+      // The fourth run starts a merge.
+      for (let i = 0; i < 3; i++) {
+        await store.log.commit([late.segment([{}])]);
+        await store.log.maintain((batch, indexes) => indexes.flush(batch));
+      }
     });
   }
 

@@ -14,6 +14,7 @@
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { wordsOf } from '@grapevine/shared/merkle/words.ts';
 import type { Batch } from './batch.ts';
+import { unlessDamaged } from './damage.ts';
 import type { KeyValueReader } from './key-value.ts';
 import { chunkKey } from './keys.ts';
 import {
@@ -59,7 +60,9 @@ export function mergeRuns(batch: Batch, index: number, budget: number): void {
     const inputs = manifest.runs.filter((run) => run.level === level && run.into !== 0);
     const output = manifest.runs.find(({ id }) => id === inputs[0]?.into);
     if (output === undefined) continue;
-    const step = mergeStep(batch, index, inputs, output, left);
+    // A damaged chunk must not block new messages, so its merge waits for the scrub.
+    const step = unlessDamaged(() => mergeStep(batch, index, inputs, output, left));
+    if (step === undefined) continue;
     left -= step.moved;
     manifest = { ...manifest, runs: manifest.runs.flatMap((run) => step.replaced.get(run.id) ?? run) };
   }
@@ -133,6 +136,7 @@ interface MergeStep {
 
 /**
  * Moves records from the inputs to the output, until `budget`, rounded up to whole chunks, is used up or none is left.
+ * Throws `DataDamage` without any change if a chunk cannot be read.
  */
 function mergeStep(
   batch: Batch,

@@ -7,6 +7,7 @@ import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { entryLength } from '../../replication/wire/segment.ts';
 import type { Batch } from '../store/batch.ts';
+import { unlessDamaged } from '../store/damage.ts';
 import { hashOfKey, type Indexes } from '../store/indexes.ts';
 import { seqKey } from '../store/keys.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
@@ -49,8 +50,8 @@ function showEntry(batch: Batch, indexes: Indexes, entry: LocalEntry, ordinal: n
   const { author, idempotencyKey, origin, seq } = entry;
   if (idempotencyKey === undefined) return true;
   // If the first message with the key cannot be read now, its duplicate stays visible until the repair: see
-  // `settleDuplicates`.
-  const carriers = carriersOf(batch, indexes, author, idempotencyKey, () => undefined);
+  // `settleDuplicates`. If the index cannot be read, the scrub hides it later.
+  const carriers = unlessDamaged(() => [...carriersOf(batch, indexes, author, idempotencyKey, () => undefined)]) ?? [];
   // After a fork, the index can have a record of the rejected branch that leads to this very entry.
   const owner = firstOf(carriers.filter((carrier) => compareMessages(carrier.entry, entry) !== 0));
   indexes.keys.add(hashOfKey(author, idempotencyKey), { ordinal, seq });
@@ -143,9 +144,9 @@ export const hiddenMark = new Uint8Array(0);
 function hide(batch: Batch, found: FoundEntry): void {
   const { entry, segment } = found;
   batch.put('hidden', seqKey(entry.origin, entry.seq), hiddenMark);
-  // Ignore an entry without a posting, so that damaged views do not block new messages.
-  removeFromPosting(batch, entry.topic, postingPlaceOf(segment), postingOfOne(batch, found));
-  removeFromState(batch, entry);
+  // Missing and damaged records must not block new messages. The scrub corrects them.
+  unlessDamaged(() => removeFromPosting(batch, entry.topic, postingPlaceOf(segment), postingOfOne(batch, found)));
+  unlessDamaged(() => removeFromState(batch, entry));
 }
 
 /** Shows a hidden entry. */

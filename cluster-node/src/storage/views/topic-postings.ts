@@ -2,6 +2,7 @@
 
 import { entryLength, type Segment, segmentFirstHlc } from '../../replication/wire/segment.ts';
 import type { Batch } from '../store/batch.ts';
+import { unlessDamaged } from '../store/damage.ts';
 import { type PostingPlace, postingKey, topicKey } from '../store/keys.ts';
 import { treeOf } from '../store/stored-log.ts';
 import type { FoundEntry } from './duplicates.ts';
@@ -107,9 +108,10 @@ function countIn(batch: Batch, topic: string, place: PostingPlace, posting: Post
   writeTopic(batch, totalsKey, { count, bytes: before.bytes + posting.bytes, digest, lastHlc });
 }
 
+/** A damaged record counts as missing, because it must not block commits and erasures. The scrub recounts the topic. */
 function readTopic(batch: Batch, topic: string, key: Uint8Array): TopicRecord {
   const bytes = batch.get('topics', key);
-  return bytes === undefined ? emptyTopic : decodeTopicRecord(topic, bytes);
+  return (bytes && unlessDamaged(() => decodeTopicRecord(topic, bytes))) ?? emptyTopic;
 }
 
 /**
@@ -117,6 +119,6 @@ function readTopic(batch: Batch, topic: string, key: Uint8Array): TopicRecord {
  * any.
  */
 function writeTopic(batch: Batch, key: Uint8Array, record: TopicRecord): void {
-  if (record.count === 0) batch.delete('topics', key);
+  if (record.count <= 0) batch.delete('topics', key);
   else batch.put('topics', key, encodeTopicRecord(record));
 }

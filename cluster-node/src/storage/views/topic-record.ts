@@ -24,11 +24,17 @@ export const emptyTopic: TopicRecord = { count: 0, bytes: 0, digest: new Uint8Ar
 
 export function encodeTopicRecord({ count, bytes, digest, lastHlc }: TopicRecord): Uint8Array {
   writer.reset();
-  writer.u48(count);
-  writer.u48(bytes);
+  writer.u48(withinField(count));
+  writer.u48(withinField(bytes));
   writer.bytes(digest);
   writer.u64(lastHlc);
   return writer.finishPooled();
+}
+
+/** A total that comes from a damaged record can be out of range. It must be storable until the scrub recounts it. */
+function withinField(total: number): number {
+  if (total < 0) return 0;
+  return total < 2 ** 48 ? total : total - 2 ** 48;
 }
 
 export function decodeTopicRecord(name: string, bytes: Uint8Array): TopicRecord {
