@@ -28,3 +28,8 @@ test('blocks have the size in which the file system counts, not that of its tran
   reportSpace({ bsize: 1024 * 1024 });
   assert.deepEqual(await diskSpace('.'), { freeBytes: 10 * 4096, totalBytes: 100 * 4096 });
 });
+
+test('the size of transfers is used if no other is reported', async () => {
+  reportSpace({ frsize: undefined });
+  assert.equal((await diskSpace('.')).freeBytes, 10 * 4096);
+});

@@ -40,8 +40,9 @@ export async function diskSpace(folder: string): Promise<DiskSpace | undefined> 
   if (found === undefined || found.blocks === 0) return undefined;
   // Some file systems reserve a part for root.
   const freeBlocks = isRoot ? found.bfree : found.bavail;
-  // `bsize` is only the preferred size of a transfer, which is far larger on some file systems.
-  return { freeBytes: freeBlocks * found.frsize, totalBytes: found.blocks * found.frsize };
+  // `bsize` is only the preferred size of a transfer, which can be far larger. Older Node versions lack `frsize`.
+  const blockBytes = found.frsize || found.bsize;
+  return { freeBytes: freeBlocks * blockBytes, totalBytes: found.blocks * blockBytes };
 }
 
 /** The space for a value of `length` bytes. Short ones share pages that may be half empty; long ones have their own. */
