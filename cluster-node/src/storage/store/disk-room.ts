@@ -16,7 +16,16 @@ export const marginBytes = overheadBytes / 2;
 const pageBytes = 4096;
 
 /** Determined once, because it reads the system's list of users. */
-const isRoot = userInfo().uid === 0;
+const isRoot = runsAsRoot();
+
+function runsAsRoot(): boolean {
+  try {
+    return userInfo().uid === 0;
+  } catch {
+    // The list lacks this user, as in a container that runs under an arbitrary id.
+    return false;
+  }
+}
 
 export interface DiskSpace {
   readonly freeBytes: number;
@@ -31,7 +40,9 @@ export async function diskSpace(folder: string): Promise<DiskSpace | undefined> 
   if (found === undefined || found.blocks === 0) return undefined;
   // Some file systems reserve a part for root.
   const freeBlocks = isRoot ? found.bfree : found.bavail;
-  return { freeBytes: freeBlocks * found.bsize, totalBytes: found.blocks * found.bsize };
+  // `bsize` is only the preferred size of a transfer, which can be far larger. Older Node versions lack `frsize`.
+  const blockBytes = found.frsize || found.bsize;
+  return { freeBytes: freeBlocks * blockBytes, totalBytes: found.blocks * blockBytes };
 }
 
 /** The space for a value of `length` bytes. Short ones share pages that may be half empty; long ones have their own. */
