@@ -53,7 +53,8 @@ interface Lacking {
 
 /**
  * Returns the origins of which the requester lacks entries. The first one depends on the request's id, so that a busy
- * log cannot starve the others.
+ * log cannot starve the others. But logs with a partial segment come before all others: the requester has room for only
+ * a few of those, and would drop each one before its next turn.
  */
 function lackingOrigins(request: PullRequest, flushed: ReadonlyMap<string, number>): Lacking[] {
   const theirs = new Map(request.vector.map(({ origin, size }) => [origin, size]));
@@ -64,7 +65,9 @@ function lackingOrigins(request: PullRequest, flushed: ReadonlyMap<string, numbe
     if (mine > size) lacking.push({ origin, theirs: size, mine });
   }
   const start = request.requestId % Math.max(1, lacking.length);
-  return [...lacking.slice(start), ...lacking.slice(0, start)];
+  const inTurn = [...lacking.slice(start), ...lacking.slice(0, start)];
+  const isBegun = ({ origin }: Lacking): boolean => request.partials.some((partial) => partial.origin === origin);
+  return [...inTurn.filter(isBegun), ...inTurn.filter((one) => !isBegun(one))];
 }
 
 function select(

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { splitSegment } from '../wire/fragments.ts';
-import type { Piece } from '../wire/messages.ts';
+import { everyOrigin, type Piece } from '../wire/messages.ts';
 import type { Segment } from '../wire/segment.ts';
-import { TestOrigin, tipsOver, withoutBodies } from './origin.fixture.ts';
+import { draft, logOf, TestOrigin, tipsOver, withoutBodies } from './origin.fixture.ts';
+import { respondToPull } from './pull-response.ts';
 import { Puller, type ReceivedSegments } from './puller.ts';
 
 const peer = '0b'.repeat(16);
@@ -150,4 +151,30 @@ describe('a puller whose peer sends very slowly', () => {
     puller.reset();
     assert.ok(puller.begin(peer, true, 4_000).budget < budget);
   });
+});
+
+it('completes large segments of more logs than it can assemble at once, and receives each fragment once', () => {
+  const segments = [1, 2, 3, 4, 5].flatMap((seed) => new TestOrigin(seed).write(draft(1024 * 1024)));
+  const source = { flushed: new Map(segments.map(({ segment }) => [segment.origin, 1])), log: logOf(segments) };
+  const tips = tipsOver();
+  const puller = new Puller(tips, new SeededRandom(1));
+  const vector = () => segments.map(({ segment: { origin } }) => ({ origin, size: tips.size(origin) }));
+  let receivedBytes = 0;
+  for (let pulls = 0; pulls < 60; pulls++) {
+    const asked = { ...puller.begin(peer, true, 0), vector: vector(), partials: puller.partials(), members: [] };
+    const request = { type: 'pull-request', range: everyOrigin, root: new Uint8Array(32), ...asked } as const;
+    for (const response of respondToPull(request, { ...source, members: [] }, 1_400)) {
+      for (const { bytes } of response.pieces) receivedBytes += bytes.length;
+      puller.receive(response, peer, 0);
+    }
+    puller.finish(0);
+  }
+  assert.deepEqual(
+    vector().map(({ size }) => size),
+    [1, 1, 1, 1, 1],
+  );
+  assert.equal(
+    receivedBytes,
+    segments.reduce((sum, { segment }) => sum + segment.bytes.length, 0),
+  );
 });
