@@ -178,3 +178,18 @@ it('completes large segments of more logs than it can assemble at once, and rece
     segments.reduce((sum, { segment }) => sum + segment.bytes.length, 0),
   );
 });
+
+it('learns the round trip of a distant peer from responses that come after their timeout', () => {
+  const puller = new Puller(tipsOver(), new SeededRandom(1));
+  const roundTripMs = 150;
+  const budgets = Array.from({ length: 20 }, (_, i) => {
+    const arrivalMs = (i + 1) * roundTripMs;
+    const { requestId, budget } = puller.begin(peer, true, i * roundTripMs);
+    puller.finish(arrivalMs - 1);
+    const response = { requestId, index: 0, count: 1, more: true, vector: [], pieces: [], members: [] };
+    puller.receive({ type: 'pull-response', ...response }, peer, arrivalMs);
+    puller.finish(arrivalMs);
+    return budget;
+  });
+  assert.ok(budgets[19] > budgets[0], `budgets: ${budgets}`);
+});

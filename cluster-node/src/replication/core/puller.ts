@@ -23,6 +23,14 @@ const maxEarlySegments = 256;
  */
 const recentRequests = 8;
 
+/** A request for data. Its response may come after its pull has ended. */
+interface RecentRequest {
+  readonly requestId: number;
+  readonly peer: string;
+  readonly requestedAtMs: number;
+  hasResponse: boolean;
+}
+
 /** The current pull. */
 interface Pull {
   readonly requestId: number;
@@ -81,7 +89,7 @@ export class Puller {
    * Origins for which the current pull brought segments without bodies. Later segments of these logs cannot be used.
    */
   readonly #withheld = new Set<string>();
-  readonly #recent: number[] = [];
+  readonly #recent: RecentRequest[] = [];
   #pull: Pull | undefined;
   readonly #flowControl = new FlowControl();
   #nextRequestId: number;
@@ -129,7 +137,9 @@ export class Puller {
    * the peer is known to have entries that this node lacks.
    */
   begin(peer: string, isAhead: boolean, nowMs: number): { requestId: number; budget: number } {
-    const requestId = this.#takeRequestId();
+    const requestId = this.newsRequestId();
+    this.#recent.push({ requestId, peer, requestedAtMs: nowMs, hasResponse: false });
+    if (this.#recent.length > recentRequests) this.#recent.shift();
     const pull = {
       requestId,
       peer,
@@ -158,16 +168,19 @@ export class Puller {
    * requested.
    */
   receive(response: PullResponse, sender: string, nowMs: number): ReceivedSegments {
+    const received = noneYet();
+    const request = this.#recent.find(({ requestId }) => requestId === response.requestId);
+    if (request === undefined) return received;
+    // Late responses count too. Otherwise a timeout that is shorter than the round trip would never grow.
+    if (!request.hasResponse) this.#flowControl.responded(request.peer, nowMs - request.requestedAtMs);
+    request.hasResponse = true;
     const pull = this.#pull;
     if (pull?.requestId === response.requestId) {
-      if (pull.received.size === 0) this.#flowControl.responded(pull.peer, nowMs - pull.requestedAtMs);
       pull.received.add(response.index);
       pull.count = response.count;
       pull.more = response.more;
       pull.deadlineMs = Math.min(nowMs + this.#flowControl.timeoutMs(pull.peer), pull.requestedAtMs + longestPullMs);
     }
-    const received = noneYet();
-    if (!this.#recent.includes(response.requestId)) return received;
     for (const piece of response.pieces) {
       const segment = this.#segmentOf(piece);
       if (segment !== undefined) this.#accept(segment, sender, received);
@@ -211,13 +224,6 @@ export class Puller {
   reset(): void {
     this.#waiting.clear();
     this.#pull = undefined;
-  }
-
-  #takeRequestId(): number {
-    const requestId = this.newsRequestId();
-    this.#recent.push(requestId);
-    if (this.#recent.length > recentRequests) this.#recent.shift();
-    return requestId;
   }
 
   #end(pull: Pull, isComplete: boolean, nowMs: number): PullEnd {
