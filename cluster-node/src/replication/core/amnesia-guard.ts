@@ -92,6 +92,11 @@ export class AmnesiaGuard {
     return open.slice(0, Math.max(0, maxOpenRequests - this.#openRequests(nowMs)));
   }
 
+  /** Returns the id of the request that `peer` has not responded to. A repetition keeps it, so late responses count. */
+  unanswered(peer: string): number | undefined {
+    return this.#requests.get(peer)?.requestId;
+  }
+
   requested(peer: string, requestId: number, nowMs: number): void {
     this.#requests.set(peer, { requestId, sentAtMs: nowMs });
   }

@@ -310,7 +310,7 @@ export class Gossip {
   #requestOwnLog(peer: string, nowMs: number): void {
     const member = this.membership.byOrigin(peer);
     if (member === undefined) return;
-    const requestId = this.#puller.newsRequestId();
+    const requestId = this.#guard.unanswered(peer) ?? this.#puller.newsRequestId();
     this.#guard.requested(peer, requestId, nowMs);
     this.#messageSender.requestLog(member, requestId, this.membership.self.origin);
   }
@@ -364,7 +364,7 @@ export class Gossip {
     if (lost !== undefined) this.#requestNews(lost);
     // At the start, many seeds are contacted at once: the sooner they respond, the sooner this node can write.
     for (const seed of this.#sample(this.#reviewSeeds(), round === 1 ? seedsAtStart : 1))
-      this.#seedContacts.asked(seed, this.#requestNews({ udp: seed }));
+      this.#seedContacts.asked(seed, this.#requestNews({ udp: seed }, this.#seedContacts.unanswered(seed)));
   }
 
   /**
@@ -461,8 +461,7 @@ export class Gossip {
     );
   }
 
-  #requestNews(to: Recipient): number {
-    const requestId = this.#puller.newsRequestId();
+  #requestNews(to: Recipient, requestId = this.#puller.newsRequestId()): number {
     this.#messageSender.request(
       to,
       { requestId, budget: 0, partials: [], members: this.#messageSender.members() },

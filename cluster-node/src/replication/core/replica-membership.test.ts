@@ -252,3 +252,28 @@ describe('versions', () => {
     );
   });
 });
+
+describe('a node whose peer responds only after the request was repeated', () => {
+  it('writes again with that response after a suspension', async () => {
+    const { network, replicas } = await cluster(2);
+    const [sleeper] = replicas;
+    network.stopped.add(sleeper);
+    await network.pass(5_000);
+    network.delayMs = 250;
+    network.stopped.delete(sleeper);
+    await network.pass(100);
+    assert.equal(sleeper.replica.mayWrite, false);
+    await network.pass(1_000);
+    assert.equal(sleeper.replica.mayWrite, true);
+  });
+
+  it('finds out which member the name of a seed leads to', async () => {
+    const network = new TestNetwork();
+    network.delayMs = 250;
+    const first = await network.start({ index: 1 });
+    const second = await network.start({ index: 2, seeds: [{ ...first.self.udp, host: 'node-1.example' }] });
+    await network.pass(2_000);
+    await second.pass(1_000);
+    assert.deepEqual(new Set(second.sent.map(({ to }) => to.host)), new Set(['127.0.0.1']));
+  });
+});

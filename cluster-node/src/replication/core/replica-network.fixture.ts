@@ -1,12 +1,15 @@
 import type { NodeMessage } from '../wire/messages.ts';
-import { TestReplica, type TestReplicaOptions } from './replica.fixture.ts';
+import { type Sent, TestReplica, type TestReplicaOptions } from './replica.fixture.ts';
 
-/** Replicas with an immediate network. Messages to unknown addresses or stopped replicas are lost. */
+/** Replicas with a network. Messages to unknown addresses or stopped replicas are lost. */
 export class TestNetwork {
   readonly replicas: TestReplica[] = [];
   readonly stopped = new Set<TestReplica>();
   /** Whether the network loses a message. */
   loses: (message: NodeMessage) => boolean = () => false;
+  /** How long a message travels, in milliseconds. */
+  delayMs = 0;
+  #travelling: { readonly from: TestReplica; readonly sent: Sent; readonly dueMs: number }[] = [];
   /** The delivered messages. */
   readonly delivered: { readonly to: TestReplica; readonly message: NodeMessage; readonly version: number }[] = [];
 
@@ -30,14 +33,16 @@ export class TestNetwork {
     }
   }
 
-  /** Delivers messages until none are left. */
+  /** Delivers messages until none are due. */
   async deliver(): Promise<void> {
     for (let moved = true; moved; ) {
       moved = false;
       for (const from of this.replicas) {
-        const sent = from.sent;
+        for (const sent of from.sent) this.#travelling.push({ from, sent, dueMs: from.nowMs + this.delayMs });
         from.effects.length = 0;
-        for (const { to, message, version } of sent) {
+        const due = this.#travelling.filter((one) => one.from === from && one.dueMs <= from.nowMs);
+        this.#travelling = this.#travelling.filter((one) => !due.includes(one));
+        for (const { to, message, version } of due.map(({ sent }) => sent)) {
           const receiver = this.replicas.findLast(({ self }) => self.udp.port === to.port);
           if (receiver === undefined || receiver === from || this.stopped.has(receiver)) continue;
           moved = true;

@@ -9,7 +9,7 @@ import type { ReplicaEffect, ReplicaEvent } from './events.ts';
 import { record } from './member.fixture.ts';
 import { Replica, type ReplicaOptions } from './replica.ts';
 
-type Sent = Extract<ReplicaEffect, { type: 'send' }>;
+export type Sent = Extract<ReplicaEffect, { type: 'send' }>;
 
 export interface TestReplicaOptions {
   /** The number of the replica in its test. Determines its name, origin and address. */

@@ -7,6 +7,11 @@ export class SeedContacts {
   /** For each seed that has responded, the origin of the node at its address. */
   readonly #responders = new Map<string, string>();
 
+  /** Returns the id of the request that `seed` has not responded to. A repetition keeps it, so late responses count. */
+  unanswered(seed: Address): number | undefined {
+    return this.#asked.get(keyOf(seed));
+  }
+
   asked(seed: Address, requestId: number): void {
     this.#asked.set(keyOf(seed), requestId);
   }
