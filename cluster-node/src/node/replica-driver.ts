@@ -94,6 +94,7 @@ export class ReplicaDriver {
     const { transport, disk } = this.#parts;
     transport.onMessage((message, sender) => this.#step({ type: 'message', sender, message }));
     transport.onForeignVersion((version, sender) => this.#step({ type: 'foreign-version', sender, version }));
+    transport.onOwnRequest((requestId) => this.#step({ type: 'own-request', requestId }));
     disk?.onRecovered(() => this.#step({ type: 'store-recovered' }));
     this.#step({ type: 'wake' });
   }

@@ -39,6 +39,8 @@ export type ReplicaEvent =
   | { readonly type: 'message'; readonly sender: string; readonly message: NodeMessage }
   /** `sender` sealed a message in a protocol version that this node does not support. */
   | { readonly type: 'foreign-version'; readonly sender: string; readonly version: number }
+  /** This node has received its own request: the address to which it was sent leads to this node. */
+  | { readonly type: 'own-request'; readonly requestId: number }
   | { readonly type: 'publish'; readonly orders: readonly PublishOrder[] }
   | { readonly type: 'await-holders'; readonly order: HoldersOrder }
   /** The result of a `commit` effect. Results arrive in the order of the effects. */

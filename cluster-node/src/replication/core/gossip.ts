@@ -164,11 +164,14 @@ export class Gossip {
     if (this.#guard.isDue(nowMs)) this.#reviewGuard(nowMs);
   }
 
+  /** Processes a request that this node has sent to itself. A seed can be another name of its own address. */
+  receiveOwn(requestId: number): void {
+    this.#seedContacts.returned(requestId);
+  }
+
   /** Processes a message of `sender`. Returns the segments that it contains. */
   receive(sender: string, received: NodeMessage, nowMs: number): ReceivedSegments {
-    // A seed can be this node's own address, where it receives its own request.
-    const isOwnRequest = received.type === 'pull-request' && sender === this.membership.self.origin;
-    if (received.type === 'pull-response' || isOwnRequest) this.#seedContacts.responded(sender, received.requestId);
+    if (received.type === 'pull-response') this.#seedContacts.responded(sender, received.requestId);
     if ('members' in received) this.#notify(this.membership.merge(received.members, sender, nowMs), nowMs);
     if ('root' in received && !equalBytes(received.root, this.#ports.flushed.root())) this.#rounds.noteChange(nowMs);
     this.membership.heardFrom(sender);
@@ -263,7 +266,10 @@ export class Gossip {
     const seedsCount = others.length === 0 || this.#rounds.dueMs < this.#seedsCountUntilMs;
     // This method is called for many publishes, so it checks the seeds again only if some were missing. The next round
     // notices seeds whose members have disappeared.
-    if (seedsCount && this.#missingSeeds.length > 0 && this.#reviewSeeds().length > 0) order.byAll = 0n;
+    if (seedsCount && this.#missingSeeds.length > 0) {
+      this.#reviewSeeds();
+      if (this.#missingSeeds.length > 0) order.byAll = 0n;
+    }
     // When a node is gone for good or has lost its disk, the rest of its log can only come from other members.
     const isAbandoned = (origin: string): boolean => this.membership.byOrigin(origin) === undefined;
     const lacksSome = this.knowledge.aheadPeers().some((peer) => {
@@ -501,10 +507,14 @@ export class Gossip {
     for (const origin of this.#pushed.keys()) if (!known.has(origin)) this.#pushed.delete(origin);
   }
 
-  /** Returns the seeds at whose addresses no member is or was known. */
+  /**
+   * Returns the seeds at whose addresses no member is or was known. One that has led to this node is not missing. It is
+   * still returned, because a DNS name can have the addresses of other nodes too.
+   */
   #reviewSeeds(): readonly Address[] {
-    this.#missingSeeds = this.#seedContacts.unmet(this.#messageSender.seeds, this.membership.known());
-    return this.#missingSeeds;
+    const unmet = this.#seedContacts.unmet(this.#messageSender.seeds, this.membership.known());
+    this.#missingSeeds = unmet.filter((seed) => !this.#seedContacts.isOwn(seed));
+    return unmet;
   }
 
   /** Returns `count` random items, or all if there are fewer. */

@@ -277,3 +277,16 @@ describe('a node whose peer responds only after the request was repeated', () =>
     assert.deepEqual(new Set(second.sent.map(({ to }) => to.host)), new Set(['127.0.0.1']));
   });
 });
+
+it("a seed that is another name of the node's own address does not count as a member that is cut off", async () => {
+  const node = await new TestNetwork().start({ index: 1, seeds: [{ host: 'node-1.example', port: 7_201 }] });
+  const areKeysSettled = async (idempotencyKey: string) =>
+    (await node.publish({ ...draft(), idempotencyKey })).find(({ type }) => type === 'settled').keysSettled;
+  await node.pass(3_000);
+  assert.equal(await areKeysSettled('a'), false);
+  await node.step({ type: 'own-request', requestId: node.sent.at(-1).message.requestId });
+  assert.equal(await areKeysSettled('b'), true);
+  node.effects.length = 0;
+  await node.pass(1_000);
+  assert.ok(node.sent.length > 0, 'it is still asked, because the name may have other addresses too');
+});

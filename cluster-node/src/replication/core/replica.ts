@@ -243,6 +243,9 @@ export class Replica {
       case 'message':
         this.#receive(event, now);
         break;
+      case 'own-request':
+        this.#gossip.receiveOwn(event.requestId);
+        break;
       case 'publish':
         for (const order of event.orders) this.#publish(order, now);
         break;

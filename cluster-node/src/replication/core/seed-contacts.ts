@@ -6,6 +6,8 @@ export class SeedContacts {
   readonly #asked = new Map<string, number>();
   /** For each seed that has responded, the origin of the node at its address. */
   readonly #responders = new Map<string, string>();
+  /** Seeds at which this node has received its own request. */
+  readonly #own = new Set<string>();
 
   /** Returns the id of the request that `seed` has not responded to. A repetition keeps it, so late responses count. */
   unanswered(seed: Address): number | undefined {
@@ -24,6 +26,15 @@ export class SeedContacts {
     }
   }
 
+  /** Records that this node has received its own request. */
+  returned(requestId: number): void {
+    for (const [seed, asked] of this.#asked) if (asked === requestId) this.#own.add(seed);
+  }
+
+  isOwn(seed: Address): boolean {
+    return this.#own.has(keyOf(seed));
+  }
+
   /** Returns the seeds that lead to none of `members`, neither by their address nor by an earlier response. */
   unmet(seeds: readonly Address[], members: readonly MemberDigest[]): Address[] {
     const addresses = new Set(members.map(({ udp }) => keyOf(udp)));
@@ -37,7 +48,7 @@ export class SeedContacts {
   /** Forgets all seeds but these. */
   keep(seeds: readonly Address[]): void {
     const keys = new Set(seeds.map(keyOf));
-    for (const known of [this.#asked, this.#responders]) {
+    for (const known of [this.#asked, this.#responders, this.#own]) {
       for (const key of known.keys()) if (!keys.has(key)) known.delete(key);
     }
   }

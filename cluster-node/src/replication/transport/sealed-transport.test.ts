@@ -86,3 +86,16 @@ test('nothing is sent after close', async () => {
   await setImmediate();
   assert.deepEqual(received, []);
 });
+
+test('a request for news that returns to its sender is reported, but not a datagram that only claims so', async () => {
+  const { network, sealerOf, a: node } = fixture();
+  const received = listenTo(node);
+  const returned: number[] = [];
+  node.onOwnRequest((requestId) => returned.push(requestId));
+  const about = { range: { from: a, to: a }, vector: [], root: new Uint8Array(32), partials: [], members: [] };
+  node.send({ host: 'away', port: 1 }, { type: 'pull-request', requestId: 6, budget: 0, ...about });
+  node.send(node.address, { type: 'pull-request', requestId: 7, budget: 0, ...about });
+  network.open({ host: 'stranger', port: 1 }).send(node.address, sealerOf(a).seal(Uint8Array.of(3, 9)));
+  await setImmediate();
+  assert.deepEqual([returned, received, node.counts.dropped], [[7], [], { own: 2 }]);
+});

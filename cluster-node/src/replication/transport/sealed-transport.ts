@@ -1,3 +1,4 @@
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { decodeMessage, encodeMessage } from '../wire/codec.ts';
 import type { DatagramOpener, DatagramSealer, Refusal } from '../wire/datagram.ts';
@@ -5,6 +6,9 @@ import { maxPayload } from '../wire/limits.ts';
 import type { Address, NodeMessage } from '../wire/messages.ts';
 import { speaks, spokenVersions } from '../wire/version.ts';
 import type { Transport } from './transport.ts';
+
+/** Requests for news that are recognised if they return to this node: about as many as one round sends at most. */
+const maxRecentRequests = 32;
 
 /** `sender` is the origin that sealed the message, and `from` the address that it came from. */
 export type MessageListener = (message: NodeMessage, sender: string, from: Address) => void;
@@ -41,7 +45,9 @@ export class SealedTransport {
   readonly #sealer: DatagramSealer;
   readonly #opener: DatagramOpener;
   readonly #maxPayload: number;
+  readonly #recentRequests: { readonly requestId: number; readonly datagram: Uint8Array }[] = [];
   #onForeignVersion: ForeignVersionListener = () => {};
+  #onOwnRequest: (requestId: number) => void = () => {};
 
   constructor({ transport, sealer, opener, maxDatagramBytes }: SealedOptions) {
     this.#transport = transport;
@@ -66,7 +72,12 @@ export class SealedTransport {
       return;
     }
     increment(this.counts.sent, message.type);
-    this.#transport.send(to, this.#sealer.seal(plaintext));
+    const datagram = this.#sealer.seal(plaintext);
+    if (message.type === 'pull-request' && message.budget === 0) {
+      this.#recentRequests.push({ requestId: message.requestId, datagram });
+      if (this.#recentRequests.length > maxRecentRequests) this.#recentRequests.shift();
+    }
+    this.#transport.send(to, datagram);
   }
 
   /** Sets the listener for messages, replacing the previous one. */
@@ -75,6 +86,7 @@ export class SealedTransport {
       const opened = this.#opener.open(datagram);
       if (typeof opened === 'string') {
         increment(this.counts.dropped, opened);
+        if (opened === 'own') this.#noteOwn(datagram);
         return;
       }
       const [version] = opened.plaintext;
@@ -98,8 +110,19 @@ export class SealedTransport {
     this.#onForeignVersion = listener;
   }
 
+  /** Sets the listener for requests for news that this node has sent to itself, replacing the previous one. */
+  onOwnRequest(listener: (requestId: number) => void): void {
+    this.#onOwnRequest = listener;
+  }
+
   close(): Promise<void> {
     return this.#transport.close();
+  }
+
+  /** Compares all bytes, because the opener refuses such a datagram before it checks the tag. */
+  #noteOwn(received: Uint8Array): void {
+    const request = this.#recentRequests.find(({ datagram }) => equalBytes(datagram, received));
+    if (request !== undefined) this.#onOwnRequest(request.requestId);
   }
 }
 
