@@ -234,6 +234,8 @@ export class Membership {
     const notices: MembershipNotice[] = [];
     const deadAfterMs = this.#deadAfterMs();
     for (const member of this.#members.values()) {
+      // The origin is free again if a later record with it has been forgotten or replaced.
+      this.#claimOrigin(member);
       const inStateMs = nowMs - member.stateSinceMs;
       if (this.#isSilent(member, nowMs)) this.#replace(member, { ...member.digest, state: 'suspect' }, nowMs, notices);
       else if (member.digest.state === 'suspect' && inStateMs > deadAfterMs)
@@ -421,8 +423,12 @@ export class Membership {
     return longest !== undefined;
   }
 
-  #isSilent({ digest, unansweredSinceMs, unanswered }: TrackedMember, nowMs: number): boolean {
-    if (digest.state !== 'alive' || unansweredSinceMs === undefined || unanswered < minUnanswered) return false;
+  #isSilent(member: TrackedMember, nowMs: number): boolean {
+    const { digest, unansweredSinceMs, unanswered } = member;
+    if (digest.state !== 'alive') return false;
+    // Requests and responses are counted by origin, so they say nothing about the old name of a renamed node.
+    if (this.#byOrigin.get(digest.origin) !== member) return true;
+    if (unansweredSinceMs === undefined || unanswered < minUnanswered) return false;
     return nowMs - unansweredSinceMs > this.#options.suspectAfterMs * this.health.multiplier;
   }
 

@@ -290,3 +290,14 @@ it("a seed that is another name of the node's own address does not count as a me
   await node.pass(1_000);
   assert.ok(node.sent.length > 0, 'it is still asked, because the name may have other addresses too');
 });
+
+it('the old name of a node that crashed and started under a new one does not stay alive', async () => {
+  const { network, replicas } = await cluster(3);
+  const [first, second, old] = replicas;
+  network.stopped.add(old);
+  await network.start({ index: 3, self: { name: 'renamed', bootEpoch: 2_000 } });
+  await network.pass(15_000);
+  for (const other of [first, second]) {
+    assert.deepEqual([stateOf(other, 'node-3'), stateOf(other, 'renamed')], ['dead', 'alive']);
+  }
+});
