@@ -8,7 +8,7 @@ import type { LogTips } from './log-tips.ts';
 import type { Membership } from './membership.ts';
 import type { LogReader } from './ports.ts';
 import { respondToPull } from './pull-response.ts';
-import { requestRoom, sliceVector } from './request.ts';
+import { fitRequest, sliceVector } from './request.ts';
 
 /**
  * Maximum number of member records in one datagram. News then spreads in a few rounds, and most of the datagram remains
@@ -89,10 +89,10 @@ export class MessageSender {
 
   #request(to: Recipient, parameters: PullParameters, wanted: string | undefined, summary: Vector | undefined): void {
     const { flushed } = this.#ports;
-    const room = requestRoom(this.#options.maxDatagramBytes, parameters.members, parameters.partials);
+    const { partials, room } = fitRequest(this.#options.maxDatagramBytes, parameters.members, parameters.partials);
     const described = summary !== undefined && summary.size <= room ? summary : flushed.vector;
     const { range, vector } = sliceVector(described, room, this.round, wanted);
-    this.send(to, { type: 'pull-request', ...parameters, range, vector, root: flushed.root() });
+    this.send(to, { type: 'pull-request', ...parameters, partials, range, vector, root: flushed.root() });
   }
 
   /**

@@ -4,6 +4,7 @@ import { encodeMessage } from '../wire/codec.ts';
 import { Reassembly } from '../wire/fragments.ts';
 import { maxPayload } from '../wire/limits.ts';
 import { everyOrigin, type PullRequest, type PullResponse } from '../wire/messages.ts';
+import { record } from './member.fixture.ts';
 import { draft, logOf, TestOrigin } from './origin.fixture.ts';
 import { respondToPull } from './pull-response.ts';
 
@@ -105,6 +106,15 @@ describe('the response to a pull', () => {
     const have = Uint8Array.of(0b1110_0000);
     const rest = answer({ vector, partials: [{ origin: name, firstSeq: 80, fragmentBytes, have }] });
     assert.deepEqual(fragments(rest), all.slice(3));
+  });
+
+  it('reports only as many logs as fit into the first datagram', () => {
+    const flushed = new Map(Array.from({ length: 30 }, (_, i) => [record(i).origin, 1]));
+    for (const members of [[], [record(1), record(2), record(3)]]) {
+      const [first] = respondToPull(request({ budget: 0 }), { flushed, log: logOf([]), members }, 576);
+      assert.ok(first.vector.length > 0);
+      assert.ok(encodeMessage(first).length <= maxPayload(576));
+    }
   });
 
   it('contains no origins outside the range', () => {

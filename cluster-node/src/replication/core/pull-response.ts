@@ -38,8 +38,9 @@ const maxNews = 24;
 export function respondToPull(request: PullRequest, source: ResponseSource, maxDatagramBytes: number): PullResponse[] {
   const lacking = lackingOrigins(request, source.flushed);
   const { pieces, more } = select(request, lacking, source.log, maxDatagramBytes);
+  const room = roomBeside(source.members, maxDatagramBytes);
   const vector = lacking
-    .slice(0, maxNews)
+    .slice(0, Math.min(maxNews, Math.max(1, Math.floor(room / originSizeBytes))))
     .map(({ origin, mine }) => ({ origin, size: mine }))
     .sort((a, b) => (a.origin < b.origin ? -1 : 1));
   return pack(request.requestId, pieces, more, vector, source.members, maxDatagramBytes);
@@ -108,6 +109,12 @@ interface Group {
   room: number;
 }
 
+/** Returns the bytes that these records leave in the first datagram of a response. */
+function roomBeside(members: readonly MemberDigest[], maxDatagramBytes: number): number {
+  const taken = members.reduce((sum, member) => sum + memberBytes(member), pullResponseBytes);
+  return maxPayload(maxDatagramBytes) - taken;
+}
+
 function pack(
   requestId: number,
   pieces: readonly Piece[],
@@ -116,14 +123,7 @@ function pack(
   members: readonly MemberDigest[],
   maxDatagramBytes: number,
 ): PullResponse[] {
-  const first: Group = {
-    pieces: [],
-    room:
-      maxPayload(maxDatagramBytes) -
-      pullResponseBytes -
-      vector.length * originSizeBytes -
-      members.reduce((sum, member) => sum + memberBytes(member), 0),
-  };
+  const first: Group = { pieces: [], room: roomBeside(members, maxDatagramBytes) - vector.length * originSizeBytes };
   const groups = [first];
   let last = first;
   for (const piece of pieces) {

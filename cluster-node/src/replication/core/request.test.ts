@@ -1,7 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
+import { encodeMessage } from '../wire/codec.ts';
+import { maxBitmapBytes, maxPayload } from '../wire/limits.ts';
 import { everyOrigin } from '../wire/messages.ts';
+import { FlushedLog } from './flushed-log.ts';
+import { membershipOf, record } from './member.fixture.ts';
+import { MessageSender } from './message-sender.ts';
+import { emptyLog, tipsOver } from './origin.fixture.ts';
 import { sliceVector } from './request.ts';
 
 describe('the slice of a vector in a request', () => {
@@ -46,4 +53,17 @@ describe('the slice of a vector in a request', () => {
       assert.equal(sliceVector(flushed, 7, 0, wanted).vector[0]?.origin, wanted);
     }
   });
+});
+
+it('a request lists only as many partial segments as fit into its datagram', () => {
+  const sent = [];
+  const flushed = new FlushedLog(nodeTreeHash, [], emptyLog.closedLogs);
+  const ports = { flushed, tips: tipsOver(), log: emptyLog, send: (_to, message) => sent.push(message) };
+  const options = { seeds: [], maxDatagramBytes: 576, seedsOnly: false };
+  const have = new Uint8Array(maxBitmapBytes).fill(1);
+  const partials = [1, 2].map((i) => ({ origin: record(i).origin, firstSeq: 0, fragmentBytes: 480, have }));
+  const sender = new MessageSender(options, ports, membershipOf(record(1)));
+  sender.request(record(2), { requestId: 1, budget: 1, partials, members: [] }, undefined);
+  assert.equal(sent[0].partials.length, 1);
+  assert.ok(encodeMessage(sent[0]).length <= maxPayload(576));
 });

@@ -7,17 +7,26 @@ import {
   type PartialSegment,
 } from '../wire/messages.ts';
 
-/** Returns how many vector entries fit into a request beside these members and partial segments. */
-export function requestRoom(
+/**
+ * Returns the partial segments that fit into a request with these members, and how many vector entries fit beside them:
+ * at least one.
+ */
+export function fitRequest(
   maxDatagramBytes: number,
   members: readonly MemberDigest[],
   partials: readonly PartialSegment[],
-): number {
-  const taken =
-    pullRequestBytes +
-    members.reduce((sum, member) => sum + memberBytes(member), 0) +
-    partials.reduce((sum, partial) => sum + partialBytes(partial), 0);
-  return Math.max(1, Math.floor((maxPayload(maxDatagramBytes) - taken) / originSizeBytes));
+): { partials: PartialSegment[]; room: number } {
+  let free = members.reduce((rest, member) => rest - memberBytes(member), maxPayload(maxDatagramBytes));
+  free -= pullRequestBytes;
+  const fitting: PartialSegment[] = [];
+  // The longest bitmaps come first, because they save most fragments.
+  for (const partial of partials.toSorted((a, b) => b.have.length - a.have.length)) {
+    if (partialBytes(partial) + originSizeBytes > free) continue;
+    free -= partialBytes(partial);
+    fitting.push(partial);
+  }
+  const room = Math.max(1, Math.floor(free / originSizeBytes));
+  return { partials: partials.filter((partial) => fitting.includes(partial)), room };
 }
 
 /**
