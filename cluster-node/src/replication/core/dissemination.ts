@@ -39,15 +39,16 @@ export class Dissemination {
   }
 
   /**
-   * Returns `self`, the news and some of the other records: at most `limit` records and, not counting `self`,
-   * `maxBytes`. Sorted by name.
+   * Returns `self`, the news and some of the other records: at most `limit` records and `maxBytes`. `self` is always
+   * included, and one other record if both fit into `pairBytes`. Sorted by name.
    */
-  digest(self: MemberDigest, limit: number, maxBytes: number): MemberDigest[] {
+  digest(self: MemberDigest, limit: number, maxBytes: number, pairBytes: number): MemberDigest[] {
     const chosen = new Set([self]);
     let room = maxBytes - memberBytes(self);
     const choose = ({ digest }: MemberWithRecord): boolean => {
       if (chosen.has(digest)) return true;
-      if (memberBytes(digest) > room) return false;
+      const fitsAsPair = chosen.size === 1 && memberBytes(self) + memberBytes(digest) <= pairBytes;
+      if (memberBytes(digest) > room && !fitsAsPair) return false;
       chosen.add(digest);
       room -= memberBytes(digest);
       return true;

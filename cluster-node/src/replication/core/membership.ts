@@ -281,12 +281,9 @@ export class Membership {
     return notices;
   }
 
-  /**
-   * Returns this node's record, those that changed recently, and some of the others in turn: at most `limit` records
-   * and, not counting this node's own, `maxBytes`. Sorted by name.
-   */
-  digest(limit: number, maxBytes: number): MemberDigest[] {
-    return this.#dissemination.digest(this.#self, limit, maxBytes);
+  /** Returns this node's record, those that changed recently, and some of the others in turn. See `Dissemination`. */
+  digest(limit: number, maxBytes: number, pairBytes = maxBytes): MemberDigest[] {
+    return this.#dissemination.digest(this.#self, limit, maxBytes, pairBytes);
   }
 
   /**

@@ -1,6 +1,6 @@
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
-import { maxPayload } from '../wire/limits.ts';
+import { maxPayload, originSizeBytes, pullRequestBytes } from '../wire/limits.ts';
 import type { Address, MemberDigest, NodeMessage, PullRequest } from '../wire/messages.ts';
 import { type VersionRange, versionFor } from '../wire/version.ts';
 import type { FlushedLog } from './flushed-log.ts';
@@ -146,9 +146,11 @@ export class MessageSender {
     this.respond(peer, { ...request, vector: Array.from(sizes, ([origin, size]) => ({ origin, size })) }, ours);
   }
 
-  /** Returns member records for one datagram. */
+  /** Returns member records for one datagram. Two long ones may exceed their share, or they would never spread. */
   members(): MemberDigest[] {
-    return this.#membership.digest(membersPerDatagram, maxPayload(this.#options.maxDatagramBytes) * memberShare);
+    const payload = maxPayload(this.#options.maxDatagramBytes);
+    const pairBytes = payload - pullRequestBytes - originSizeBytes;
+    return this.#membership.digest(membersPerDatagram, payload * memberShare, pairBytes);
   }
 }
 

@@ -301,3 +301,13 @@ it('the old name of a node that crashed and started under a new one does not sta
     assert.deepEqual([stateOf(other, 'node-3'), stateOf(other, 'renamed')], ['dead', 'alive']);
   }
 });
+
+it('members learn of each other although two records exceed their share of a datagram', async () => {
+  const network = new TestNetwork();
+  for (const index of [1, 2, 3]) {
+    const address = { host: `node-${index}.nodes.grapevine.svc.cluster.local`, port: 7_200 + index };
+    await network.start({ index, changes: { maxDatagramBytes: 576 }, self: { udp: address, http: address } });
+  }
+  await network.pass(3_000);
+  for (const { replica } of network.replicas) assert.equal(replica.members().length, 3);
+});
