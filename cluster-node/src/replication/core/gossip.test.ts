@@ -3,8 +3,9 @@ import { it } from 'node:test';
 import { everyOrigin, type NodeMessage, type PullRequest } from '../wire/messages.ts';
 import type { ReplicaEffect } from './events.ts';
 import { record } from './member.fixture.ts';
-import { TestOrigin } from './origin.fixture.ts';
+import { draft, TestOrigin } from './origin.fixture.ts';
 import { TestReplica } from './replica.fixture.ts';
+import { TestNetwork } from './replica-network.fixture.ts';
 
 it('does not respond to a node about its own log while more of that log is on its way to disk', async () => {
   const author = new TestOrigin(5);
@@ -50,4 +51,22 @@ it('does not respond to a node about its own log while more of that log is on it
   node.replica.step({ type: 'committed', commitId: commit.commitId }, now);
   const [answer] = answersIn(ask(ownLog, 0));
   assert.deepEqual(answer?.type === 'pull-response' && answer.vector, [{ origin, size: 3 }]);
+});
+
+it('opens no stream once it leaves, because nothing would close it', async () => {
+  for (const leaves of [false, true]) {
+    const network = new TestNetwork();
+    const peer = await network.start({ index: 1 });
+    const node = await network.start({ index: 2, changes: { catchUpBytes: 16_384 } });
+    await peer.publish(draft());
+    await network.pass(1_000);
+    if (leaves) await node.step({ type: 'leave' });
+    const { origin } = peer.signer;
+    const message = { type: 'nudge', heads: [{ origin, size: 1_000 }] } as const;
+    const effects = await node.step({ type: 'message', sender: origin, message });
+    assert.equal(
+      effects.some(({ type }) => type === 'catch-up'),
+      !leaves,
+    );
+  }
 });

@@ -453,7 +453,9 @@ export class Gossip {
   }
 
   #pull(peer: MemberDigest, members: readonly MemberDigest[], nowMs: number): void {
-    if (this.#ports.catchUp(peer, this.knowledge.aheadSizes(peer.origin), nowMs)) {
+    // A stream could outlast a node that is stopping, and write to its closed store.
+    const mayStream = this.membership.self.state !== 'left';
+    if (mayStream && this.#ports.catchUp(peer, this.knowledge.aheadSizes(peer.origin), nowMs)) {
       this.#requestNews(peer);
       return;
     }
