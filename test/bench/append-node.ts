@@ -30,7 +30,7 @@ export class NodeAppender implements Appender {
     const signer = signerFromKey(secret);
     this.#store = store;
     this.#writer = new Writer(signer, tips, new HybridClock(), maxQueueBytes);
-    this.#pipeline = new CommitPipeline(this.#writer, signer.origin);
+    this.#pipeline = new CommitPipeline(this.#writer);
   }
 
   static async open(dataDir: string): Promise<NodeAppender> {

@@ -25,15 +25,13 @@ interface PendingCommit {
 /** Combines segments from peers and from this node's writer into commits, and keeps their order. */
 export class CommitPipeline {
   readonly #writer: Writer;
-  readonly #ownOrigin: string;
   #staged: CheckedSegment[] = [];
   #stagedBytes = 0;
   #inFlight: PendingCommit[] = [];
   #nextCommitId = 1;
 
-  constructor(writer: Writer, ownOrigin: string) {
+  constructor(writer: Writer) {
     this.#writer = writer;
-    this.#ownOrigin = ownOrigin;
   }
 
   /** Adds verified segments from peers to the next commit. */
@@ -50,9 +48,7 @@ export class CommitPipeline {
 
   /** Whether segments from peers are not flushed yet. A pull request would ask for them again. */
   get receiving(): boolean {
-    return (
-      this.#staged.length > 0 || this.#inFlight.some(({ segments }) => segments.some((one) => this.#isForeign(one)))
-    );
+    return this.foreignBytes > 0;
   }
 
   /** Bytes of segments from peers that are not part of a commit yet. */
@@ -115,10 +111,6 @@ export class CommitPipeline {
   /** Whether the next commit is still so small that it should collect more data until the current commit ends. */
   #mayGrow(): boolean {
     return this.#inFlight.length > 0 && this.#stagedBytes + this.#writer.queueBytes < worthwhileBytes;
-  }
-
-  #isForeign({ segment }: CheckedSegment): boolean {
-    return segment.origin !== this.#ownOrigin;
   }
 
   #takeStaged(): CheckedSegment[] {

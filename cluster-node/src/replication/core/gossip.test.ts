@@ -70,3 +70,21 @@ it('opens no stream once it leaves, because nothing would close it', async () =>
     );
   }
 });
+
+it('does not pull entries of its own log again while it writes them to disk', async () => {
+  const { segment } = new TestOrigin(1).segment(3);
+  const node = await TestReplica.start({ index: 1 });
+  assert.equal(segment.origin, node.signer.origin);
+  const peer = record(2);
+  const now = { wallMs: 1_700_000_000_000, monotonicMs: node.nowMs };
+  const pullsAfter = (response) => {
+    const about = { vector: [{ origin: segment.origin, size: 3 }], members: [peer] };
+    const message = { type: 'pull-response', index: 0, count: 1, more: false, ...about, ...response };
+    const effects = node.replica.step({ type: 'message', sender: peer.origin, message }, now);
+    return effects.filter((effect) => effect.type === 'send' && effect.message.budget > 0);
+  };
+  const [{ message: pull }] = pullsAfter({ requestId: 0, pieces: [] });
+  const pieces = [{ kind: 'segment', bytes: segment.bytes }];
+  assert.deepEqual(pullsAfter({ requestId: pull.requestId, pieces }), []);
+  assert.deepEqual(pullsAfter({ requestId: 0, pieces: [] }), []);
+});

@@ -114,7 +114,7 @@ export class Replica {
     this.#tips = new LogTips(hash, verifier, log, this.#erasures);
     this.#clock = new HybridClock();
     this.#writer = new Writer(signer, this.#tips, this.#clock, options.queueBytes);
-    this.#pipeline = new CommitPipeline(this.#writer, signer.origin);
+    this.#pipeline = new CommitPipeline(this.#writer);
     const emit = (effect: ReplicaEffect): void => void this.#effects.push(effect);
     this.#catchUp = new CatchUpCoordinator(options.catchUpBytes, { tips: this.#tips, flushed: this.flushed, emit });
     this.#gossip = new Gossip(options, {
