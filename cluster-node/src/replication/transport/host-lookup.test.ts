@@ -74,3 +74,22 @@ test('only a limited number of hosts is cached, and the oldest are queried again
   await lookup('node-1');
   assert.equal(queries.length, 1_026);
 });
+
+test('a slow query is not repeated while it runs, and its result is cached from its end', async () => {
+  const clock = new ManualClock();
+  const { promise, resolve } = Promise.withResolvers();
+  let queries = 0;
+  const hosts = new HostLookup(() => {
+    queries++;
+    return promise;
+  }, clock);
+  const lookup = () => new Promise((done) => hosts.lookup('node-1', 4, done));
+  const first = lookup();
+  clock.advance(20_000);
+  const second = lookup();
+  resolve({ address: '10.0.0.1', family: 4 });
+  await Promise.all([first, second]);
+  clock.advance(4_999);
+  await lookup();
+  assert.equal(queries, 1);
+});

@@ -84,11 +84,15 @@ export class HostLookup {
   }
 
   #resultFor(host: string, family: number): Promise<LookupAddress> {
-    const now = this.#clock.monotonicMs();
     const known = this.#results.get(host);
-    if (known !== undefined && now < known.untilMs) return known.result;
-    const result = this.#resolve(host, family);
-    this.#results.set(host, { untilMs: now + cacheMs, result });
-    return result;
+    if (known !== undefined && this.#clock.monotonicMs() < known.untilMs) return known.result;
+    // The time counts from the result. Queries to a silent name server take longer than that, and would pile up.
+    const fresh = { untilMs: Number.POSITIVE_INFINITY, result: this.#resolve(host, family) };
+    const startExpiry = (): void => {
+      fresh.untilMs = this.#clock.monotonicMs() + cacheMs;
+    };
+    fresh.result.then(startExpiry, startExpiry);
+    this.#results.set(host, fresh);
+    return fresh.result;
   }
 }
