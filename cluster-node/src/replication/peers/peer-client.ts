@@ -15,13 +15,14 @@ import type { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
 import type { PeerTree } from '../../integrity/forks/find-fork.ts';
+import { maxOrigins } from '../../storage/store/ordinals.ts';
 import { FrameDecoder } from '../wire/segment-frames.ts';
 
 type VoteCall = Omit<RequestOf<'vote'>, 'claims'> & { readonly claims: Readonly<RequestOf<'vote'>['claims']> };
 type PeerVote = Omit<ResponseOf<'vote'>, 'vector'> & { readonly vector: Vector };
 
-/** Maximum size of a JSON response, in bytes. The heads of 1,024 origins take less than 512 KiB. */
-const maxResponseBytes = 1024 * 1024;
+/** Maximum size of a JSON response, in bytes. The largest has a head of less than 512 bytes for each stored log. */
+const maxResponseBytes = maxOrigins * 512;
 
 /** Bytes of segments that are fetched for one transaction. Commits wait some milliseconds meanwhile. */
 const batchBytes = 256 * 1024;

@@ -12,11 +12,13 @@ import { MemoryNode } from '@grapevine/test/fixtures/memory-node.ts';
 import { peerAccess } from '@grapevine/test/fixtures/node-http.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { createRepairs } from '../../integrity/damage/scrubber.fixture.ts';
+import { headToJson } from '../../integrity/forks/signed-head.ts';
 import { seqKey } from '../../storage/store/keys.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { encodeSegment } from '../wire/segment.ts';
 import { encodeFrames } from '../wire/segment-frames.ts';
+import { PeerClient } from './peer-client.ts';
 import { peerSegments } from './peer-segments.ts';
 
 const log = new OriginLog('alice');
@@ -77,4 +79,14 @@ for (const [what, forge] of Object.entries(forgeries)) {
 test('accepts what the origin wrote', async (t) => {
   const { report, stored } = await repairFrom(t, genuine.bytes);
   assert.deepEqual([report.origins[0]?.state, stored], ['mended', genuine.bytes]);
+});
+
+test('reads the heads of a peer that has thousands of logs', async (t) => {
+  const heads = Array(3_000).fill(headToJson(genuine.head));
+  const body = JSON.stringify({ node: 'node-2', root: '00'.repeat(32), heads });
+  const server = createServer((_request, response) => response.end(body));
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  t.after(() => server.close().closeAllConnections());
+  const peer = { name: 'node-2', http: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
+  assert.equal((await new PeerClient(peer, peerAccess, t.signal).heads()).heads.length, 3_000);
 });
