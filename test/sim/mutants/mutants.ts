@@ -24,6 +24,12 @@ export const mutants: readonly Mutant[] = [
         replace:
           "      this.#effects.push({ type: 'commit', commitId: commit.commitId, segments: commit.segments });\n      this.flushed.apply(commit.segments);\n      this.#gossip.grew(commit.segments, true, now.monotonicMs);",
       },
+      // Without the node's own check, so that the simulator has to notice.
+      {
+        file: `${core}/commit-pipeline.ts`,
+        find: 'for (const { firstSizes } of this.#inFlight)',
+        replace: 'for (const { firstSizes } of [])',
+      },
     ],
     caughtBy: { faults: ['slow-disk'] },
   },

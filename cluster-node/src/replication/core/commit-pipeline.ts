@@ -1,4 +1,5 @@
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
+import type { OriginSize } from '../wire/messages.ts';
 import type { PlacedPublish, Writer } from './writer.ts';
 
 /**
@@ -20,6 +21,8 @@ interface PendingCommit {
   readonly placed: readonly PlacedPublish[];
   /** Of the segments from peers. */
   readonly foreignBytes: number;
+  /** For each log, its size after its first segment in this commit. */
+  readonly firstSizes: ReadonlyMap<string, number>;
 }
 
 /** Combines segments from peers and from this node's writer into commits, and keeps their order. */
@@ -76,7 +79,8 @@ export class CommitPipeline {
     const { segments: own, placed } = mayWrite ? this.#writer.write(wallMs, maxCommitBytes) : nothingWritten;
     const segments = [...foreign, ...own];
     if (segments.length === 0) return undefined;
-    const commit = { commitId: this.#nextCommitId++, segments, placed, foreignBytes: bytesOf(foreign) };
+    const firstSizes = new Map(segments.toReversed().map(({ segment }) => [segment.origin, segment.head.size]));
+    const commit = { commitId: this.#nextCommitId++, segments, placed, foreignBytes: bytesOf(foreign), firstSizes };
     this.#inFlight.push(commit);
     return commit;
   }
@@ -106,6 +110,16 @@ export class CommitPipeline {
   /** Whether a commit is in progress. Commits that were dropped after a failure are not. */
   awaits(commitId: number): boolean {
     return this.#inFlight.some((one) => one.commitId === commitId);
+  }
+
+  /** Checks R1: throws `RangeError` if sizes that are about to be advertised include a commit in progress. */
+  requireFlushed(sizes: readonly OriginSize[]): void {
+    for (const { firstSizes } of this.#inFlight) {
+      for (const { origin, size } of sizes) {
+        if (size < (firstSizes.get(origin) ?? Number.POSITIVE_INFINITY)) continue;
+        throw new RangeError(`Expected to advertise only flushed entries, found ${size} of ${origin}.`);
+      }
+    }
   }
 
   /** Whether the next commit is still so small that it should collect more data until the current commit ends. */

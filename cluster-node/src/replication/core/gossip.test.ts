@@ -88,3 +88,14 @@ it('does not pull entries of its own log again while it writes them to disk', as
   assert.deepEqual(pullsAfter({ requestId: pull.requestId, pieces }), []);
   assert.deepEqual(pullsAfter({ requestId: 0, pieces: [] }), []);
 });
+
+it('throws instead of advertising entries that are on their way to disk', async () => {
+  const { replica } = await TestReplica.start({ index: 1, seeds: [record(2).udp] });
+  const at = (monotonicMs: number) => ({ wallMs: 1_700_000_000_000, monotonicMs });
+  for (const ms of [0, 1_000, 2_000]) replica.step({ type: 'wake' }, at(ms));
+  const orders = [{ ticket: 1, drafts: [draft()], acks: 1, timeoutMs: 0 }];
+  const commit = replica.step({ type: 'publish', orders }, at(2_000)).find(({ type }) => type === 'commit');
+  assert.ok(replica.step({ type: 'wake' }, at(2_500)).some(({ type }) => type === 'send'));
+  replica.flushed.apply(commit.segments);
+  assert.throws(() => replica.step({ type: 'wake' }, at(3_000)), /only flushed entries/);
+});

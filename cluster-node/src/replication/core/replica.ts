@@ -122,7 +122,11 @@ export class Replica {
       tips: this.#tips,
       log,
       random,
-      send: (to, message, version) => emit({ type: 'send', to, message, version }),
+      send: (to, message, version) => {
+        if ('vector' in message) this.#pipeline.requireFlushed(message.vector);
+        if ('heads' in message) this.#pipeline.requireFlushed(message.heads);
+        emit({ type: 'send', to, message, version });
+      },
       notify: (notice) => this.#notify(notice),
       contradicted: (peer) => emit({ type: 'contradicted', peer }),
       writing: () => this.#pipeline.receiving,
