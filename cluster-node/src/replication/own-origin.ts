@@ -13,8 +13,8 @@ import { countRetiredKeys, readOrCreateOriginKey, retireOriginKey } from '../sto
 import { signerFromKey } from './crypto/ed25519.ts';
 
 /**
- * Maximum number of origins that one data folder may abandon because of its clock. Each stays in the vectors of all
- * nodes and in consistency tokens, which have room for 1,024. A clock that keeps jumping must not use them up.
+ * A data folder that has abandoned this many origins, for any reason, abandons no more because of its clock. Each
+ * leaves a log on all nodes, so a clock that keeps jumping must not create them without a limit.
  */
 const maxAbandonedOrigins = 8;
 

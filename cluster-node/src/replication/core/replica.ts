@@ -202,7 +202,7 @@ export class Replica {
     return this.#catchUp.counts;
   }
 
-  /** Why publishes are currently rejected, or undefined if they are accepted. */
+  /** Why the last commit failed. Undefined once a commit has succeeded or the store has recovered. */
   get trouble(): string | undefined {
     return this.#diskFailure?.reason;
   }

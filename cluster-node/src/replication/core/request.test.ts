@@ -16,14 +16,13 @@ describe('the slice of a vector in a request', () => {
   const flushed = new Map(Array.from({ length: 50 }, (_, i) => [random.bytes(16).toHex(), i + 1]));
 
   it('is the whole vector if that fits', () => {
-    const { range, vector, complete } = sliceVector(flushed, 50, 3);
-    assert.deepEqual([range, vector.length, complete], [everyOrigin, 50, true]);
+    const { range, vector } = sliceVector(flushed, 50, 3);
+    assert.deepEqual([range, vector.length], [everyOrigin, 50]);
   });
 
   it('never covers an origin that it omits', () => {
     for (let turn = 0; turn < 20; turn++) {
-      const { range, vector, complete } = sliceVector(flushed, 7, turn);
-      assert.equal(complete, false);
+      const { range, vector } = sliceVector(flushed, 7, turn);
       const named = new Set(vector.map(({ origin }) => origin));
       for (const origin of flushed.keys()) {
         assert.equal(origin >= range.from && origin <= range.to, named.has(origin));

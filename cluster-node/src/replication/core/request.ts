@@ -38,9 +38,9 @@ export function sliceVector(
   room: number,
   turn: number,
   wanted?: string,
-): { range: OriginRange; vector: OriginSize[]; complete: boolean } {
+): { range: OriginRange; vector: OriginSize[] } {
   const sorted = [...flushed].sort(([a], [b]) => (a < b ? -1 : 1)).map(([origin, size]) => ({ origin, size }));
-  if (sorted.length <= room) return { range: everyOrigin, vector: sorted, complete: true };
+  if (sorted.length <= room) return { range: everyOrigin, vector: sorted };
   const slices = Math.ceil(sorted.length / room);
   const found = wanted === undefined ? -1 : sorted.findIndex(({ origin }) => origin >= wanted);
   // If `wanted` comes after all known origins, the last slice covers it.
@@ -53,7 +53,7 @@ export function sliceVector(
     from: before === undefined ? everyOrigin.from : successor(before.origin),
     to: isLast ? everyOrigin.to : (vector.at(-1)?.origin ?? everyOrigin.to),
   };
-  return { range, vector, complete: false };
+  return { range, vector };
 }
 
 function successor(origin: string): string {
