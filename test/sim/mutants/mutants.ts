@@ -506,7 +506,7 @@ export const mutants: readonly Mutant[] = [
         replace: 'return missing;',
       },
     ],
-    caughtBy: { test: 'test/sim/regressions/regressions.test.ts' },
+    caughtBy: { test: `${wire}/fragments.test.ts` },
   },
   {
     name: 'uses a closing without all entries that it covers',
