@@ -1,4 +1,5 @@
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
+import type { OriginSize } from '../wire/messages.ts';
 import type { PlacedPublish, Writer } from './writer.ts';
 
 /**
@@ -20,20 +21,20 @@ interface PendingCommit {
   readonly placed: readonly PlacedPublish[];
   /** Of the segments from peers. */
   readonly foreignBytes: number;
+  /** For each log, its size after its first segment in this commit. */
+  readonly firstSizes: ReadonlyMap<string, number>;
 }
 
 /** Combines segments from peers and from this node's writer into commits, and keeps their order. */
 export class CommitPipeline {
   readonly #writer: Writer;
-  readonly #ownOrigin: string;
   #staged: CheckedSegment[] = [];
   #stagedBytes = 0;
   #inFlight: PendingCommit[] = [];
   #nextCommitId = 1;
 
-  constructor(writer: Writer, ownOrigin: string) {
+  constructor(writer: Writer) {
     this.#writer = writer;
-    this.#ownOrigin = ownOrigin;
   }
 
   /** Adds verified segments from peers to the next commit. */
@@ -50,9 +51,7 @@ export class CommitPipeline {
 
   /** Whether segments from peers are not flushed yet. A pull request would ask for them again. */
   get receiving(): boolean {
-    return (
-      this.#staged.length > 0 || this.#inFlight.some(({ segments }) => segments.some((one) => this.#isForeign(one)))
-    );
+    return this.foreignBytes > 0;
   }
 
   /** Bytes of segments from peers that are not part of a commit yet. */
@@ -80,7 +79,8 @@ export class CommitPipeline {
     const { segments: own, placed } = mayWrite ? this.#writer.write(wallMs, maxCommitBytes) : nothingWritten;
     const segments = [...foreign, ...own];
     if (segments.length === 0) return undefined;
-    const commit = { commitId: this.#nextCommitId++, segments, placed, foreignBytes: bytesOf(foreign) };
+    const firstSizes = new Map(segments.toReversed().map(({ segment }) => [segment.origin, segment.head.size]));
+    const commit = { commitId: this.#nextCommitId++, segments, placed, foreignBytes: bytesOf(foreign), firstSizes };
     this.#inFlight.push(commit);
     return commit;
   }
@@ -112,13 +112,19 @@ export class CommitPipeline {
     return this.#inFlight.some((one) => one.commitId === commitId);
   }
 
+  /** Checks R1: throws `RangeError` if sizes that are about to be advertised include a commit in progress. */
+  requireFlushed(sizes: readonly OriginSize[]): void {
+    for (const { firstSizes } of this.#inFlight) {
+      for (const { origin, size } of sizes) {
+        if (size < (firstSizes.get(origin) ?? Number.POSITIVE_INFINITY)) continue;
+        throw new RangeError(`Expected to advertise only flushed entries, found ${size} of ${origin}.`);
+      }
+    }
+  }
+
   /** Whether the next commit is still so small that it should collect more data until the current commit ends. */
   #mayGrow(): boolean {
     return this.#inFlight.length > 0 && this.#stagedBytes + this.#writer.queueBytes < worthwhileBytes;
-  }
-
-  #isForeign({ segment }: CheckedSegment): boolean {
-    return segment.origin !== this.#ownOrigin;
   }
 
   #takeStaged(): CheckedSegment[] {

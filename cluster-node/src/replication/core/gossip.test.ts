@@ -3,8 +3,9 @@ import { it } from 'node:test';
 import { everyOrigin, type NodeMessage, type PullRequest } from '../wire/messages.ts';
 import type { ReplicaEffect } from './events.ts';
 import { record } from './member.fixture.ts';
-import { TestOrigin } from './origin.fixture.ts';
+import { draft, TestOrigin } from './origin.fixture.ts';
 import { TestReplica } from './replica.fixture.ts';
+import { TestNetwork } from './replica-network.fixture.ts';
 
 it('does not respond to a node about its own log while more of that log is on its way to disk', async () => {
   const author = new TestOrigin(5);
@@ -50,4 +51,51 @@ it('does not respond to a node about its own log while more of that log is on it
   node.replica.step({ type: 'committed', commitId: commit.commitId }, now);
   const [answer] = answersIn(ask(ownLog, 0));
   assert.deepEqual(answer?.type === 'pull-response' && answer.vector, [{ origin, size: 3 }]);
+});
+
+it('opens no stream once it leaves, because nothing would close it', async () => {
+  for (const leaves of [false, true]) {
+    const network = new TestNetwork();
+    const peer = await network.start({ index: 1 });
+    const node = await network.start({ index: 2, changes: { catchUpBytes: 16_384 } });
+    await peer.publish(draft());
+    await network.pass(1_000);
+    if (leaves) await node.step({ type: 'leave' });
+    const { origin } = peer.signer;
+    const message = { type: 'nudge', heads: [{ origin, size: 1_000 }] } as const;
+    const effects = await node.step({ type: 'message', sender: origin, message });
+    assert.equal(
+      effects.some(({ type }) => type === 'catch-up'),
+      !leaves,
+    );
+  }
+});
+
+it('does not pull entries of its own log again while it writes them to disk', async () => {
+  const { segment } = new TestOrigin(1).segment(3);
+  const node = await TestReplica.start({ index: 1 });
+  assert.equal(segment.origin, node.signer.origin);
+  const peer = record(2);
+  const now = { wallMs: 1_700_000_000_000, monotonicMs: node.nowMs };
+  const pullsAfter = (response) => {
+    const about = { vector: [{ origin: segment.origin, size: 3 }], members: [peer] };
+    const message = { type: 'pull-response', index: 0, count: 1, more: false, ...about, ...response };
+    const effects = node.replica.step({ type: 'message', sender: peer.origin, message }, now);
+    return effects.filter((effect) => effect.type === 'send' && effect.message.budget > 0);
+  };
+  const [{ message: pull }] = pullsAfter({ requestId: 0, pieces: [] });
+  const pieces = [{ kind: 'segment', bytes: segment.bytes }];
+  assert.deepEqual(pullsAfter({ requestId: pull.requestId, pieces }), []);
+  assert.deepEqual(pullsAfter({ requestId: 0, pieces: [] }), []);
+});
+
+it('throws instead of advertising entries that are on their way to disk', async () => {
+  const { replica } = await TestReplica.start({ index: 1, seeds: [record(2).udp] });
+  const at = (monotonicMs: number) => ({ wallMs: 1_700_000_000_000, monotonicMs });
+  for (const ms of [0, 1_000, 2_000]) replica.step({ type: 'wake' }, at(ms));
+  const orders = [{ ticket: 1, drafts: [draft()], acks: 1, timeoutMs: 0 }];
+  const commit = replica.step({ type: 'publish', orders }, at(2_000)).find(({ type }) => type === 'commit');
+  assert.ok(replica.step({ type: 'wake' }, at(2_500)).some(({ type }) => type === 'send'));
+  replica.flushed.apply(commit.segments);
+  assert.throws(() => replica.step({ type: 'wake' }, at(3_000)), /only flushed entries/);
 });

@@ -1,6 +1,6 @@
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
-import { maxPayload } from '../wire/limits.ts';
+import { maxPayload, originSizeBytes, pullRequestBytes } from '../wire/limits.ts';
 import type { Address, MemberDigest, NodeMessage, PullRequest } from '../wire/messages.ts';
 import { type VersionRange, versionFor } from '../wire/version.ts';
 import type { FlushedLog } from './flushed-log.ts';
@@ -8,7 +8,7 @@ import type { LogTips } from './log-tips.ts';
 import type { Membership } from './membership.ts';
 import type { LogReader } from './ports.ts';
 import { respondToPull } from './pull-response.ts';
-import { requestRoom, sliceVector } from './request.ts';
+import { fitRequest, sliceVector } from './request.ts';
 
 /**
  * Maximum number of member records in one datagram. News then spreads in a few rounds, and most of the datagram remains
@@ -89,10 +89,10 @@ export class MessageSender {
 
   #request(to: Recipient, parameters: PullParameters, wanted: string | undefined, summary: Vector | undefined): void {
     const { flushed } = this.#ports;
-    const room = requestRoom(this.#options.maxDatagramBytes, parameters.members, parameters.partials);
+    const { partials, room } = fitRequest(this.#options.maxDatagramBytes, parameters.members, parameters.partials);
     const described = summary !== undefined && summary.size <= room ? summary : flushed.vector;
     const { range, vector } = sliceVector(described, room, this.round, wanted);
-    this.send(to, { type: 'pull-request', ...parameters, range, vector, root: flushed.root() });
+    this.send(to, { type: 'pull-request', ...parameters, partials, range, vector, root: flushed.root() });
   }
 
   /**
@@ -146,9 +146,11 @@ export class MessageSender {
     this.respond(peer, { ...request, vector: Array.from(sizes, ([origin, size]) => ({ origin, size })) }, ours);
   }
 
-  /** Returns member records for one datagram. */
+  /** Returns member records for one datagram. Two long ones may exceed their share, or they would never spread. */
   members(): MemberDigest[] {
-    return this.#membership.digest(membersPerDatagram, maxPayload(this.#options.maxDatagramBytes) * memberShare);
+    const payload = maxPayload(this.#options.maxDatagramBytes);
+    const pairBytes = payload - pullRequestBytes - originSizeBytes;
+    return this.#membership.digest(membersPerDatagram, payload * memberShare, pairBytes);
   }
 }
 

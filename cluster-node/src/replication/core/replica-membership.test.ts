@@ -252,3 +252,62 @@ describe('versions', () => {
     );
   });
 });
+
+describe('a node whose peer responds only after the request was repeated', () => {
+  it('writes again with that response after a suspension', async () => {
+    const { network, replicas } = await cluster(2);
+    const [sleeper] = replicas;
+    network.stopped.add(sleeper);
+    await network.pass(5_000);
+    network.delayMs = 250;
+    network.stopped.delete(sleeper);
+    await network.pass(100);
+    assert.equal(sleeper.replica.mayWrite, false);
+    await network.pass(1_000);
+    assert.equal(sleeper.replica.mayWrite, true);
+  });
+
+  it('finds out which member the name of a seed leads to', async () => {
+    const network = new TestNetwork();
+    network.delayMs = 250;
+    const first = await network.start({ index: 1 });
+    const second = await network.start({ index: 2, seeds: [{ ...first.self.udp, host: 'node-1.example' }] });
+    await network.pass(2_000);
+    await second.pass(1_000);
+    assert.deepEqual(new Set(second.sent.map(({ to }) => to.host)), new Set(['127.0.0.1']));
+  });
+});
+
+it("a seed that is another name of the node's own address does not count as a member that is cut off", async () => {
+  const node = await new TestNetwork().start({ index: 1, seeds: [{ host: 'node-1.example', port: 7_201 }] });
+  const areKeysSettled = async (idempotencyKey: string) =>
+    (await node.publish({ ...draft(), idempotencyKey })).find(({ type }) => type === 'settled').keysSettled;
+  await node.pass(3_000);
+  assert.equal(await areKeysSettled('a'), false);
+  await node.step({ type: 'own-request', requestId: node.sent.at(-1).message.requestId });
+  assert.equal(await areKeysSettled('b'), true);
+  node.effects.length = 0;
+  await node.pass(1_000);
+  assert.ok(node.sent.length > 0, 'it is still asked, because the name may have other addresses too');
+});
+
+it('the old name of a node that crashed and started under a new one does not stay alive', async () => {
+  const { network, replicas } = await cluster(3);
+  const [first, second, old] = replicas;
+  network.stopped.add(old);
+  await network.start({ index: 3, self: { name: 'renamed', bootEpoch: 2_000 } });
+  await network.pass(15_000);
+  for (const other of [first, second]) {
+    assert.deepEqual([stateOf(other, 'node-3'), stateOf(other, 'renamed')], ['dead', 'alive']);
+  }
+});
+
+it('members learn of each other although two records exceed their share of a datagram', async () => {
+  const network = new TestNetwork();
+  for (const index of [1, 2, 3]) {
+    const address = { host: `node-${index}.nodes.grapevine.svc.cluster.local`, port: 7_200 + index };
+    await network.start({ index, changes: { maxDatagramBytes: 576 }, self: { udp: address, http: address } });
+  }
+  await network.pass(3_000);
+  for (const { replica } of network.replicas) assert.equal(replica.members().length, 3);
+});

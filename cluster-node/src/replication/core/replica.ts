@@ -114,7 +114,7 @@ export class Replica {
     this.#tips = new LogTips(hash, verifier, log, this.#erasures);
     this.#clock = new HybridClock();
     this.#writer = new Writer(signer, this.#tips, this.#clock, options.queueBytes);
-    this.#pipeline = new CommitPipeline(this.#writer, signer.origin);
+    this.#pipeline = new CommitPipeline(this.#writer);
     const emit = (effect: ReplicaEffect): void => void this.#effects.push(effect);
     this.#catchUp = new CatchUpCoordinator(options.catchUpBytes, { tips: this.#tips, flushed: this.flushed, emit });
     this.#gossip = new Gossip(options, {
@@ -122,7 +122,11 @@ export class Replica {
       tips: this.#tips,
       log,
       random,
-      send: (to, message, version) => emit({ type: 'send', to, message, version }),
+      send: (to, message, version) => {
+        if ('vector' in message) this.#pipeline.requireFlushed(message.vector);
+        if ('heads' in message) this.#pipeline.requireFlushed(message.heads);
+        emit({ type: 'send', to, message, version });
+      },
       notify: (notice) => this.#notify(notice),
       contradicted: (peer) => emit({ type: 'contradicted', peer }),
       writing: () => this.#pipeline.receiving,
@@ -198,7 +202,7 @@ export class Replica {
     return this.#catchUp.counts;
   }
 
-  /** Why publishes are currently rejected, or undefined if they are accepted. */
+  /** Why the last commit failed. Undefined once a commit has succeeded or the store has recovered. */
   get trouble(): string | undefined {
     return this.#diskFailure?.reason;
   }
@@ -242,6 +246,9 @@ export class Replica {
         break;
       case 'message':
         this.#receive(event, now);
+        break;
+      case 'own-request':
+        this.#gossip.receiveOwn(event.requestId);
         break;
       case 'publish':
         for (const order of event.orders) this.#publish(order, now);
