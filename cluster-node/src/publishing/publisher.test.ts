@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { publishRequestSchema } from '@grapevine/shared/contracts/messages/publish.ts';
 import { Publisher } from './publisher.ts';
 
@@ -8,7 +10,9 @@ function startPublisher(byIdempotencyKey = () => undefined) {
   const steps: string[][] = [];
   let size = 0;
   const place = () => ({ id: `id-${size}`, seq: size++, hlc: '0'.repeat(16) });
-  const settle = ({ ticket, drafts = [] }) => {
+  const settle = ({ ticket, drafts = [], timeoutMs }) => {
+    // No other node responds.
+    if (timeoutMs === limits.waitMs) return;
     const placements = drafts.map(place);
     publisher.finish({ type: 'settled', ticket, placements, heldBy: 1, acknowledged: true, keysSettled: true });
   };
@@ -72,4 +76,14 @@ test('a key whose message is in a topic that the caller may not know refuses the
   assert.deepEqual(steps, [['secret']]);
   // Another node has accepted the key at the same time, and its message owns it.
   await assert.rejects(reuse('raced'), refusal);
+});
+
+test('the retry of a stored message does not wait for the acks of its first attempt', async () => {
+  const stored = { id: 'first', entry: { topic: 't', origin: '0'.repeat(32), seq: 0, hlc: 0n } };
+  const { publisher, publish, steps } = startPublisher(() => (steps.length > 0 ? stored : undefined));
+  const message = { topic: 't', body: 'a', idempotencyKey: 'k' };
+  void publisher.publish('ann', publishRequestSchema.parse({ messages: [message], acks: 3, timeoutMs: limits.waitMs }));
+  while (steps.length === 0) await turn();
+  const retry = await Promise.race([publish('ann', message), turn()]);
+  assert.equal(retry?.results[0].id, 'first');
 });

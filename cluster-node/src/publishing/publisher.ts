@@ -98,7 +98,7 @@ const ownerHoldersMs = 1_000;
 export class Publisher {
   readonly #parts: PublisherParts;
   readonly #open = new Map<number, { resolve(settled: SettledOutcome): void; reject(error: Error): void }>();
-  /** Messages with idempotency keys that are not in the views yet, by claim. Limited by the replica's queue. */
+  /** Messages with idempotency keys whose publishes are in progress, by claim. Limited by the replica's queue. */
   readonly #pending = new Map<string, PendingMessage>();
   #queue: PublishOrder[] = [];
   #nextTicket = 1;
@@ -211,9 +211,8 @@ export class Publisher {
           sources.push({ list: 'drafts', index, duplicate: true });
           continue;
         }
-        const pending = this.#pending.get(claim);
-        if (pending !== undefined) requireRepeatable(terms, pending.topic, i);
-        const owner = pending ?? this.#stored(author, idempotencyKey, terms, i);
+        // A stored message is still pending while its publish waits for other nodes. A retry must not wait for that.
+        const owner = this.#stored(author, idempotencyKey, terms, i) ?? this.#pendingFor(claim, terms, i);
         if (owner !== undefined) {
           sources.push({ list: 'earlier', index: earlier.length, duplicate: true });
           earlier.push(owner);
@@ -317,6 +316,13 @@ export class Publisher {
     if (stored === undefined) return undefined;
     requireRepeatable(terms, stored.entry.topic, index);
     return knownEntry(stored);
+  }
+
+  /** Like `#stored`, for a message that is being written. */
+  #pendingFor(claim: string, terms: Terms, index: number): PendingMessage | undefined {
+    const pending = this.#pending.get(claim);
+    if (pending !== undefined) requireRepeatable(terms, pending.topic, index);
+    return pending;
   }
 
   #settled(ticket: number): Promise<SettledOutcome> {
