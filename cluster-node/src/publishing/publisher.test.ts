@@ -87,3 +87,11 @@ test('the retry of a stored message does not wait for the acks of its first atte
   const retry = await Promise.race([publish('ann', message), turn()]);
   assert.equal(retry?.results[0].id, 'first');
 });
+
+test('a record that cannot be encoded fails by itself, and never reaches the replica', async () => {
+  const { publisher, steps } = startPublisher();
+  const record = { topic: 't', author: 'node:a', contentType: 'text/plain', headers: { why: '\ud83d' }, body: 'a' };
+  await assert.rejects(publisher.append([record]), { code: 'INVALID_ARGUMENT' });
+  await assert.rejects(publisher.writeRecord(record, { acks: 1, timeoutMs: 0 }), { code: 'INVALID_ARGUMENT' });
+  assert.deepEqual(steps, []);
+});

@@ -126,8 +126,9 @@ export class Publisher {
   }
 
   /** Writes a record of the nodes, which is not a message, and waits for other nodes like `publish`. */
-  writeRecord(record: EntryDraft, concern: WriteConcern, kind: WriteKind = 'new'): Promise<PublishOutcome> {
-    return this.#write(record.author, [record], concern, kind, () => record);
+  async writeRecord(record: EntryDraft, concern: WriteConcern, kind: WriteKind = 'new'): Promise<PublishOutcome> {
+    requirePublishable(record);
+    return await this.#write(record.author, [record], concern, kind, () => record);
   }
 
   /** Waits until `acks` nodes have entries that are on this node's disk, or until `timeoutMs` has passed. */
@@ -142,6 +143,7 @@ export class Publisher {
    * known. Resolves with the size that includes them.
    */
   async append(drafts: readonly EntryDraft[], kind: WriteKind = 'new', window?: ClockWindow): Promise<number> {
+    for (const draft of drafts) requirePublishable(draft);
     const { placements } = await this.#submit(drafts, kind, { acks: 1, timeoutMs: 0, isRecord: true, window });
     return (placements.at(-1)?.seq ?? -1) + 1;
   }

@@ -26,7 +26,8 @@ export function deadLetterDraft(
     [names.group]: group,
     [names.id]: id,
     [names.topic]: topic,
-    [names.reason]: reason,
+    // A reason may have been cut off in the middle of a character, which no header can contain.
+    [names.reason]: reason.toWellFormed(),
     [names.attempts]: String(attempts),
     ...Object.fromEntries(ofJob),
     ...(runMs === undefined ? {} : { [runHeader]: new Date(runMs).toISOString() }),
