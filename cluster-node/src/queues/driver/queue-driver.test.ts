@@ -8,6 +8,7 @@ import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { record } from '../../replication/core/member.fixture.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import { seqKey } from '../../storage/store/keys.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import { encodeRecord } from '../core/records/record-bytes.ts';
 import { noReplay } from '../core/records/records.ts';
@@ -29,7 +30,9 @@ async function startDriver(t, voters, others = {}) {
   const flushed = () => new Map(log.heads().map((head) => [head.origin, head.size]));
   const driver = new QueueDriver({
     options: { name: 'node-1', origin: origin.id, boot: 1, voters, leaseMs: 30_000, hasLostVotes: false },
-    node: { hasJoined: () => true, canWrite: () => true, flushed, members: () => others.members ?? [] },
+    node: { hasJoined: () => true, canWrite: () => true, flushed, members: () => others.members ?? [], ...others.node },
+    views: log.views,
+    logger: { warn() {}, error() {} },
     askVoter: others.askVoter,
     store: log.flushed,
     recent: new RecentMessages(() => false),
@@ -37,8 +40,9 @@ async function startDriver(t, voters, others = {}) {
     random: systemRandom,
   });
   t.after(() => driver.stop());
+  await others.prepare?.(log, origin);
   driver.review();
-  return { log, driver };
+  return { log, driver, origin };
 }
 
 test('a voter votes only once it has read all records, including older ones that arrive meanwhile', async (t) => {
@@ -86,4 +90,24 @@ test('a voter that adopts a shorter branch of a forked log learns its records, a
   driver.logReplaced(adopted.segment.origin, [adopted]);
   assert.deepEqual([...driver.vote({ requestId: 1, claims: [] }).vector.values()], [2_000, 1]);
   assert.ok(driver.queues.state('adopted')?.isSettled(job));
+});
+
+test('a voter that accepted messages while its records were damaged does not take itself for a backup', async (t) => {
+  const damage = Promise.withResolvers();
+  let repair: (batch) => void;
+  const prepare = (log, { id }) => {
+    const bytes = log.flushed.get('segments', seqKey(id, 0));
+    repair = (batch) => batch.put('segments', seqKey(id, 0), bytes);
+    return log.maintain((batch) => batch.delete('segments', seqKey(id, 0)));
+  };
+  const node = { suspect: damage.resolve };
+  const { log, driver, origin } = await startDriver(t, ['node-1', 'node-2', 'node-3'], { node, prepare });
+  await damage.promise;
+  await log.commit([origin.segment([{}])]);
+  await log.maintain(repair);
+  const later = t.mock.method(performance, 'now', () => Number.MAX_SAFE_INTEGER);
+  driver.review();
+  later.mock.restore();
+  await until('it has read the records', () => driver.hasStarted);
+  assert.equal(driver.vote({ requestId: 1, claims: [] }).isRecovering, false);
 });

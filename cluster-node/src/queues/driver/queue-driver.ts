@@ -132,6 +132,8 @@ export class QueueDriver implements Stoppable {
   readonly #voters: Voters;
   readonly #deadLetters: DeadLetterDrafts;
   readonly #ownSizeAtStart: number;
+  /** Decided once, when this node has joined. After that, its own writes make its log grow. */
+  #wasRestored: boolean | undefined;
   /** Undefined until this node knows that its own log is complete and has read all records. */
   #queues: Queues | undefined;
   /** The future `#queues`, while the records are being read. */
@@ -378,10 +380,10 @@ export class QueueDriver implements Stoppable {
   #newQueues(): Queues {
     const { options, node, reader, results, keys, usualMs, random } = this.#parts;
     // If others had entries of this node's own log that its disk lacked, it was restored from a backup.
-    const wasRestored = (node.flushed().get(options.origin) ?? 0) > this.#ownSizeAtStart;
+    this.#wasRestored ??= (node.flushed().get(options.origin) ?? 0) > this.#ownSizeAtStart;
     const times = { voteMs, leaseMs: options.leaseMs, maxLeaseMs, retryMs, checkpointEvery };
     return new Queues(
-      { ...options, ...times, hasLostData: options.hasLostVotes || wasRestored },
+      { ...options, ...times, hasLostData: options.hasLostVotes || this.#wasRestored },
       {
         reader,
         results,
