@@ -29,10 +29,11 @@ export class QueueCounts {
   note(effect: QueueEffect): void {
     if (effect.type === 'leased') this.#delivered += effect.deliveries.length;
     else if (effect.type === 'settled') this.#late += effect.results.filter((result) => result === 'late').length;
-    else if (effect.type === 'write') this.#deadLetters += effect.deadLetters.length;
   }
 
-  noteFailure(): void {
-    this.#failed++;
+  /** Call this only for writes that have succeeded. Others are repeated. */
+  noteWritten(failed: number, deadLetters: number): void {
+    this.#failed += failed;
+    this.#deadLetters += deadLetters;
   }
 }

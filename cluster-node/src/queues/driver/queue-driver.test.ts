@@ -111,3 +111,20 @@ test('a voter that accepted messages while its records were damaged does not tak
   await until('it has read the records', () => driver.hasStarted);
   assert.equal(driver.vote({ requestId: 1, claims: [] }).isRecovering, false);
 });
+
+test('a failed attempt and its dead letter count once, however often the disk refuses them', async (t) => {
+  const append = t.mock.fn(() => Promise.reject(new Error('no room')));
+  const { driver } = await startDriver(t, ['node-1'], { node: { append } });
+  await until('it has read the records', () => driver.hasStarted);
+  const deadLetters = [{ ...job, group: 'jobs', reason: 'no', attempts: 1 }];
+  const write = { type: 'write', writeId: 1, records: [], deadLetters, kind: 'new' };
+  t.mock.method(driver.queues, 'step', ({ type }) => (type === 'remove' ? [write] : []));
+  const countsAfterWrite = async () => {
+    void driver.request({ type: 'remove', group: 'jobs' });
+    await eventLoopRound();
+    return [driver.counts.failed, driver.counts.deadLetters];
+  };
+  assert.deepEqual(await countsAfterWrite(), [0, 0]);
+  append.mock.mockImplementation(async () => 1);
+  assert.deepEqual(await countsAfterWrite(), [1, 1]);
+});

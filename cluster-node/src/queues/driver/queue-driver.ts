@@ -126,7 +126,7 @@ export class QueueDriver implements Stoppable {
   readonly name = 'work queues';
   readonly counts = new QueueCounts();
   readonly jobChanges = new JobChanges();
-  /** Is called for each failed attempt, before its record is appended. */
+  /** Is called for each failed attempt, once its record is on this node's disk. */
   onFailure: ((failure: NewFailure) => void) | undefined;
   readonly #parts: QueueDriverParts;
   readonly #voters: Voters;
@@ -440,12 +440,13 @@ export class QueueDriver implements Stoppable {
 
   #write(effect: WriteEffect): void {
     const { writeId } = effect;
-    for (const failure of effect.type === 'write' ? newFailuresIn(effect, this.queues) : []) {
-      this.counts.noteFailure();
-      this.onFailure?.(failure);
-    }
+    const failures = effect.type === 'write' ? newFailuresIn(effect, this.queues) : [];
     this.#append(effect).then(
-      (size) => this.#step({ type: 'flushed', sizes: [], records: [], topics: [], written: [{ writeId, size }] }),
+      (size) => {
+        if (effect.type === 'write') this.counts.noteWritten(failures.length, effect.deadLetters.length);
+        for (const failure of failures) this.onFailure?.(failure);
+        this.#step({ type: 'flushed', sizes: [], records: [], topics: [], written: [{ writeId, size }] });
+      },
       (error: unknown) => {
         // A full disk is logged once, by the reserve. Plans are retried often, and their senders get the error.
         const isPassedOn = error instanceof GrapevineError && (error.code === 'DISK_FULL' || effect.type === 'append');
