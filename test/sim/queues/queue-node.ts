@@ -145,6 +145,7 @@ export class QueueNode {
         usualMs: () => startWallMs + Math.floor(this.#world.nowMs()),
         random: this.#random,
         isGone: () => false,
+        canCopy: () => true,
       },
     );
     this.#heardMs.clear();

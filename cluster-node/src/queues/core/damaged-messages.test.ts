@@ -112,3 +112,44 @@ it('a message that cannot be read for its worker comes again later, as the same 
   node.wait(1);
   assert.deepEqual([lease(), node.deadLetters], [[[0, 1]], []]);
 });
+
+describe('a message that cannot be read for its dead letter', () => {
+  function threeJobs() {
+    const { node, place } = nodeWith({}, {}, {});
+    node.disk.damaged.clear();
+    const places = [0, 1, 2].map((i) => ({ ...place, seq: place.seq + i }));
+    const settled = () => places.map((one) => node.queues.state('jobs').isSettled(one));
+    const ask = (type, more) => node.request({ type, ticket: node.nextTicket(), group: 'jobs', ...more });
+    return { node, places, settled, ask };
+  }
+
+  it('does not hold up the leases that end together with its own', () => {
+    const { node, settled } = threeJobs();
+    node.lease(3);
+    node.disk.damaged.add(0);
+    node.wait(40_000);
+    assert.deepEqual(settled(), [false, true, true]);
+    node.disk.damaged.clear();
+    node.wait(1_000);
+    assert.deepEqual([settled(), node.deadLetters.length], [[true, true, true], 3]);
+  });
+
+  it('does not hold up the other settlements of its request, which can be repeated', () => {
+    const { node, settled, ask } = threeJobs();
+    const outcomes = [{ kind: 'reject', reason: 'no' }, { kind: 'done' }, { kind: 'retry', reason: 'no' }];
+    const settlements = node.lease(3).map((receipt, i) => ({ receipt, outcome: outcomes[i] }));
+    node.disk.damaged.add(0);
+    assert.deepEqual([ask('settle', { settlements }).why, settled()], ['store-failed', [false, true, true]]);
+    node.disk.damaged.clear();
+    assert.deepEqual(ask('settle', { settlements }).results, ['settled', 'settled', 'settled']);
+    assert.equal(node.deadLetters.length, 2);
+  });
+
+  it('does not keep others from expiring', () => {
+    const { node, places, settled, ask } = threeJobs();
+    node.disk.archived.add(0);
+    assert.deepEqual([ask('expire', { places }).count, settled()], [2, [false, true, true]]);
+    node.disk.archived.clear();
+    assert.equal(ask('expire', { places }).count, 1);
+  });
+});

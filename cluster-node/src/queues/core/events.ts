@@ -180,8 +180,8 @@ export type GroupRequest = Exclude<OwnerRequest, { type: 'publish-if' }>;
  * - `no-group`: the group was removed, or there is nothing to remove.
  * - `in-use`: a worker has the job.
  * - `too-many`: too many workers or conditional publishes are waiting.
- * - `store-failed`: the disk refused the records, or a dead letter could not be read. The worker still has its
- *   messages.
+ * - `store-failed`: the disk refused the records, or a dead letter could not be read. The worker still has the
+ *   messages concerned, and can repeat its request.
  */
 export type Refusal =
   | 'not-owner'

@@ -33,6 +33,11 @@ export interface GroupPorts extends ResultPorts {
   readonly rates: DeliveryRates;
   /** Whether a message was erased, or is repeated but has no runs from `runMs` on. Reads from the disk. */
   readonly isGone: (place: Place, runMs: number) => boolean;
+  /**
+   * Whether a dead letter of the message can be written in this step. False while the message is damaged, or its body
+   * has to be fetched from the archive.
+   */
+  readonly canCopy: (place: Place) => boolean;
   /** Whether a replay of the group is being written. */
   readonly isReplaying: () => boolean;
   /** Without `kind`, the records decide how the write counts for the disk's reserve. */

@@ -75,7 +75,7 @@ export interface Lease {
   isRecorded?: boolean;
   /** Whether the job was cancelled, so that the lease only keeps its key until the worker has stopped. */
   isCancelled?: boolean;
-  /** Whether its time is up, and it lasts only because the disk has refused the record of the failed attempt. */
+  /** Whether its time is up, and it lasts only because the failed attempt could not be written down. */
   isOver?: boolean;
   /** What the worker has reported last, as JSON. */
   progress?: string;

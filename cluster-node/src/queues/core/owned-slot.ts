@@ -30,7 +30,8 @@ import type { Claim, GroupRecord, Place, QueueRecord, Token } from './records/re
 import { writeKindOf } from './records/write-kind.ts';
 
 /** What the slots of a node share. */
-export interface SlotPorts extends Pick<GroupPorts, 'options' | 'reader' | 'results' | 'random' | 'effects'> {
+export interface SlotPorts
+  extends Pick<GroupPorts, 'options' | 'reader' | 'results' | 'random' | 'effects' | 'canCopy'> {
   readonly known: KnownRecords;
   readonly confirmations: Confirmations;
   readonly agenda: Agenda;
@@ -260,7 +261,7 @@ export class OwnedSlot {
   #load(group: string): GroupQueue {
     const loaded = this.#queues.get(group);
     if (loaded !== undefined) return loaded;
-    const { options, reader, results, random, effects, known, agenda, pending, isGone } = this.#ports;
+    const { options, reader, results, random, effects, known, agenda, pending, isGone, canCopy } = this.#ports;
     const state = known.groups.get(group);
     const queue: GroupQueue = new GroupQueue({
       state,
@@ -275,6 +276,7 @@ export class OwnedSlot {
       rates: this.#rates,
       nextToken: this.#nextToken,
       isGone: (place, runMs) => isGone(group, place, runMs),
+      canCopy,
       isReplaying: () => pending.isReplaying(group),
       write: (records, deadLetters, confirmed, kind) => {
         const advance: Confirmed = (confirmation, now) => {

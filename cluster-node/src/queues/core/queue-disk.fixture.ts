@@ -46,6 +46,8 @@ export function entryOf(record: QueueRecord | JobResult): SimEntry {
 export class QueueDisk implements MessageReader, ResultReader, KeyReader {
   /** The ids of the messages that cannot be read. */
   readonly damaged = new Set<number | string>();
+  /** The ids of the messages whose bodies are in an archive that does not respond. */
+  readonly archived = new Set<number>();
   /** The idempotency keys of the messages whose erasure was requested. */
   erasures: ReadonlySet<string | undefined> = new Set();
   readonly #logs: Map<string, SimEntry[]>;
@@ -127,6 +129,11 @@ export class QueueDisk implements MessageReader, ResultReader, KeyReader {
 
   #unlessDamaged(message: WholeEntry | undefined): WholeEntry | undefined | 'damaged' {
     return message !== undefined && this.damaged.has(message.id) ? 'damaged' : message;
+  }
+
+  canCopy({ origin, seq }: Place): boolean {
+    const entry = this.#logs.get(origin)?.[seq];
+    return entry?.kind !== 'message' || !(this.damaged.has(entry.id) || this.archived.has(entry.id));
   }
 
   /** Removes the end of a log. */

@@ -127,7 +127,8 @@ export class SingleNode {
   carryOut(effects: readonly QueueEffect[]): void {
     for (const effect of effects) {
       if (effect.type === 'write') {
-        if (this.refusals > 0 || this.noRoomFor.includes(effect.kind)) {
+        const isReadable = effect.deadLetters.every((letter) => this.disk.canCopy(letter));
+        if (this.refusals > 0 || this.noRoomFor.includes(effect.kind) || !isReadable) {
           this.refusals = Math.max(0, this.refusals - 1);
           this.step({ type: 'write-failed', writeId: effect.writeId });
         } else {
@@ -165,6 +166,7 @@ export class SingleNode {
         usualMs: () => this.now.wallMs,
         random: new SeededRandom(1),
         isGone: () => false,
+        canCopy: (place) => this.disk.canCopy(place),
       },
     );
   }

@@ -4,7 +4,7 @@ import { Agenda } from './agenda.ts';
 import { AbandonedCalls } from './delivery/abandoned-calls.ts';
 import { Effects } from './effects.ts';
 import type { GroupRequest, QueueEffect, QueueEvent } from './events.ts';
-import type { LeaseOptions } from './group-ports.ts';
+import type { GroupPorts, LeaseOptions } from './group-ports.ts';
 import type { GroupQueue } from './group-queue.ts';
 import type { GroupState } from './groups/group-state.ts';
 import { PendingChanges } from './groups/pending-changes.ts';
@@ -35,6 +35,7 @@ export interface QueuesPorts extends Pick<RoundPorts, 'keys' | 'usualMs'> {
   readonly random: Random;
   /** Whether a message was erased, or is not repeated any more for this group. Reads from the disk. */
   readonly isGone: (group: string, place: Place, runMs: number) => boolean;
+  readonly canCopy: GroupPorts['canCopy'];
 }
 
 /**

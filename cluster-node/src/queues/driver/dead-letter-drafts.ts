@@ -1,9 +1,11 @@
 import type { EntryDraft } from '../../replication/wire/entry-draft.ts';
-import { archiveFailure } from '../../storage/archive/archive-failure.ts';
+import { archiveFailure, isArchiveFailure } from '../../storage/archive/archive-failure.ts';
 import type { Bodies } from '../../storage/archive/bodies.ts';
-import { type CompleteEntry, isComplete, type StoredEntry } from '../../storage/views/stored-entry.ts';
+import { DataDamage } from '../../storage/store/damage.ts';
+import { type CompleteEntry, isComplete } from '../../storage/views/stored-entry.ts';
 import type { Views } from '../../storage/views/views.ts';
 import type { DeadLetter } from '../core/events.ts';
+import type { Place } from '../core/records/records.ts';
 import { deadLetterDraft } from './dead-letters.ts';
 
 /** How long fetched bodies wait for the next try, in milliseconds. It usually comes after a second. */
@@ -11,47 +13,57 @@ const keepMs = 30_000;
 
 /**
  * Reads the messages that become dead letters. Records cannot wait for the archive, because they are written in order.
- * So a write that needs an archived body starts fetching it and fails, and a later try finds the body here.
+ * So a letter that needs an archived body is put off while that is fetched, and a later try finds the body here.
  */
 export class DeadLetterDrafts {
   readonly #views: Pick<Views, 'entry'>;
   readonly #bodies: Bodies;
+  readonly #onDamage: (damage: DataDamage) => void;
   /**
-   * The bodies fetched for writes that wait, by id, until they are used. They are kept here because the cache of the
+   * The bodies fetched for letters that wait, by id, until they are used. They are kept here because the cache of the
    * archive is too small for the objects of a whole batch.
    */
   readonly #fetched = new Map<string, CompleteEntry>();
 
-  constructor(views: Pick<Views, 'entry'>, bodies: Bodies) {
+  constructor(views: Pick<Views, 'entry'>, bodies: Bodies, onDamage: (damage: DataDamage) => void) {
     this.#views = views;
     this.#bodies = bodies;
+    this.#onDamage = onDamage;
   }
 
-  /** Throws `DataDamage`, and `ARCHIVE_UNAVAILABLE` until all bodies have been fetched. */
+  /** Whether `draftsOf` can read a message now. If not, starts to fetch its body, or reports its damage. */
+  canCopy({ origin, seq }: Place): boolean {
+    try {
+      const stored = this.#views.entry(origin, seq);
+      if (stored === undefined || isComplete(stored) || this.#fetched.has(stored.id)) return true;
+      const ready = this.#bodies.ready(stored);
+      if (ready !== undefined) {
+        this.#keep([ready]);
+        return true;
+      }
+      // After a failure, the next try fetches it again.
+      this.#bodies.complete([stored]).then(
+        (fetched) => this.#keep(fetched),
+        () => undefined,
+      );
+    } catch (error) {
+      if (error instanceof DataDamage) this.#onDamage(error);
+      else if (!isArchiveFailure(error)) throw error;
+    }
+    return false;
+  }
+
+  /** Throws `DataDamage` or `ARCHIVE_UNAVAILABLE`, unless `canCopy` has just returned true for each letter. */
   draftsOf(letters: readonly DeadLetter[]): EntryDraft[] {
-    const drafts: EntryDraft[] = [];
-    const archived: CompleteEntry[] = [];
-    const missing: StoredEntry[] = [];
-    for (const letter of letters) {
+    return letters.flatMap((letter) => {
       const stored = this.#views.entry(letter.origin, letter.seq);
       // Nothing is left to copy of an erased message.
-      if (stored === undefined) continue;
+      if (stored === undefined) return [];
       const complete = isComplete(stored) ? stored : (this.#fetched.get(stored.id) ?? this.#bodies.ready(stored));
-      if (complete === undefined) missing.push(stored);
-      else drafts.push(deadLetterDraft(letter, complete));
-      if (complete !== undefined && complete !== stored) archived.push(complete);
-    }
-    if (missing.length === 0) {
-      for (const { id } of archived) this.#fetched.delete(id);
-      return drafts;
-    }
-    this.#keep(archived);
-    // After a failure, the next try fetches them again.
-    this.#bodies.complete(missing).then(
-      (fetched) => this.#keep(fetched),
-      () => undefined,
-    );
-    throw archiveFailure('the body of a dead letter is being fetched');
+      if (complete === undefined) throw archiveFailure('the body of a dead letter is being fetched');
+      this.#fetched.delete(stored.id);
+      return [deadLetterDraft(letter, complete)];
+    });
   }
 
   #keep(entries: readonly CompleteEntry[]): void {

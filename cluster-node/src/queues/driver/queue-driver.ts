@@ -158,7 +158,7 @@ export class QueueDriver implements Stoppable {
   constructor(parts: QueueDriverParts) {
     const { options, node, askVoter } = parts;
     this.#parts = parts;
-    this.#deadLetters = new DeadLetterDrafts(parts.views, node.bodies);
+    this.#deadLetters = new DeadLetterDrafts(parts.views, node.bodies, (damage) => node.suspect(damage));
     this.#ownSizeAtStart = node.flushed().get(options.origin) ?? 0;
     this.#voters = new Voters({
       name: options.name,
@@ -391,6 +391,7 @@ export class QueueDriver implements Stoppable {
         usualMs,
         random,
         isGone: (group, place, runMs) => isGone(this.#parts, group, place, runMs),
+        canCopy: (place) => this.#deadLetters.canCopy(place),
       },
     );
   }

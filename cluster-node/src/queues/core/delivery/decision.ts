@@ -3,7 +3,7 @@ import { RangeSet } from '../collections/range-set.ts';
 import type { DeadLetter, DeliveryOutcome } from '../events.ts';
 import type { GroupPorts } from '../group-ports.ts';
 import type { Message } from '../message.ts';
-import type { Failure, GroupRecord, LogRanges } from '../records/records.ts';
+import type { Failure, GroupRecord, GroupRules, LogRanges } from '../records/records.ts';
 import { maxRetryDelayMs } from '../waiting/retry-delay.ts';
 
 /**
@@ -48,6 +48,11 @@ export function asReported(
   return { ...failure, delayMs, isPostponed, attempts: isPostponed ? failure.message.failures : failure.attempts };
 }
 
+/** Whether a failure makes its message a dead letter. */
+export function isLastAttempt({ attempts, isFinal, isPostponed }: FailedMessage, { maxAttempts }: GroupRules): boolean {
+  return isFinal || (attempts >= maxAttempts && isPostponed !== true);
+}
+
 /** What becomes of some messages, and the records that say so. */
 export interface Decision {
   /** Never delivered again. */
@@ -71,9 +76,10 @@ export function decide(ports: GroupPorts, { gone, done, failed }: Ended, now: No
     else settled.push(message);
   };
   for (const message of done) end(message);
-  for (const { message, attempts, reason, isFinal, isPostponed, endsRepetition, delayMs } of failed) {
+  for (const one of failed) {
+    const { message, attempts, reason, endsRepetition, delayMs } = one;
     const { origin, seq } = message.position;
-    if (isFinal || (attempts >= rules.maxAttempts && isPostponed !== true)) {
+    if (isLastAttempt(one, rules)) {
       if (endsRepetition === true) settled.push(message);
       else end(message);
       const letter = { group, origin, seq, reason, attempts };

@@ -9,7 +9,7 @@ import { holdOf } from '../records/lease-records.ts';
 import { compareTokens, type Failure, type GroupRecord } from '../records/records.ts';
 import type { Backlog } from '../waiting/backlog.ts';
 import { applyFailure, retryDelayMs } from '../waiting/retry-delay.ts';
-import { decide, type Ended, type FailedMessage } from './decision.ts';
+import { decide, type Ended, type FailedMessage, isLastAttempt } from './decision.ts';
 import { Leases } from './leases.ts';
 import { leaseEndedReason, Suspects } from './suspects.ts';
 
@@ -102,16 +102,30 @@ export class InFlight {
 
   /** Counts a failed attempt for each lease whose time is up. */
   endLeases(now: Now): void {
-    const failed: FailedMessage[] = [];
+    const failures: FailedMessage[] = [];
     for (let ended = this.leases.takeEnded(now.monotonicMs); ended !== undefined; ) {
       if (this.#ports.state.isSettled(ended.position)) this.remove(ended, now);
-      else failed.push(this.failureOf(ended, leaseEndedReason));
+      else failures.push(this.failureOf(ended, leaseEndedReason));
       ended = this.leases.takeEnded(now.monotonicMs);
     }
+    const { failed, deferred } = this.deferUnreadable(failures, now);
+    markOver(deferred);
     this.decide({ failed }, now, (confirmation) => {
-      if (confirmation !== 'failed') return;
-      for (const { message } of failed) if (message.lease !== undefined) message.lease.isOver = true;
+      if (confirmation === 'failed') markOver(failed);
     });
+  }
+
+  /**
+   * Separates the failures whose dead letters cannot be written now, because they would make the write of all others
+   * fail. Their workers keep these messages, as after a failed write.
+   */
+  deferUnreadable(failures: readonly FailedMessage[], now: Now): Record<'failed' | 'deferred', FailedMessage[]> {
+    const { state, canCopy } = this.#ports;
+    const { failed = [], deferred = [] } = Object.groupBy(failures, (one) =>
+      isLastAttempt(one, state.rules) && !canCopy(one.message.position) ? 'deferred' : 'failed',
+    );
+    for (const { message } of deferred) this.#restore(message, now);
+    return { failed, deferred };
   }
 
   /** Returns the failure of the current attempt, with the usual delay. */
@@ -209,4 +223,8 @@ export class InFlight {
     if (lease === undefined) this.remove(message, now);
     else this.leases.start(message, { ...lease, untilMs: Math.max(lease.untilMs, now.monotonicMs + rewriteMs) });
   }
+}
+
+function markOver(failures: readonly FailedMessage[]): void {
+  for (const { message } of failures) if (message.lease !== undefined) message.lease.isOver = true;
 }

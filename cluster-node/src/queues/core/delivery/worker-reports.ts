@@ -31,13 +31,13 @@ export class WorkerReports {
     const { isGone, effects } = this.#ports;
     const done: Message[] = [];
     const gone: Message[] = [];
-    const failed: FailedMessage[] = [];
-    const accepted: Settlement[] = [];
+    const failures: FailedMessage[] = [];
+    const accepted = new Map<Settlement, Message>();
     const isAccepted = settlements.map((settlement) => {
       const { receipt, outcome } = settlement;
       const message = this.#held(receipt, now) ?? (outcome.kind === 'done' ? this.#overdue(receipt, now) : undefined);
       if (message === undefined) return false;
-      accepted.push(settlement);
+      accepted.set(settlement, message);
       this.#inFlight.leases.end(message);
       if (outcome.kind === 'done' && message.lease !== undefined) message.lease.result = outcome.result;
       if (outcome.kind === 'unreadable') message.retryMs = now.monotonicMs + rereadMs;
@@ -45,17 +45,20 @@ export class WorkerReports {
       else if (outcome.kind === 'release' || outcome.kind === 'unreadable') this.#inFlight.release(message, now);
       else if (outcome.kind === 'gone' || (outcome.kind === 'retry' && isGone(receipt, message.runMs)))
         gone.push(message);
-      else failed.push(asReported(this.#inFlight.failureOf(message, outcome.reason), outcome));
+      else failures.push(asReported(this.#inFlight.failureOf(message, outcome.reason), outcome));
       return true;
     });
+    const { failed, deferred } = this.#inFlight.deferUnreadable(failures, now);
+    const isWritten = (one: Settlement): boolean => !deferred.some(({ message }) => message === accepted.get(one));
     this.#inFlight.decide({ gone, done, failed }, now, (confirmation) => {
       if (confirmation === 'failed') effects.refuse(ticket, 'store-failed');
       else if (confirmation === 'lost')
         effects.emit({ type: 'settled', ticket, results: settlements.map(() => 'late') });
       else {
-        this.#recent.add(accepted);
+        this.#recent.add([...accepted.keys()].filter(isWritten));
         const results = settlements.map((one, i) => (isAccepted[i] === true ? 'settled' : this.#earlierResult(one)));
-        if (results.every((result) => result !== undefined)) effects.emit({ type: 'settled', ticket, results });
+        if (deferred.length > 0) effects.refuse(ticket, 'store-failed');
+        else if (results.every((result) => result !== undefined)) effects.emit({ type: 'settled', ticket, results });
         else effects.refuse(ticket, 'not-confirmed');
       }
     });

@@ -89,14 +89,16 @@ export class WaitingMessages {
 
   /** Moves those of the messages that no worker has to the dead-letter topic. */
   expire(ticket: number, places: readonly Place[], now: Now): void {
-    const { state, isGone, effects } = this.#ports;
+    const { state, isGone, canCopy, effects } = this.#ports;
     const expired: FailedMessage[] = [];
     const gone: Message[] = [];
     for (const place of places) {
       const message = state.isSettled(place) ? undefined : (this.#backlog.get(place) ?? this.#readUnheld(place, now));
-      if (message === undefined || message.position.isDamaged === true || !this.#withhold(message)) continue;
+      if (message === undefined || message.position.isDamaged === true) continue;
+      const needsLetter = !this.#isForeign(message) && !isGone(place, message.runMs);
+      if ((needsLetter && !canCopy(place)) || !this.#withhold(message)) continue;
       const attempts = state.failure(place)?.attempts ?? 0;
-      if (this.#isForeign(message) || isGone(place, message.runMs)) gone.push(message);
+      if (!needsLetter) gone.push(message);
       else expired.push({ message, attempts, reason: 'expired', isFinal: true, endsRepetition: true, delayMs: 0 });
     }
     const confirmed: Confirmed = (confirmation, then) => {
