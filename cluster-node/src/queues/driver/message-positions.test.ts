@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { seqKey } from '../../storage/store/keys.ts';
@@ -133,6 +134,25 @@ describe('the messages of a group', () => {
       ],
     );
     assert.deepEqual([...reported], [0]);
+  });
+
+  it('from before a time are counted in spite of a damaged segment, of which only the time is in doubt', async () => {
+    const { log } = await MemoryLogStore.open(nodeTreeHash);
+    const origin = new OriginLog('f');
+    const timeOf = (segment) => hlcMs(startHlc) + 1_000 * (segment + 1);
+    const segments = [0, 1, 2, 3, 4, 5];
+    await log.commit(segments.map((i) => origin.segment([jobs, jobs, jobs], packHlc(timeOf(i), 0))));
+    const reader = new MessagePositions(log.flushed);
+    for (const damaged of segments) {
+      const key = seqKey(origin.id, 3 * damaged);
+      const bytes = log.flushed.get('segments', key);
+      await log.maintain((batch) => batch.delete('segments', key));
+      assert.deepEqual(
+        segments.map((i) => reader.before(timeOf(i) + 500).get(origin.id)),
+        segments.map((i) => 3 * (i === damaged ? i : i + 1)),
+      );
+      await log.maintain((batch) => batch.put('segments', key, bytes));
+    }
   });
 
   it('are the same from memory as from the disk', async () => {

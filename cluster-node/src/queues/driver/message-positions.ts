@@ -11,7 +11,7 @@ import { nextRunMs, type Repetition } from '@grapevine/shared/contracts/queues/r
 import { hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { segmentFirstHlc } from '../../replication/wire/segment.ts';
-import { DataDamage } from '../../storage/store/damage.ts';
+import { DataDamage, unlessDamaged } from '../../storage/store/damage.ts';
 import { readHeads } from '../../storage/store/head-record.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { segmentAt } from '../../storage/store/stored-log.ts';
@@ -86,7 +86,7 @@ export class MessagePositions implements MessageReader {
   before(wallMs: number): Vector {
     const hlc = packHlc(wallMs, 0);
     const heads = readHeads(this.#reader).map(({ head }) => head);
-    return new Map(heads.map(({ origin, size }) => [origin, entriesBefore(this.#reader, origin, size, hlc) ?? 0]));
+    return new Map(heads.map(({ origin, size }) => [origin, entriesBefore(this.#reader, origin, size, hlc)]));
   }
 
   find(topics: readonly string[], { origin, seq }: Place, filter?: MessageFilter): MessagePosition | undefined {
@@ -195,7 +195,7 @@ export class MessagePositions implements MessageReader {
     for (const { origin, seq } of positions) advance(origin, seq + 1);
     // Otherwise the next read would start at the oldest unread entry of a log without messages of the group.
     for (const { head } of readHeads(this.#reader)) {
-      advance(head.origin, entriesBefore(this.#reader, head.origin, head.size, hlc) ?? 0);
+      advance(head.origin, entriesBefore(this.#reader, head.origin, head.size, hlc));
     }
     return reached;
   }
@@ -212,7 +212,10 @@ export class MessagePositions implements MessageReader {
         }
         if (++looked < maxLookBack) continue;
         // The search gives up here. It has shown that the log has no message of the topic after this clock value.
-        first = Math.max(first, entriesBefore(this.#reader, origin, seq, message.hlc + 1n) ?? seq);
+        const next = entriesBefore(this.#reader, origin, seq, message.hlc + 1n);
+        // A damaged entry may be from before it.
+        const isCertain = unlessDamaged(() => segmentAt(this.#reader, origin, next)) !== undefined;
+        first = Math.max(first, isCertain ? next : seq);
         break;
       }
     }

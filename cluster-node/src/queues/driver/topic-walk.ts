@@ -1,10 +1,10 @@
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { segmentFirstHlc } from '../../replication/wire/segment.ts';
+import { type Segment, segmentFirstHlc } from '../../replication/wire/segment.ts';
 import { unlessDamaged } from '../../storage/store/damage.ts';
 import { readHeads } from '../../storage/store/head-record.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
-import { postingKey } from '../../storage/store/keys.ts';
-import { segmentAt } from '../../storage/store/stored-log.ts';
+import { postingKey, seqOfKey, seqsFrom } from '../../storage/store/keys.ts';
+import { decodeStoredSegment, segmentAt } from '../../storage/store/stored-log.ts';
 import {
   compareMessages,
   type PostedMessage,
@@ -58,7 +58,7 @@ function nextUnsettled(
 ): TopicPlace | undefined {
   const heads = readHeads(reader).map(({ head }) => head);
   const settled = heads.map(({ origin, size }): [string, number] => {
-    return [origin, settledUntil({ origin, seq: entriesBefore(reader, origin, size, last.hlc) ?? 0 })];
+    return [origin, settledUntil({ origin, seq: entriesBefore(reader, origin, size, last.hlc) })];
   });
   const start = startAfter(reader, new Map(settled));
   return start !== undefined && start.hlc <= last.hlc ? last : start;
@@ -121,19 +121,28 @@ export function startAfter(reader: KeyValueReader, covered: Vector): TopicPlace 
 }
 
 /**
- * Returns how many entries of a log come before a clock value, considering only the first `size`. Undefined if the log
- * cannot be read now.
+ * Returns how many entries of a log come before a clock value, considering only the first `size`. Damaged entries count
+ * only if a later one does.
  */
-export function entriesBefore(reader: KeyValueReader, origin: string, size: number, hlc: bigint): number | undefined {
+export function entriesBefore(reader: KeyValueReader, origin: string, size: number, hlc: bigint): number {
   let [low, high] = [0, size];
   while (low < high) {
     const seq = Math.floor((low + high) / 2);
-    const segment = unlessDamaged(() => segmentAt(reader, origin, seq));
-    if (segment === undefined) return undefined;
-    const firstHlc = segmentFirstHlc(segment);
-    if (firstHlc >= hlc) high = segment.firstSeq;
+    const segment = readableFrom(reader, origin, seq);
+    if (segment === undefined || segmentFirstHlc(segment) >= hlc) high = Math.min(seq, segment?.firstSeq ?? seq);
     else if (segment.head.hlc < hlc) low = segment.head.size;
-    else return segment.firstSeq + Number(hlc - firstHlc);
+    else return Math.min(size, segment.firstSeq + Number(hlc - segmentFirstHlc(segment)));
   }
-  return low;
+  return Math.min(size, low);
+}
+
+/** Returns the segment with entry `seq` or, if that is damaged, the next one that can be read. */
+function readableFrom(reader: KeyValueReader, origin: string, seq: number): Segment | undefined {
+  const own = unlessDamaged(() => segmentAt(reader, origin, seq));
+  if (own !== undefined) return own;
+  for (const [key, bytes] of reader.range('segments', seqsFrom(origin, seq))) {
+    const next = unlessDamaged(() => decodeStoredSegment(origin, seqOfKey(key), bytes));
+    if (next !== undefined) return next;
+  }
+  return undefined;
 }
