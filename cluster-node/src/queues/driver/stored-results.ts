@@ -2,6 +2,7 @@ import {
   deadAttemptsIn,
   deadLetterHeaders,
   deadLetterTopic,
+  repetitionOf,
 } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
@@ -69,7 +70,8 @@ export class StoredResults implements ResultReader {
     const { views } = this.#parts;
     const headers = unlessDamaged(() => {
       const job = views.entry(origin, seq);
-      if (job === undefined) return undefined;
+      // The dead letter of one run does not end a repeated job.
+      if (job === undefined || repetitionOf(job.entry.headers) !== undefined) return undefined;
       const after = { hlc: hlcToHex(job.entry.hlc), origin, seq };
       const filter = { headers: { [deadLetterHeaders.id]: job.id } };
       const { items } = views.page({ topic: deadLetterTopic(group), limit: 1, direction: 'forward', after, filter });
