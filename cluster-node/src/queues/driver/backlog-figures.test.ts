@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
+import { nextRunMs } from '@grapevine/shared/contracts/queues/repetition.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
@@ -45,7 +46,8 @@ describe('the figures of the groups of a node', () => {
       },
     };
     const logger = { warn: ({ err }) => warnings.push(err.message) };
-    figures = new BacklogFigures({ driver, origin: node, store: log.flushed, views: log.views, clock, logger });
+    const disk = { store: log.flushed, views: log.views, reader: { nextRunMs } };
+    figures = new BacklogFigures({ driver, origin: node, ...disk, clock, logger });
   });
 
   it('count the messages of its own groups, and dead letters separately', async () => {
@@ -117,6 +119,21 @@ describe('the figures of the groups of a node', () => {
     const rules = { topics: ['jobs'], isOrdered: false, maxAttempts: 5, maxInFlight: 10, isPaused: true };
     groups.get('jobs')?.apply({ kind: 'define', group: 'jobs', token, rules });
     assert.equal(await oldestMs(), 0, 'paused');
+  });
+
+  it('count neither a cron job before its first run as waiting, nor the job of another group', async () => {
+    groups.clear();
+    groups.set('rare', new GroupState('rare'));
+    const inTwoMinutes = new Date(startMs + 120_000);
+    const headers = [{ 'grapevine-group': 'other' }, { 'grapevine-cron': `${inTwoMinutes.getUTCMinutes()} * * * *` }];
+    await log.commit([origin.segment(headers.map((one) => ({ topic: 'rare', headers: one })))]);
+    await figures.count();
+    clock.advance(50_000);
+    await figures.count();
+    assert.equal(figures.read().oldestReadyMs, 0);
+    clock.advance(100_000);
+    await figures.count();
+    assert.equal(figures.read().oldestReadyMs, clock.wallMs() - inTwoMinutes.setUTCSeconds(0, 0));
   });
 
   it('count old messages from their turn on, after a replay too', async () => {

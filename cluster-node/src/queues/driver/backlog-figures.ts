@@ -1,5 +1,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { deadLetterTopic, deliveryOf, isDeadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import {
+  deadLetterTopic,
+  deliveryOf,
+  isDeadLetterTopic,
+  onlyGroupOf,
+  repetitionOf,
+} from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Logger } from 'pino';
@@ -9,6 +15,7 @@ import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import type { TopicPlace } from '../../storage/views/postings.ts';
 import type { Views } from '../../storage/views/views.ts';
 import { GroupState } from '../core/groups/group-state.ts';
+import type { MessageReader } from '../core/message.ts';
 import type { Queues } from '../core/queues.ts';
 import { compareTokens, type Place, type Token } from '../core/records/records.ts';
 import type { WaitingReason } from '../core/waiting/waiting-reason.ts';
@@ -24,6 +31,7 @@ export interface BacklogFiguresParts {
   readonly origin: string;
   readonly store: KeyValueReader;
   readonly views: Pick<Views, 'entry' | 'topic'>;
+  readonly reader: Pick<MessageReader, 'nextRunMs'>;
   readonly clock: Clock;
   readonly logger: Pick<Logger, 'warn'>;
 }
@@ -56,6 +64,8 @@ const minCounted = 100;
 const sliceSize = 128;
 /** Groups that are counted before other work of the node continues, even if they have few messages. */
 const sliceGroups = 8;
+/** Cron jobs of one group whose first run a count computes, each in about a millisecond. Further ones count as due. */
+const maxFirstRuns = 100;
 
 /** Reasons that do not end by themselves or by the work in progress: more workers are needed. */
 const needsWorker: ReadonlySet<WaitingReason['kind']> = new Set(['no-worker', 'in-flight-limit', 'backlog']);
@@ -184,16 +194,16 @@ export class BacklogFigures {
   async #firstReady(state: GroupState): Promise<Waiting | undefined> {
     const { driver, store } = this.#parts;
     let looked = 0;
+    const firstRuns = { left: maxFirstRuns };
     for await (const message of unsettledMessages(store, state)) {
       const now = driver.now();
       const reason = driver.queues.explain(state.group, message, now);
       // The messages after it wait for the same limit.
       if (reason?.kind === 'rate-limit') return undefined;
-      const sinceMs = this.#readyAtMs(state, message);
       // Without any workers, the group is not in memory, and there is no reason.
-      const isReady = sinceMs < now.wallMs && (reason === undefined || needsWorker.has(reason.kind));
-      if (isReady && message.isSkipped !== true) {
-        return { origin: message.origin, seq: message.seq, sinceMs };
+      if (message.isSkipped !== true && (reason === undefined || needsWorker.has(reason.kind))) {
+        const sinceMs = this.#readyAtMs(state, message, firstRuns);
+        if (sinceMs < now.wallMs) return { origin: message.origin, seq: message.seq, sinceMs };
       }
       if (++looked >= maxCounted / costPerMessage(state)) break;
       if (looked % sliceSize === 0) await nextTurn();
@@ -201,10 +211,18 @@ export class BacklogFigures {
     return undefined;
   }
 
-  #readyAtMs(state: GroupState, message: TopicPlace): number {
+  /** Infinite for a message that is meant for another group. */
+  #readyAtMs(state: GroupState, message: TopicPlace, firstRuns: { left: number }): number {
+    const { views, reader } = this.#parts;
     const publishedMs = hlcMs(message.hlc);
-    const stored = unlessDamaged(() => this.#parts.views.entry(message.origin, message.seq));
-    const { deliverAtMs } = deliveryOf(stored?.entry.headers ?? {}, publishedMs);
-    return Math.max(publishedMs, deliverAtMs, state.failure(message)?.retryAtMs ?? 0);
+    const headers = unlessDamaged(() => views.entry(message.origin, message.seq))?.entry.headers ?? {};
+    if ((onlyGroupOf(headers) ?? state.group) !== state.group) return Number.POSITIVE_INFINITY;
+    const fromMs = Math.max(publishedMs, deliveryOf(headers, publishedMs).deliverAtMs);
+    const failure = state.failure(message);
+    if (failure !== undefined) return Math.max(fromMs, failure.retryAtMs);
+    const repetition = repetitionOf(headers);
+    if (repetition === undefined || firstRuns.left-- <= 0) return fromMs;
+    const firstMs = reader.nextRunMs(repetition, fromMs);
+    return Number.isFinite(firstMs) ? firstMs : fromMs;
   }
 }

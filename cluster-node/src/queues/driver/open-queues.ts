@@ -74,6 +74,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
   const recent = new RecentMessages((id) => store.erasures.has(id));
   store.erasures.onForgotten = () => recent.clear();
   const keys = storedKeys(views, queueNode.suspect);
+  const reader = new MessagePositions(store.log.flushed, store.readEntry, recent, queueNode.suspect);
   const driver = new QueueDriver({
     options: {
       name,
@@ -86,7 +87,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
     node: queueNode,
     store: store.log.flushed,
     views,
-    reader: new MessagePositions(store.log.flushed, store.readEntry, recent, queueNode.suspect),
+    reader,
     results: new StoredResults({
       store: store.log.flushed,
       readRecord: store.readRecord,
@@ -131,6 +132,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
       origin: node.origin,
       store: store.log.flushed,
       views,
+      reader,
       clock: suspensionClock,
       logger: parts.logger,
     }),
