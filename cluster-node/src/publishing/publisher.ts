@@ -98,7 +98,7 @@ const ownerHoldersMs = 1_000;
 export class Publisher {
   readonly #parts: PublisherParts;
   readonly #open = new Map<number, { resolve(settled: SettledOutcome): void; reject(error: Error): void }>();
-  /** Messages with idempotency keys that are not in the views yet, by claim. Limited by the replica's queue. */
+  /** Messages with idempotency keys whose publishes are in progress, by claim. Limited by the replica's queue. */
   readonly #pending = new Map<string, PendingMessage>();
   #queue: PublishOrder[] = [];
   #nextTicket = 1;
@@ -126,8 +126,9 @@ export class Publisher {
   }
 
   /** Writes a record of the nodes, which is not a message, and waits for other nodes like `publish`. */
-  writeRecord(record: EntryDraft, concern: WriteConcern, kind: WriteKind = 'new'): Promise<PublishOutcome> {
-    return this.#write(record.author, [record], concern, kind, () => record);
+  async writeRecord(record: EntryDraft, concern: WriteConcern, kind: WriteKind = 'new'): Promise<PublishOutcome> {
+    requirePublishable(record);
+    return await this.#write(record.author, [record], concern, kind, () => record);
   }
 
   /** Waits until `acks` nodes have entries that are on this node's disk, or until `timeoutMs` has passed. */
@@ -142,6 +143,7 @@ export class Publisher {
    * known. Resolves with the size that includes them.
    */
   async append(drafts: readonly EntryDraft[], kind: WriteKind = 'new', window?: ClockWindow): Promise<number> {
+    for (const draft of drafts) requirePublishable(draft);
     const { placements } = await this.#submit(drafts, kind, { acks: 1, timeoutMs: 0, isRecord: true, window });
     return (placements.at(-1)?.seq ?? -1) + 1;
   }
@@ -211,9 +213,8 @@ export class Publisher {
           sources.push({ list: 'drafts', index, duplicate: true });
           continue;
         }
-        const pending = this.#pending.get(claim);
-        if (pending !== undefined) requireRepeatable(terms, pending.topic, i);
-        const owner = pending ?? this.#stored(author, idempotencyKey, terms, i);
+        // A stored message is still pending while its publish waits for other nodes. A retry must not wait for that.
+        const owner = this.#stored(author, idempotencyKey, terms, i) ?? this.#pendingFor(claim, terms, i);
         if (owner !== undefined) {
           sources.push({ list: 'earlier', index: earlier.length, duplicate: true });
           earlier.push(owner);
@@ -317,6 +318,13 @@ export class Publisher {
     if (stored === undefined) return undefined;
     requireRepeatable(terms, stored.entry.topic, index);
     return knownEntry(stored);
+  }
+
+  /** Like `#stored`, for a message that is being written. */
+  #pendingFor(claim: string, terms: Terms, index: number): PendingMessage | undefined {
+    const pending = this.#pending.get(claim);
+    if (pending !== undefined) requireRepeatable(terms, pending.topic, index);
+    return pending;
   }
 
   #settled(ticket: number): Promise<SettledOutcome> {

@@ -126,12 +126,14 @@ export class QueueDriver implements Stoppable {
   readonly name = 'work queues';
   readonly counts = new QueueCounts();
   readonly jobChanges = new JobChanges();
-  /** Is called for each failed attempt, before its record is appended. */
+  /** Is called for each failed attempt, once its record is on this node's disk. */
   onFailure: ((failure: NewFailure) => void) | undefined;
   readonly #parts: QueueDriverParts;
   readonly #voters: Voters;
   readonly #deadLetters: DeadLetterDrafts;
   readonly #ownSizeAtStart: number;
+  /** Decided once, when this node has joined. After that, its own writes make its log grow. */
+  #wasRestored: boolean | undefined;
   /** Undefined until this node knows that its own log is complete and has read all records. */
   #queues: Queues | undefined;
   /** The future `#queues`, while the records are being read. */
@@ -156,7 +158,7 @@ export class QueueDriver implements Stoppable {
   constructor(parts: QueueDriverParts) {
     const { options, node, askVoter } = parts;
     this.#parts = parts;
-    this.#deadLetters = new DeadLetterDrafts(parts.views, node.bodies);
+    this.#deadLetters = new DeadLetterDrafts(parts.views, node.bodies, (damage) => node.suspect(damage));
     this.#ownSizeAtStart = node.flushed().get(options.origin) ?? 0;
     this.#voters = new Voters({
       name: options.name,
@@ -378,10 +380,10 @@ export class QueueDriver implements Stoppable {
   #newQueues(): Queues {
     const { options, node, reader, results, keys, usualMs, random } = this.#parts;
     // If others had entries of this node's own log that its disk lacked, it was restored from a backup.
-    const wasRestored = (node.flushed().get(options.origin) ?? 0) > this.#ownSizeAtStart;
+    this.#wasRestored ??= (node.flushed().get(options.origin) ?? 0) > this.#ownSizeAtStart;
     const times = { voteMs, leaseMs: options.leaseMs, maxLeaseMs, retryMs, checkpointEvery };
     return new Queues(
-      { ...options, ...times, hasLostData: options.hasLostVotes || wasRestored },
+      { ...options, ...times, hasLostData: options.hasLostVotes || this.#wasRestored },
       {
         reader,
         results,
@@ -389,6 +391,7 @@ export class QueueDriver implements Stoppable {
         usualMs,
         random,
         isGone: (group, place, runMs) => isGone(this.#parts, group, place, runMs),
+        canCopy: (place) => this.#deadLetters.canCopy(place),
       },
     );
   }
@@ -438,12 +441,13 @@ export class QueueDriver implements Stoppable {
 
   #write(effect: WriteEffect): void {
     const { writeId } = effect;
-    for (const failure of effect.type === 'write' ? newFailuresIn(effect, this.queues) : []) {
-      this.counts.noteFailure();
-      this.onFailure?.(failure);
-    }
+    const failures = effect.type === 'write' ? newFailuresIn(effect, this.queues) : [];
     this.#append(effect).then(
-      (size) => this.#step({ type: 'flushed', sizes: [], records: [], topics: [], written: [{ writeId, size }] }),
+      (size) => {
+        if (effect.type === 'write') this.counts.noteWritten(failures.length, effect.deadLetters.length);
+        for (const failure of failures) this.onFailure?.(failure);
+        this.#step({ type: 'flushed', sizes: [], records: [], topics: [], written: [{ writeId, size }] });
+      },
       (error: unknown) => {
         // A full disk is logged once, by the reserve. Plans are retried often, and their senders get the error.
         const isPassedOn = error instanceof GrapevineError && (error.code === 'DISK_FULL' || effect.type === 'append');
