@@ -152,3 +152,24 @@ test('a publish makes no reads for the streams of other topics', async (t) => {
   await until(() => node.sinceReads > 50);
   assert.equal(node.sinceReads, 51);
 });
+
+test('a stream ends if its next message is in an archive that the configuration no longer names', async (t) => {
+  const { hub, node, open } = await startHub(t);
+  await node.publish('ann', publishRequestSchema.parse({ messages: [{ topic: 't', body: 'x' }] }));
+  const found = node.views.since(new Map(), new Set(), 1);
+  const items = found.items.map(({ id, entry: { body, ...entry } }) => ({ id, entry: { ...entry, bodyLength: 1 } }));
+  t.mock.method(node.views, 'since', () => ({ ...found, items }));
+  await once((await open()).resume(), 'end');
+  assert.equal(hub.size, 0);
+});
+
+test('a stream ends if its forged token has no room for the log of a new node', async (t) => {
+  const { hub, node, open } = await startHub(t);
+  const origins = Array.from({ length: limits.tokenOrigins }, (_, i) => i.toString(16).padStart(32, '0'));
+  const response = unconnected();
+  hub.open(response, {}, new Map(origins.map((origin) => [origin, 1])));
+  const other = await open();
+  await node.publish('ann', publishRequestSchema.parse({ messages: [{ topic: 't', body: 'x' }] }));
+  await until(() => response.writableEnded);
+  assert.equal((await parseEventStream(other).next()).value.event, 'message');
+});

@@ -131,8 +131,8 @@ export class StreamHub {
   }
 
   /**
-   * Reads the next page of a stream. If it reaches damaged data, the stream ends, and its reader resumes at another
-   * node.
+   * Reads the next page of a stream. If this node cannot serve it, for example because of damaged data, the stream
+   * ends, and its reader resumes at another node.
    */
   #tryRead(stream: EventStream, items: number): StreamPage | undefined {
     try {
@@ -141,8 +141,8 @@ export class StreamHub {
       const present = encodeToken(this.#service.views.vector());
       return { ...page, parts: [expiredPart(stream.token, present), ...page.parts] };
     } catch (error) {
-      if (!(error instanceof DataDamage)) throw error;
-      this.#service.suspect(error);
+      if (error instanceof DataDamage) this.#service.suspect(error);
+      else if (!(error instanceof GrapevineError)) throw error;
       this.#end(stream);
       return undefined;
     }
