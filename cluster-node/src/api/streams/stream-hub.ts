@@ -66,6 +66,8 @@ export class StreamHub {
    * newest of their key at that time. Throws `OVERLOADED` if too many streams are open.
    */
   open(response: ServerResponse, content: StreamContent, since: Vector): void {
+    // The reader has left while its request waited, so no event `close` would remove its stream.
+    if (response.destroyed) return;
     if (this.#streams.size >= this.#maxStreams) {
       throw new GrapevineError(
         'OVERLOADED',

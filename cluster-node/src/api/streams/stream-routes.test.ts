@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { type ClientRequest, get, type IncomingMessage } from 'node:http';
 import test from 'node:test';
@@ -187,5 +188,22 @@ test('rejects invalid tokens and topics before a stream starts', async () => {
     const answer = await node.get(`/v1/stream?${query}`);
     assert.deepEqual([answer.status, codeOf(answer)], [400, code], query);
   }
+  assert.equal(await streamsOf(node), 0);
+});
+
+test('a reader that disconnects while the node waits for its position leaves no stream behind', async (t) => {
+  await using node = await TestNode.start();
+  const wait = Promise.withResolvers<boolean>();
+  const waits = t.mock.method(node.service, 'waitFor', () => wait.promise).mock;
+  const closed = Promise.withResolvers<void>();
+  const onRequest = ({ response }) => response.once('close', closed.resolve);
+  subscribe('http.server.request.start', onRequest);
+  t.after(() => unsubscribe('http.server.request.start', onRequest));
+  const request = get(`${node.url}/v1/stream?newestPerKey=true`, { headers: vouched(), agent: false });
+  request.on('error', () => {});
+  await until(() => waits.callCount() === 1);
+  request.destroy();
+  await closed.promise;
+  wait.resolve(true);
   assert.equal(await streamsOf(node), 0);
 });
