@@ -12,8 +12,11 @@ import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-t
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
+import { fillWithClosedLogs } from '@grapevine/test/fixtures/closed-logs.ts';
 import { MemoryNode } from '@grapevine/test/fixtures/memory-node.ts';
+import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import { openNodeStore } from '../../storage/open-node-store.ts';
 import { StreamHub } from './stream-hub.ts';
 
 async function startHub(
@@ -172,4 +175,29 @@ test('a stream ends if its forged token has no room for the log of a new node', 
   await node.publish('ann', publishRequestSchema.parse({ messages: [{ topic: 't', body: 'x' }] }));
   await until(() => response.writableEnded);
   assert.equal((await parseEventStream(other).next()).value.event, 'message');
+});
+
+test('a stream whose pages all end early passes more closed logs than a token can name', async (t) => {
+  const logs = limits.tokenOrigins + 10;
+  await using folder = await temporaryFolder();
+  await fillWithClosedLogs(folder.path, logs);
+  await using opened = new AsyncDisposableStack();
+  const { views } = opened.adopt(await openNodeStore(folder.path), (store) => store.close());
+  // Each fetch from the archive brings the next 300 messages.
+  let fetched = 0;
+  const bodies = {
+    ready: (item) => (fetched-- > 0 ? item : undefined),
+    complete: async () => {
+      fetched = 300;
+    },
+  };
+  const hub = opened.adopt(new StreamHub({ views, bodies, onCommit: () => () => {} }), (one) => one.close());
+  const response = unconnected();
+  let messages = 0;
+  t.mock.method(response, 'write', (text) => {
+    messages += text.split('event: message').length - 1;
+  });
+  hub.open(response, {}, new Map());
+  await until(() => messages >= 2 * logs || response.writableEnded);
+  assert.equal(messages, 2 * logs);
 });

@@ -198,7 +198,9 @@ export class StreamHub {
       }
       complete.push(ready);
     }
-    const parts = messageParts(complete, since);
+    // Pages that end early leave a position that names each closed log. A read of no entries summarises them.
+    const start = since.size > found.vector.size ? views.since(since, topics, 0).vector : since;
+    const parts = messageParts(complete, start);
     if (next === undefined) return { parts, vector: found.vector, token: encodeToken(found.vector), more: found.more };
     const last = parts.at(-1);
     if (last !== undefined) return { parts, vector: decodeToken(last.token), token: last.token, more: true };
