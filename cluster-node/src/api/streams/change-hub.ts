@@ -93,7 +93,7 @@ export class ChangeHub {
   #send(text: string): void {
     for (const response of this.#followers) {
       if (response.writableLength > maxUnsentBytes) response.destroy();
-      else response.write(text);
+      else if (!response.writableEnded) response.write(text);
     }
   }
 }

@@ -144,3 +144,16 @@ test('disconnects a follower that does not read, instead of buffering', async (t
   await closed;
   assert.equal(hub.size, 0);
 });
+
+test('writes nothing to a follower whose response has ended but is not sent yet', async (t) => {
+  const node = new MemoryNode('node-1');
+  const hub = new ChangeHub(node.views);
+  t.after(() => hub.close());
+  const response = new ServerResponse(new IncomingMessage(new Socket()));
+  hub.open(response);
+  response.end();
+  const writes = t.mock.method(response, 'write', () => true).mock;
+  const message = { topic: 't', body: '1', contentType: 'text/plain', headers: {} };
+  await node.publish('ann', { messages: [message], acks: 1, timeoutMs: 0 });
+  assert.equal(writes.callCount(), 0);
+});
