@@ -1,6 +1,7 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { MessageCount } from '@grapevine/shared/contracts/messages/message-count.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { compareMessages, type TopicPlace } from '../../storage/views/postings.ts';
 import type { Views } from '../../storage/views/views.ts';
 
 /** The header that `useMessages` sets on an edit. */
@@ -20,7 +21,9 @@ export function countUnreadMessages(
   reader: string,
   until?: Vector,
 ): MessageCount {
-  const unread = new Set<string>();
+  // Logs are read one after another, so the end of a key can come before or after any of its versions.
+  const unread = new Map<string, TopicPlace>();
+  const ended = new Map<string, TopicPlace>();
   let position = since;
   for (let page = 0; page < maxPages; page++) {
     const { items, vector, more } = views.since(position, new Set([topic]), limits.pageSize);
@@ -28,12 +31,23 @@ export function countUnreadMessages(
       if (until !== undefined && entry.seq >= (until.get(entry.origin) ?? 0)) continue;
       const name = entry.key === undefined ? `id ${id}` : `key ${entry.key}`;
       const bodyLength = entry.body === undefined ? entry.bodyLength : entry.body.length;
-      if (entry.key !== undefined && bodyLength === 0) unread.delete(name);
-      else if (entry.author !== reader && entry.headers[editHeader] === undefined) unread.add(name);
+      const place = { hlc: entry.hlc, origin: entry.origin, seq: entry.seq };
+      if (!isAfter(place, ended.get(name))) continue;
+      const isNewest = isAfter(place, unread.get(name));
+      if (entry.key !== undefined && bodyLength === 0) {
+        ended.set(name, place);
+        if (isNewest) unread.delete(name);
+      } else if (isNewest && entry.author !== reader && entry.headers[editHeader] === undefined) {
+        unread.set(name, place);
+      }
       if (unread.size > limits.unreadMessages) return { count: limits.unreadMessages, exact: false };
     }
     if (!more) return { count: unread.size, exact: true };
     position = vector;
   }
   return { count: unread.size, exact: false };
+}
+
+function isAfter(place: TopicPlace, other: TopicPlace | undefined): boolean {
+  return other === undefined || compareMessages(place, other) > 0;
 }
