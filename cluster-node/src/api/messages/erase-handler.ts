@@ -49,11 +49,22 @@ export function eraseHandler(service: NodeFacade): Handlers<'erase'> {
       // A plan for a whole key has checked the room for all its parts.
       const beforePart = ofKey ? () => undefined : () => requireRoom(views, subject);
       // The named messages come last: after a failure, a retry needs them to find the remaining versions.
-      for (const versions of plan.inParts) await eraseVersions(service, versions, beforePart);
+      for (const versions of plan.inParts) await eraseVersions(sparing(service, ids), versions, beforePart);
       const concern = { acks, timeoutMs };
       const { results, token, acknowledged } = await service.erase(subject, plan.ids, concern, plan.elsewhere);
       response.statusCode = acknowledged ? 201 : 202;
       return { heldBy: Math.min(...results.map((result) => result.heldBy)), token };
+    },
+  };
+}
+
+/** Returns the node with an `erase` that leaves out the messages `spared`. */
+function sparing(service: NodeFacade, spared: readonly string[]): Parameters<typeof eraseVersions>[0] {
+  return {
+    views: service.views,
+    async erase(requester, ids, concern) {
+      const others = ids.filter((id) => !spared.includes(id));
+      if (others.length > 0) await service.erase(requester, others, concern);
     },
   };
 }
