@@ -71,6 +71,22 @@ test('names what a schema may reject', () => {
   }
 });
 
+test('a schema that evaluates less is not compatible if it rejects what is unevaluated', () => {
+  const kinds = [
+    [{ unevaluatedProperties: false }, { properties: { a: true } }, { a: 1 }],
+    [{ unevaluatedItems: false }, { prefixItems: [true] }, [1]],
+  ];
+  for (const [next, part, value] of kinds) {
+    const evaluating = [{ allOf: [part] }, { anyOf: [part] }, { oneOf: [part] }, { if: part }];
+    for (const more of [...evaluating, { $ref: '#/$defs/part', $defs: { part } }]) {
+      const current = { ...next, ...more };
+      assert.ok(compile(current)(value) === undefined && compile(next)(value) !== undefined);
+      assert.notEqual(incompatibility(current, next), undefined, JSON.stringify(current));
+      assert.equal(incompatibility(current, { ...current, title: 'Order' }), undefined);
+    }
+  }
+});
+
 /** Small schemas over few names and values, so that most pairs overlap. */
 const { schema } = fc.letrec((tie) => {
   const below = tie('schema');

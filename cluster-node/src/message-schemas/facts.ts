@@ -21,9 +21,16 @@ export function factsIn(schemas: readonly Schema[], compiler: Compiler): Facts |
     const { $ref, allOf = [], ...rest } = schema;
     waiting.push(...allOf);
     if ($ref !== undefined) waiting.push(compiler.definition($ref));
-    if (Object.keys(rest).length > 0) facts.push(rest);
+    const fact = $ref === undefined && allOf.length === 0 ? rest : withoutUnevaluated(rest);
+    if (Object.keys(fact).length > 0) facts.push(fact);
   }
   return facts;
+}
+
+/** These two keywords allow what the others evaluate, so they do not hold for a part of their schema. */
+function withoutUnevaluated(schema: SchemaObject): SchemaObject {
+  const { unevaluatedItems: _items, unevaluatedProperties: _properties, ...rest } = schema;
+  return rest;
 }
 
 /** The types that values can have; `integer` if no other numbers are possible. */
@@ -51,7 +58,7 @@ export function valuesIn(facts: Facts): readonly unknown[] | undefined {
 
 /** Divides values into groups if they match one of several alternatives. Every value is in at least one group. */
 export function groupsIn(facts: Facts): readonly (readonly Schema[])[] | undefined {
-  for (const [i, fact] of facts.entries()) {
+  for (const [i, fact] of facts.map(withoutUnevaluated).entries()) {
     const others = facts.toSpliced(i, 1);
     const { anyOf, ...besidesAny } = fact;
     if (anyOf !== undefined) return anyOf.map((one) => [...others, besidesAny, one]);
