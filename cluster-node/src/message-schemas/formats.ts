@@ -39,7 +39,8 @@ export const numberFormats: ReadonlyMap<string, (number: number) => boolean> = n
 
 /** RFC 3339, section 5.6. */
 function isDate(text: string): boolean {
-  if (!/^\d{4}-\d\d-\d\d$/.test(text)) return false;
+  // With another month, `Date` would guess another order of the numbers, and use the local time zone.
+  if (!/^\d{4}-(?:0[1-9]|1[0-2])-\d\d$/.test(text)) return false;
   // A day after the end of its month moves into the next one.
   return new Date(text).getUTCDate() === Number(text.slice(8));
 }
@@ -63,7 +64,7 @@ function isEmail(text: string): boolean {
   const at = text.lastIndexOf('@');
   const [local, domain] = [text.slice(0, Math.max(at, 0)), text.slice(at + 1)];
   const isLocal = local.startsWith('"')
-    ? /^"[ !#-[\]-~]*"$/.test(local.replace(/\\[ -~]/g, ''))
+    ? /^"[ !#-[\]-~]*"$/.test(local.replace(/\\[ -~]/g, '_'))
     : /^[\w.!#$%&'*+/=?^`{|}~-]+$/.test(local) && !/^\.|\.\.|\.$/.test(local);
   if (!isLocal) return false;
   const [, version6, address] = /^\[(IPv6:)?(.*)\]$/i.exec(domain) ?? [];
