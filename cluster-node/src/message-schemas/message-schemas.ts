@@ -27,8 +27,8 @@ type Compiler = typeof import('./compiler.ts');
 export class MessageSchemas {
   readonly #schemas: TopicSchemas;
   readonly #write: (record: EntryDraft, concern: WriteConcern) => Promise<PublishOutcome>;
-  /** By the places of their records, least recently used first. */
-  readonly #validators = new LRUCache<string, Validator>({ max: maxValidators });
+  /** Not by the places of their records: after a fork was resolved, another schema can be in the same place. */
+  readonly #validators = new LRUCache<SchemaVersion, Validator>({ max: maxValidators });
   /** Messages that did not match. */
   mismatches = 0;
   #compiler: Compiler | undefined;
@@ -124,7 +124,7 @@ export class MessageSchemas {
     if (this.#schemas.size === 0) return;
     void this.#load().then(async () => {
       for (const schema of this.#schemas.all().slice(0, maxValidators)) {
-        if (this.#validators.has(placeOf(schema))) continue;
+        if (this.#validators.has(schema)) continue;
         this.#tryToCompile(schema);
         // Lets other work run between two schemas.
         await new Promise((resolve) => setImmediate(resolve));
@@ -141,7 +141,7 @@ export class MessageSchemas {
   }
 
   #validatorOf(schema: SchemaVersion): Validator {
-    const validator = this.#validators.get(placeOf(schema)) ?? this.#tryToCompile(schema);
+    const validator = this.#validators.get(schema) ?? this.#tryToCompile(schema);
     if (validator === undefined) {
       const detail = `This node cannot check messages for ${schema.pattern}: a later release has written its schema.`;
       throw new GrapevineError('UNAVAILABLE', detail, { retryAfterSeconds: 1 });
@@ -154,7 +154,7 @@ export class MessageSchemas {
     try {
       const validator = this.#compiler?.compile(version.schema);
       if (validator === undefined) return undefined;
-      this.#validators.set(placeOf(version), validator);
+      this.#validators.set(version, validator);
       return validator;
     } catch {
       return undefined;
@@ -190,8 +190,4 @@ function mismatchIn(body: string, validator: Validator): Mismatch | undefined {
     return { pointer: '', reason: `must be JSON: ${reason}` };
   }
   return validator(value);
-}
-
-function placeOf({ origin, seq }: SchemaVersion): string {
-  return `${origin}/${seq}`;
 }

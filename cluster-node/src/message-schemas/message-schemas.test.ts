@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { schemaRecord } from '../storage/views/schema-record.ts';
+import { TopicSchemas } from '../storage/views/topic-schemas.ts';
+import { MessageSchemas } from './message-schemas.ts';
+
+test('after a fork was resolved, the adopted schema applies, even in the place of the dropped one', async () => {
+  const stored = new TopicSchemas();
+  const schemas = new MessageSchemas(stored);
+  const adopt = (schema) =>
+    stored.load(new OriginLog('a').segment([schemaRecord('operator', { pattern: 'a', version: 1, schema })]).entries);
+  const check = (body) => schemas.requireMatchWith(schemas.find('a'), body);
+  adopt({ type: 'string' });
+  await schemas.loading;
+  check('"text"');
+  adopt({ type: 'number' });
+  assert.throws(() => check('"text"'), { code: 'SCHEMA_MISMATCH' });
+  check('1');
+});
