@@ -10,7 +10,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { LRUCache } from 'lru-cache';
 import type { PublishOutcome, WriteConcern } from '../publishing/publisher.ts';
 import type { EntryDraft } from '../replication/wire/entry-draft.ts';
-import { schemaRecord } from '../storage/views/schema-record.ts';
+import { schemaChangeIn, schemaRecord } from '../storage/views/schema-record.ts';
 import type { SchemaVersion, TopicSchemas } from '../storage/views/topic-schemas.ts';
 import type { Validator } from './compile-schema.ts';
 import type { Mismatch } from './mismatch.ts';
@@ -85,7 +85,9 @@ export class MessageSchemas {
   }
 
   /** Sets or removes a schema; see `setSchemaRequestSchema`. Throws `NOT_FOUND` if there is none to remove. */
-  async set(requester: string, { pattern, schema, force, ...concern }: SetSchemaRequest): Promise<SetSchemaResponse> {
+  async set(requester: string, request: SetSchemaRequest): Promise<SetSchemaResponse> {
+    const { pattern, schema: sent, force, ...concern } = request;
+    const schema = sent === undefined ? undefined : asStored(pattern, sent);
     const compiler = await this.#load();
     const warnings = schema === undefined ? [] : [...compiler.warningsOf(schema)];
     const newest = this.#schemas.newest(pattern);
@@ -160,6 +162,11 @@ export class MessageSchemas {
       return undefined;
     }
   }
+}
+
+/** Returns a schema as nodes read it from its record, where 1e999 is null and the keyword `__proto__` is missing. */
+function asStored(pattern: string, schema: JsonSchema): JsonSchema {
+  return schemaChangeIn(schemaRecord('', { pattern, version: 1, schema }))?.schema ?? schema;
 }
 
 function requireCompatible(compiler: Compiler, current: JsonSchema | undefined, next: JsonSchema | undefined): void {

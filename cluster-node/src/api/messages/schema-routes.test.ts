@@ -101,3 +101,11 @@ test('a body that is too large to publish does not pass the check', async () => 
   const body = JSON.stringify('é'.repeat(128 * 1024));
   assert.equal(codeOf(await node.post(path('a', '/check'), { body })), 'PAYLOAD_TOO_LARGE');
 });
+
+test('refuses a schema that would be invalid as its record stores it', async () => {
+  await using node = await startWith({});
+  for (const schema of ['{"maximum":1e999}', '{"multipleOf":1e999}', '{"__proto__":{},"$ref":"#/__proto__"}']) {
+    const response = await node.post('/v1/schemas', `{"pattern":"a","schema":${schema}}`);
+    assert.equal(codeOf(response), 'SCHEMA_INVALID', schema);
+  }
+});
