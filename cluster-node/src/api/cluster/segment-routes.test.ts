@@ -13,6 +13,7 @@ import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { PeerClient, type SegmentsRequest } from '../../replication/peers/peer-client.ts';
 import { decodeSegment, type Segment } from '../../replication/wire/segment.ts';
 import { encodeFrames } from '../../replication/wire/segment-frames.ts';
+import { damaged } from '../../storage/store/damage.ts';
 import { SegmentStreams } from './segment-streams.ts';
 
 const draft = (body: string) => ({ topic: 't', body });
@@ -205,6 +206,17 @@ test('aborts the response if the store cannot be read', async () => {
   });
   await assert.rejects(segmentsOf(node.url, { since: new Map() }), { code: 'UNAVAILABLE' });
   assert.equal(await openStreams(node), 0);
+});
+
+test('a node with an archive ends a log before a damaged segment, like one without', async () => {
+  await using node = await TestNode.start();
+  await node.publish({ messages: [draft('1')] });
+  const fetchSegment = async (origin, seq) => {
+    throw damaged('Its segment is missing.', { origin, seq });
+  };
+  Object.assign(node.service, { bodies: { fetchSegment } });
+  Object.assign(node.service.log, { segmentsFrom: () => [] });
+  assert.deepEqual(await segmentsOf(node.url, { since: new Map() }), []);
 });
 
 test('stopping the server aborts its streams', async () => {

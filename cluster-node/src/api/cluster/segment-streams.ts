@@ -7,6 +7,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { NodeFacade } from '../../node/node-facade.ts';
 import { segmentHeadSize } from '../../replication/wire/segment.ts';
 import { encodeFrames } from '../../replication/wire/segment-frames.ts';
+import { DataDamage } from '../../storage/store/damage.ts';
 
 /**
  * Maximum number of open streams. Each has two chunks in memory and keeps the disk busy. A rejected requester asks
@@ -104,6 +105,8 @@ export class SegmentStreams {
       return await this.#service.bodies.fetchSegment(origin, seq);
     } catch (error) {
       if (this.#service.log.segmentsFrom(origin, seq, 1).length > 0) return true;
+      // The log has reported the damage. The other logs can still be sent.
+      if (error instanceof DataDamage) return false;
       throw error;
     }
   }
