@@ -10,7 +10,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { LRUCache } from 'lru-cache';
 import type { PublishOutcome, WriteConcern } from '../publishing/publisher.ts';
 import type { EntryDraft } from '../replication/wire/entry-draft.ts';
-import { schemaRecord } from '../storage/views/schema-record.ts';
+import { schemaChangeIn, schemaRecord } from '../storage/views/schema-record.ts';
 import type { SchemaVersion, TopicSchemas } from '../storage/views/topic-schemas.ts';
 import type { Validator } from './compile-schema.ts';
 import type { Mismatch } from './mismatch.ts';
@@ -27,8 +27,8 @@ type Compiler = typeof import('./compiler.ts');
 export class MessageSchemas {
   readonly #schemas: TopicSchemas;
   readonly #write: (record: EntryDraft, concern: WriteConcern) => Promise<PublishOutcome>;
-  /** By the places of their records, least recently used first. */
-  readonly #validators = new LRUCache<string, Validator>({ max: maxValidators });
+  /** Not by the places of their records: after a fork was resolved, another schema can be in the same place. */
+  readonly #validators = new LRUCache<SchemaVersion, Validator>({ max: maxValidators });
   /** Messages that did not match. */
   mismatches = 0;
   #compiler: Compiler | undefined;
@@ -85,7 +85,9 @@ export class MessageSchemas {
   }
 
   /** Sets or removes a schema; see `setSchemaRequestSchema`. Throws `NOT_FOUND` if there is none to remove. */
-  async set(requester: string, { pattern, schema, force, ...concern }: SetSchemaRequest): Promise<SetSchemaResponse> {
+  async set(requester: string, request: SetSchemaRequest): Promise<SetSchemaResponse> {
+    const { pattern, schema: sent, force, ...concern } = request;
+    const schema = sent === undefined ? undefined : asStored(pattern, sent);
     const compiler = await this.#load();
     const warnings = schema === undefined ? [] : [...compiler.warningsOf(schema)];
     const newest = this.#schemas.newest(pattern);
@@ -124,7 +126,7 @@ export class MessageSchemas {
     if (this.#schemas.size === 0) return;
     void this.#load().then(async () => {
       for (const schema of this.#schemas.all().slice(0, maxValidators)) {
-        if (this.#validators.has(placeOf(schema))) continue;
+        if (this.#validators.has(schema)) continue;
         this.#tryToCompile(schema);
         // Lets other work run between two schemas.
         await new Promise((resolve) => setImmediate(resolve));
@@ -141,7 +143,7 @@ export class MessageSchemas {
   }
 
   #validatorOf(schema: SchemaVersion): Validator {
-    const validator = this.#validators.get(placeOf(schema)) ?? this.#tryToCompile(schema);
+    const validator = this.#validators.get(schema) ?? this.#tryToCompile(schema);
     if (validator === undefined) {
       const detail = `This node cannot check messages for ${schema.pattern}: a later release has written its schema.`;
       throw new GrapevineError('UNAVAILABLE', detail, { retryAfterSeconds: 1 });
@@ -154,12 +156,17 @@ export class MessageSchemas {
     try {
       const validator = this.#compiler?.compile(version.schema);
       if (validator === undefined) return undefined;
-      this.#validators.set(placeOf(version), validator);
+      this.#validators.set(version, validator);
       return validator;
     } catch {
       return undefined;
     }
   }
+}
+
+/** Returns a schema as nodes read it from its record, where 1e999 is null and the keyword `__proto__` is missing. */
+function asStored(pattern: string, schema: JsonSchema): JsonSchema {
+  return schemaChangeIn(schemaRecord('', { pattern, version: 1, schema }))?.schema ?? schema;
 }
 
 function requireCompatible(compiler: Compiler, current: JsonSchema | undefined, next: JsonSchema | undefined): void {
@@ -190,8 +197,4 @@ function mismatchIn(body: string, validator: Validator): Mismatch | undefined {
     return { pointer: '', reason: `must be JSON: ${reason}` };
   }
   return validator(value);
-}
-
-function placeOf({ origin, seq }: SchemaVersion): string {
-  return `${origin}/${seq}`;
 }

@@ -12,8 +12,11 @@ import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-t
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
+import { fillWithClosedLogs } from '@grapevine/test/fixtures/closed-logs.ts';
 import { MemoryNode } from '@grapevine/test/fixtures/memory-node.ts';
+import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import { openNodeStore } from '../../storage/open-node-store.ts';
 import { StreamHub } from './stream-hub.ts';
 
 async function startHub(
@@ -151,4 +154,50 @@ test('a publish makes no reads for the streams of other topics', async (t) => {
   await node.publish('ann', publishRequestSchema.parse({ messages: [{ topic: 't7', body: 'x' }] }));
   await until(() => node.sinceReads > 50);
   assert.equal(node.sinceReads, 51);
+});
+
+test('a stream ends if its next message is in an archive that the configuration no longer names', async (t) => {
+  const { hub, node, open } = await startHub(t);
+  await node.publish('ann', publishRequestSchema.parse({ messages: [{ topic: 't', body: 'x' }] }));
+  const found = node.views.since(new Map(), new Set(), 1);
+  const items = found.items.map(({ id, entry: { body, ...entry } }) => ({ id, entry: { ...entry, bodyLength: 1 } }));
+  t.mock.method(node.views, 'since', () => ({ ...found, items }));
+  await once((await open()).resume(), 'end');
+  assert.equal(hub.size, 0);
+});
+
+test('a stream ends if its forged token has no room for the log of a new node', async (t) => {
+  const { hub, node, open } = await startHub(t);
+  const origins = Array.from({ length: limits.tokenOrigins }, (_, i) => i.toString(16).padStart(32, '0'));
+  const response = unconnected();
+  hub.open(response, {}, new Map(origins.map((origin) => [origin, 1])));
+  const other = await open();
+  await node.publish('ann', publishRequestSchema.parse({ messages: [{ topic: 't', body: 'x' }] }));
+  await until(() => response.writableEnded);
+  assert.equal((await parseEventStream(other).next()).value.event, 'message');
+});
+
+test('a stream whose pages all end early passes more closed logs than a token can name', async (t) => {
+  const logs = limits.tokenOrigins + 10;
+  await using folder = await temporaryFolder();
+  await fillWithClosedLogs(folder.path, logs);
+  await using opened = new AsyncDisposableStack();
+  const { views } = opened.adopt(await openNodeStore(folder.path), (store) => store.close());
+  // Each fetch from the archive brings the next 300 messages.
+  let fetched = 0;
+  const bodies = {
+    ready: (item) => (fetched-- > 0 ? item : undefined),
+    complete: async () => {
+      fetched = 300;
+    },
+  };
+  const hub = opened.adopt(new StreamHub({ views, bodies, onCommit: () => () => {} }), (one) => one.close());
+  const response = unconnected();
+  let messages = 0;
+  t.mock.method(response, 'write', (text) => {
+    messages += text.split('event: message').length - 1;
+  });
+  hub.open(response, {}, new Map());
+  await until(() => messages >= 2 * logs || response.writableEnded);
+  assert.equal(messages, 2 * logs);
 });

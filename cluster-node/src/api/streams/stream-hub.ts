@@ -66,6 +66,8 @@ export class StreamHub {
    * newest of their key at that time. Throws `OVERLOADED` if too many streams are open.
    */
   open(response: ServerResponse, content: StreamContent, since: Vector): void {
+    // The reader has left while its request waited, so no event `close` would remove its stream.
+    if (response.destroyed) return;
     if (this.#streams.size >= this.#maxStreams) {
       throw new GrapevineError(
         'OVERLOADED',
@@ -131,8 +133,8 @@ export class StreamHub {
   }
 
   /**
-   * Reads the next page of a stream. If it reaches damaged data, the stream ends, and its reader resumes at another
-   * node.
+   * Reads the next page of a stream. If this node cannot serve it, for example because of damaged data, the stream
+   * ends, and its reader resumes at another node.
    */
   #tryRead(stream: EventStream, items: number): StreamPage | undefined {
     try {
@@ -141,8 +143,8 @@ export class StreamHub {
       const present = encodeToken(this.#service.views.vector());
       return { ...page, parts: [expiredPart(stream.token, present), ...page.parts] };
     } catch (error) {
-      if (!(error instanceof DataDamage)) throw error;
-      this.#service.suspect(error);
+      if (error instanceof DataDamage) this.#service.suspect(error);
+      else if (!(error instanceof GrapevineError)) throw error;
       this.#end(stream);
       return undefined;
     }
@@ -196,7 +198,9 @@ export class StreamHub {
       }
       complete.push(ready);
     }
-    const parts = messageParts(complete, since);
+    // Pages that end early leave a position that names each closed log. A read of no entries summarises them.
+    const start = since.size > found.vector.size ? views.since(since, topics, 0).vector : since;
+    const parts = messageParts(complete, start);
     if (next === undefined) return { parts, vector: found.vector, token: encodeToken(found.vector), more: found.more };
     const last = parts.at(-1);
     if (last !== undefined) return { parts, vector: decodeToken(last.token), token: last.token, more: true };
