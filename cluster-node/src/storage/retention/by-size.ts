@@ -1,6 +1,7 @@
 import { lastKey, successor, topicOfKey } from '../store/keys.ts';
 import { compareMessages, type TopicPlace, walkForward } from '../views/postings.ts';
 import { decodeTopicRecord } from '../views/topic-record.ts';
+import type { CountedExcess } from './counted-excess.ts';
 import { DueEntries } from './due-entries.ts';
 import { readCut, writeCut } from './progress.ts';
 import type { RetentionRules } from './rules.ts';
@@ -10,14 +11,25 @@ import type { Slice } from './slice.ts';
  * Checks the topics from the key `from` on and erases the oldest messages of topics that exceed their size rule.
  * Returns the key to continue from, or undefined at the end.
  */
-export function eraseBySize(slice: Slice, rules: RetentionRules, from: Uint8Array): Uint8Array | undefined {
+export function eraseBySize(
+  slice: Slice,
+  rules: RetentionRules,
+  counts: CountedExcess,
+  from: Uint8Array,
+): Uint8Array | undefined {
   const due = new DueEntries(slice);
   let stoppedAt: Uint8Array | undefined;
   for (const [key, value] of slice.batch.range('topics', { from, to: lastKey })) {
     const topic = topicOfKey(key);
     const maxBytes = rules.of(topic)?.maxBytes;
-    if (maxBytes !== undefined) {
-      slice.unlessDamaged(() => collect(slice, due, topic, decodeTopicRecord(topic, value).bytes - maxBytes));
+    const record = maxBytes === undefined ? undefined : slice.unlessDamaged(() => decodeTopicRecord(topic, value));
+    if (maxBytes !== undefined && record !== undefined) {
+      const excess = counts.of(slice.batch, topic, record.bytes, maxBytes);
+      if (excess === undefined) {
+        due.erase();
+        return key;
+      }
+      counts.erased(topic, slice.unlessDamaged(() => collect(slice, due, topic, excess)) ?? excess);
     }
     // Only now, or this topic could fill the slice without having had its turn.
     slice.spend(value.length);
@@ -35,11 +47,12 @@ export function eraseBySize(slice: Slice, rules: RetentionRules, from: Uint8Arra
 /**
  * Adds the oldest messages of `topic` to `due`: `excess` bytes of them, and all messages up to its cut. Stops at a
  * segment that cannot be read, because its size is unknown and newer messages must not be erased instead. For the same
- * reason, it erases nothing after a message that a work queue needs.
+ * reason, it erases nothing after a message that a work queue needs. Returns the bytes that it has added.
  */
-function collect(slice: Slice, due: DueEntries, topic: string, excess: number): void {
+function collect(slice: Slice, due: DueEntries, topic: string, excess: number): number {
   const cut = readCut(slice.batch, topic);
   let left = excess;
+  let added = 0;
   let newCut: TopicPlace | undefined;
   let isHeld = false;
   for (const message of walkForward(slice.batch, topic)) {
@@ -51,7 +64,9 @@ function collect(slice: Slice, due: DueEntries, topic: string, excess: number): 
     const bytes = isHeld ? due.lengthOf(message) : due.add(message);
     if (bytes === undefined) break;
     left -= bytes;
+    if (!isHeld) added += bytes;
     if (!isLate && !isHeld) newCut = message;
   }
   if (newCut !== undefined) writeCut(slice.batch, topic, newCut);
+  return added;
 }

@@ -6,14 +6,15 @@ import { describe, test } from 'node:test';
 import type { RetentionRule } from '@grapevine/shared/config/node-schema.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
-import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { databaseFolder } from '../data-folder/database-identity.ts';
 import { openNodeStore } from '../open-node-store.ts';
 import type { DataDamage } from '../store/damage.ts';
-import { seqKey, topicKey } from '../store/keys.ts';
+import { everything as allKeys, postingKey, seqKey, topicKey } from '../store/keys.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
+import { encodePosting, postedBytes } from '../views/postings.ts';
 import { keyOfTopic, newestKey } from '../views/state-records.ts';
 import { postponedAfter } from './progress.ts';
 import { Retention } from './retention.ts';
@@ -130,6 +131,25 @@ describe('retention and damage', () => {
     const { damage, run } = retentionOf(log, [{ topics: '*', maxBytes: 1 }]);
     await run();
     assert.deepEqual([damage.length, log.views.topic('b')], [1, undefined]);
+  });
+
+  test('a total that is too high erases no more than the sound one, however many slices the count takes', async () => {
+    const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
+    const origin = new OriginLog('a');
+    await log.commit([origin.segment([{ body: 'x' }])]);
+    const [[, posting]] = disk.range('postings', allKeys);
+    await log.commit(Array.from({ length: 9 }, () => origin.segment([{ body: 'x' }])));
+    // Empty postings take as long to count as others, and need no signatures.
+    const later = (i) => postingKey('news', { hlc: startHlc + BigInt(1_000 + i), origin: origin.id, firstSeq: 0 });
+    const value = encodePosting(0, []);
+    await disk.write(Array.from({ length: 5_000 }, (_, i) => ({ table: 'postings', key: later(i), value })));
+    const key = topicKey('news');
+    await disk.write([{ table: 'topics', key, value: disk.get('topics', key).with(8, 1) }]);
+    const { run } = retentionOf(log, [{ topics: '*', maxBytes: 7 * postedBytes(posting) }]);
+    for (let pass = 0; pass < 3; pass++) {
+      await run();
+      assert.equal(log.views.topic('news')?.count, 7);
+    }
   });
 
   test('by size, no newer messages are erased instead of unreadable ones', async () => {

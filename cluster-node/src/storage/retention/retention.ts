@@ -14,6 +14,7 @@ import { allOlder } from '../views/state-records.ts';
 import { eraseByAge, erasePostponed } from './by-age.ts';
 import { eraseReplaced } from './by-key.ts';
 import { eraseBySize } from './by-size.ts';
+import { CountedExcess } from './counted-excess.ts';
 import { type Postponed, resumeProgress } from './progress.ts';
 import type { RetentionRules } from './rules.ts';
 import { Slice } from './slice.ts';
@@ -72,6 +73,7 @@ export class Retention implements Stoppable {
   skipped = 0;
   readonly #parts: RetentionParts;
   readonly #rules: RetentionRules;
+  readonly #excess = new CountedExcess();
   /** The postponed segment after which the next slice continues; before the first one when undefined. */
   #lastPostponed: Postponed | undefined;
   /** The topic at which the next check of sizes starts; the first one when undefined. */
@@ -149,7 +151,9 @@ export class Retention implements Stoppable {
     const lastPostponed = erasePostponed(postponed, expiry, this.#lastPostponed);
     const isCurrent = this.#parts.mayHaveLeftovers?.(batch) !== true;
     const nextTopic =
-      isCurrent && this.#rules.hasSizes ? eraseBySize(bySize, this.#rules, this.#nextTopic ?? firstKey) : undefined;
+      isCurrent && this.#rules.hasSizes
+        ? eraseBySize(bySize, this.#rules, this.#excess, this.#nextTopic ?? firstKey)
+        : undefined;
     const searches = isCurrent && this.#rules.hasKeys && this.#parts.clock.monotonicMs() >= this.#nextSearchMs;
     const nextReplaced = searches
       ? eraseReplaced(byKey, this.#rules, this.#nextReplaced ?? allOlder.from, nowMs)
