@@ -1,4 +1,7 @@
+import { unlessDamaged } from '../store/damage.ts';
+import type { KeyValueReader } from '../store/key-value.ts';
 import { lastKey, successor, topicOfKey } from '../store/keys.ts';
+import { segmentAt } from '../store/stored-log.ts';
 import { compareMessages, type TopicPlace, walkForward } from '../views/postings.ts';
 import { decodeTopicRecord } from '../views/topic-record.ts';
 import type { CountedExcess } from './counted-excess.ts';
@@ -50,13 +53,16 @@ export function eraseBySize(
  * reason, it erases nothing after a message that a work queue needs. Returns the bytes that it has added.
  */
 function collect(slice: Slice, due: DueEntries, topic: string, excess: number): number {
-  const cut = readCut(slice.batch, topic);
+  const cut = unlessDamaged(() => readCut(slice.batch, topic));
+  let isSoundCut: boolean | undefined;
   let left = excess;
   let added = 0;
   let newCut: TopicPlace | undefined;
   let isHeld = false;
   for (const message of walkForward(slice.batch, topic)) {
-    const isLate = cut !== undefined && compareMessages(message, cut) <= 0;
+    const isBeforeCut = cut !== undefined && compareMessages(message, cut) <= 0;
+    if (isBeforeCut) isSoundCut ??= fitsLog(slice.batch, cut);
+    const isLate = isBeforeCut && isSoundCut === true;
     if ((left <= 0 && !isLate) || slice.isFull) break;
     const isNeeded = slice.isNeeded(topic, message);
     if (isNeeded) slice.unfinished.push({ ...message, topic });
@@ -69,4 +75,10 @@ function collect(slice: Slice, due: DueEntries, topic: string, excess: number): 
   }
   if (newCut !== undefined) writeCut(slice.batch, topic, newCut);
   return added;
+}
+
+/** The log has to confirm the time of a cut. Otherwise one wrong bit in it would erase all messages of the topic. */
+function fitsLog(reader: KeyValueReader, { hlc, origin, seq }: TopicPlace): boolean {
+  const segment = unlessDamaged(() => segmentAt(reader, origin, seq));
+  return segment !== undefined && hlc <= segment.head.hlc;
 }

@@ -152,6 +152,26 @@ describe('retention and damage', () => {
     }
   });
 
+  for (const [what, change] of [
+    ['later than its message', (bytes: Uint8Array) => bytes.with(0, 0x40)],
+    ['truncated', (bytes: Uint8Array) => bytes.subarray(0, 9)],
+  ] as const) {
+    test(`a topic is kept to its size although its cut is ${what}`, async () => {
+      const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
+      const origin = new OriginLog('a');
+      const { run } = retentionOf(log, [{ topics: '*', maxBytes: 3_500 }]);
+      const publish = async (count) => {
+        await log.commit([origin.segment(Array(count).fill({ body: 'x'.repeat(1_000) }))]);
+        await run();
+        assert.equal(log.views.topic('news')?.count, 3);
+      };
+      await publish(5);
+      const key = Uint8Array.of(2, ...topicKey('news'));
+      await disk.write([{ table: 'retention', key, value: change(disk.get('retention', key)) }]);
+      await publish(1);
+    });
+  }
+
   test('by size, no newer messages are erased instead of unreadable ones', async () => {
     const { log } = await damagedStore((bytes) => bytes.subarray(0, 20));
     const { retention, damage, run } = retentionOf(log, [{ topics: '*', maxBytes: 1 }]);
