@@ -325,6 +325,23 @@ describe('the scrub', () => {
     }
   });
 
+  it('pauses after a failure, also while reported damage waits', async (t) => {
+    await store.disk.write([{ table: 'segments', key: seqKey(alice.id, 70), value: undefined }]);
+    const write = t.mock.method(store.disk, 'write', () => Promise.reject(new Error('The disk is full.')));
+    const clock = new ManualClock();
+    let failures = 0;
+    // The limit ends a loop that never pauses.
+    const logger = { warn() {}, error: () => ++failures === 100 && scrubber.stop() };
+    scrubber = createScrubber(store.log, segmentsOf(peer.log), { clock, logger });
+    scrubber.suspect(new DataDamage('a lost segment', precious));
+    scrubber.start();
+    await until(() => failures > 0);
+    assert.equal(failures, 1);
+    write.mock.restore();
+    clock.advance(1_000);
+    await until(() => scrubber.counts.repaired === 1);
+  });
+
   it('rejects every copy that does not match the log', async () => {
     const key = seqKey(alice.id, 70);
     const value = store.disk.get('segments', key) ?? assert.fail();

@@ -149,7 +149,8 @@ export class Scrubber implements Stoppable {
       } catch (error) {
         if (this.#isStopped) return;
         this.#parts.logger.error({ err: error }, 'the scrub failed and will retry');
-        await this.#pause(retryMs.first);
+        // Also if something is urgent, because that may be what has failed.
+        await this.#sleep(retryMs.first);
       }
     }
   }
@@ -329,7 +330,12 @@ export class Scrubber implements Stoppable {
 
   /** Ends early if something is urgent or the scrub is stopped. */
   async #pause(ms: number): Promise<void> {
-    if (this.#suspects.size > 0 || this.#isStopped) return;
+    if (this.#suspects.size === 0) await this.#sleep(ms);
+  }
+
+  /** Ends early if new damage is reported or the scrub is stopped. */
+  async #sleep(ms: number): Promise<void> {
+    if (this.#isStopped) return;
     this.#wake = Promise.withResolvers();
     const timer = this.#parts.clock.setTimer(() => this.#wake.resolve(), ms);
     await this.#wake.promise;
