@@ -10,11 +10,11 @@ import type { NodeRun } from '../../replication/wire/grown-tree.ts';
 import { isGap } from '../../replication/wire/segment.ts';
 import { DataDamage, unlessDamaged } from '../../storage/store/damage.ts';
 import { sizeOf } from '../../storage/store/head-record.ts';
-import type { KeyValueReader } from '../../storage/store/key-value.ts';
+import type { KeyValue, KeyValueReader } from '../../storage/store/key-value.ts';
 import { seqKey, seqOfKey, seqsFrom } from '../../storage/store/keys.ts';
 import { readQuarantined, type Stretch } from '../../storage/store/quarantine.ts';
 import type { LogChecks } from '../../storage/store/stored-log.ts';
-import { gapAt, storedLeaves, treeOf } from '../../storage/store/stored-log.ts';
+import { gapAt, isMisplaced, storedLeaves, treeOf } from '../../storage/store/stored-log.ts';
 import { type FoundSegment, readSegment } from './read-segment.ts';
 
 /** Damage in a log. */
@@ -78,8 +78,7 @@ export class OriginScrub {
 
   /** Checks the next segment. Returns undefined at the end of the log. */
   checkNext(): ScrubStep | undefined {
-    const size = this.#size();
-    if (this.#next >= size) return undefined;
+    if (this.#next >= this.#size()) return undefined;
     const firstSeq = this.#next;
     const bytes = this.#data.get('segments', seqKey(this.origin, firstSeq));
     if (bytes !== undefined) return this.#check(firstSeq, bytes);
@@ -90,11 +89,8 @@ export class OriginScrub {
       return this.#check(gap.firstSeq, gap.bytes);
     }
     const known = readQuarantined(this.#data, this.origin, firstSeq);
-    const [following] = this.#data.range('segments', seqsFrom(this.origin, firstSeq));
-    const found = following === undefined ? size : seqOfKey(following[0]);
-    this.#bridge(found);
-    if (known !== undefined && known.repairedMs === undefined) return nothingNew;
-    return this.#finding(firstSeq, found, undefined, 'It is missing.');
+    const step = this.#reject(firstSeq, undefined, 'It is missing.');
+    return known !== undefined && known.repairedMs === undefined ? nothingNew : step;
   }
 
   #size(): number {
@@ -144,10 +140,7 @@ export class OriginScrub {
     const { origin } = this;
     if (firstSeq + 1 === end) return [];
     const inside = this.#data.range('segments', { from: seqKey(origin, firstSeq + 1), to: seqKey(origin, end) });
-    return Array.from(inside, ([key, bytes]) => {
-      const at = seqOfKey(key);
-      return { kind: 'segment', origin, firstSeq: at, endSeq: at, bytes, reason: 'Another segment covers it.' };
-    });
+    return Array.from(inside, (record) => strayFinding(origin, record, 'Another segment covers it.'));
   }
 
   /** Whether the leaves in the stored tree, unlike those of the segment, lead to the root of its head. */
@@ -159,16 +152,24 @@ export class OriginScrub {
     );
   }
 
-  #reject(firstSeq: number, bytes: Uint8Array, reason: string): ScrubStep {
-    const [following] = this.#data.range('segments', seqsFrom(this.origin, firstSeq + 1));
-    const end = following === undefined ? this.#size() : seqOfKey(following[0]);
-    this.#bridge(end);
-    return this.#finding(firstSeq, end, bytes, reason);
-  }
-
-  #finding(firstSeq: number, endSeq: number, bytes: Uint8Array | undefined, reason: string): ScrubStep {
-    const finding = { kind: 'segment', origin: this.origin, firstSeq, endSeq, bytes, reason } as const;
-    return { findings: [finding], bytes: bytes?.length ?? 0, sound: undefined, isInconclusive: false };
+  /**
+   * Finds everything damaged up to the next segment. A misplaced record does not end the stretch: its key may lie in
+   * the middle of a segment, and no copy would then match.
+   */
+  #reject(firstSeq: number, bytes: Uint8Array | undefined, reason: string): ScrubStep {
+    const { origin } = this;
+    const findings: Finding[] = [];
+    let endSeq = this.#size();
+    for (const record of this.#data.range('segments', seqsFrom(origin, firstSeq + 1))) {
+      if (!isMisplaced(record)) {
+        endSeq = seqOfKey(record[0]);
+        break;
+      }
+      findings.push(strayFinding(origin, record, 'It belongs to another place.'));
+    }
+    this.#bridge(endSeq);
+    findings.push({ kind: 'segment', origin, firstSeq, endSeq, bytes, reason });
+    return { findings, bytes: bytes?.length ?? 0, sound: undefined, isInconclusive: false };
   }
 
   /** Continues at `end`, with the leaves that the stored tree has for the entries in between. */
@@ -205,6 +206,12 @@ export class OriginScrub {
 }
 
 const nothingNew: ScrubStep = { findings: [], bytes: 0, sound: undefined, isInconclusive: false };
+
+/** A record that is only removed, because no stretch of the log starts at its key. */
+function strayFinding(origin: string, [key, bytes]: KeyValue, reason: string): Finding {
+  const at = seqOfKey(key);
+  return { kind: 'segment', origin, firstSeq: at, endSeq: at, bytes, reason };
+}
 
 function differing(tree: NodeReader, { level, first, hashes }: NodeRun): NodeRun[] {
   const wrong: NodeRun[] = [];

@@ -342,6 +342,29 @@ describe('the scrub', () => {
     await until(() => scrubber.counts.repaired === 1);
   });
 
+  for (const [where, firstSeq, wrong] of [
+    ['inside itself', 70, 71],
+    ['inside the one before', 73, 72],
+    ['beyond the end of its log', 208, 464],
+  ]) {
+    for (const finder of ['a pass', 'a reader']) {
+      it(`repairs a segment whose key lies ${where}, if ${finder} finds it`, async () => {
+        const sound = contents(store, 'segments');
+        const key = seqKey(alice.id, firstSeq);
+        await store.disk.write([
+          { table: 'segments', key: seqKey(alice.id, wrong), value: store.disk.get('segments', key) },
+          { table: 'segments', key, value: undefined },
+        ]);
+        scrubber = createScrubber(store.log, segmentsOf(peer.log));
+        if (finder === 'a reader') scrubber.suspect(new DataDamage('a wrong key', { origin: alice.id, seq: wrong }));
+        scrubber.start();
+        await twoPasses();
+        assert.deepEqual(fsck(store), []);
+        assert.deepEqual(contents(store, 'segments'), sound);
+      });
+    }
+  }
+
   it('rejects every copy that does not match the log', async () => {
     const key = seqKey(alice.id, 70);
     const value = store.disk.get('segments', key) ?? assert.fail();

@@ -8,7 +8,7 @@ import { readHeads } from '../../storage/store/head-record.ts';
 import { seqOfKey, seqsDownFrom } from '../../storage/store/keys.ts';
 import type { LogStore } from '../../storage/store/log-store.ts';
 import { isQuarantined } from '../../storage/store/quarantine.ts';
-import type { LogChecks } from '../../storage/store/stored-log.ts';
+import { isMisplaced, type LogChecks } from '../../storage/store/stored-log.ts';
 import { scrubIndexes } from './index-scrub.ts';
 import { type Finding, OriginScrub } from './origin-scrub.ts';
 import type { DamageCounts, Repairer } from './repairer.ts';
@@ -220,8 +220,10 @@ export class Scrubber implements Stoppable {
 
   /** The start of the last stored segment that begins at or before an entry. */
   #segmentStart({ origin, seq }: ScrubPosition): number {
-    const [pair] = this.#parts.store.flushed.range('segments', seqsDownFrom(origin, seq));
-    return pair === undefined ? 0 : seqOfKey(pair[0]);
+    for (const record of this.#parts.store.flushed.range('segments', seqsDownFrom(origin, seq))) {
+      if (!isMisplaced(record)) return seqOfKey(record[0]);
+    }
+    return 0;
   }
 
   /** Runs `steps` at the scrub's rate. Each step yields an amount of work; `cost` converts it to bytes. */

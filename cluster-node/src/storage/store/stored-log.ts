@@ -1,6 +1,6 @@
 /** Reads the log of one origin, from flushed data or from a batch. */
 
-import { toHex } from '@grapevine/shared/encoding/bytes.ts';
+import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type HeadVerifier, originLength } from '@grapevine/shared/log/head.ts';
 import { half, type NodeId } from '@grapevine/shared/merkle/geometry.ts';
@@ -21,7 +21,7 @@ import {
 import { decodeArchivedSegment, lacksBodies } from './archived-segment.ts';
 import { damaged, readStored, unlessDamaged } from './damage.ts';
 import { sizeOf } from './head-record.ts';
-import type { KeyValueReader } from './key-value.ts';
+import type { KeyValue, KeyValueReader } from './key-value.ts';
 import { afterPrefix, everything, seqKey, seqOfKey, seqsDownFrom, seqsFrom, tileKey, tileOfKey } from './keys.ts';
 import type { Stretch } from './quarantine.ts';
 import { mayHaveGaps } from './schema.ts';
@@ -82,6 +82,12 @@ export function* segmentBytesFrom(reader: KeyValueReader, origin: string, seq: n
     yield bytes;
     next = segmentHeadSize(bytes);
   }
+}
+
+/** Whether a record of the table `segments` is one of its log, but by its own header starts elsewhere than its key. */
+export function isMisplaced([key, bytes]: KeyValue): boolean {
+  const isOfLog = equalBytes(bytes.subarray(1, 1 + originLength), key.subarray(0, originLength));
+  return isOfLog && bytes.length >= minSegmentBytes && segmentFirstSeq(bytes) !== seqOfKey(key);
 }
 
 /** Entry `seq` of a segment that contains it; `undefined` if it has been erased. */
