@@ -365,6 +365,20 @@ describe('the scrub', () => {
     }
   }
 
+  it('repairs a stretch whose record in the quarantine cannot be read', async () => {
+    const key = seqKey(alice.id, 70);
+    await store.disk.write([
+      { table: 'segments', key, value: undefined },
+      { table: 'quarantine', key, value: Uint8Array.of(1) },
+      { table: 'quarantine', key: seqKey(alice.id, 0), value: Uint8Array.of(1) },
+    ]);
+    scrubber = createScrubber(store.log, segmentsOf(peer.log));
+    scrubber.suspect(new DataDamage('a lost segment', precious));
+    scrubber.start();
+    await until(() => scrubber.counts.repaired === 1);
+    assert.deepEqual(fsck(store), []);
+  });
+
   it('rejects every copy that does not match the log', async () => {
     const key = seqKey(alice.id, 70);
     const value = store.disk.get('segments', key) ?? assert.fail();

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { Batch } from './batch.ts';
+import { seqKey } from './keys.ts';
 import { MemoryKeyValue } from './memory-key-value.fixture.ts';
 import { forgetDamagedBytes, listQuarantined, putQuarantined } from './quarantine.ts';
 
@@ -23,4 +24,12 @@ test('an erasure removes the kept bytes of its segment, also under a damaged key
   const kept = [...listQuarantined(batch)].filter(({ bytes }) => bytes.length > 0);
   assert.deepEqual(kept.map(({ reason }) => reason).sort(), ['another segment', 'unreadable in another log']);
   assert.equal(forgetDamagedBytes(batch, log.id, 5), false);
+});
+
+test('an erasure removes records that cannot be read, because they may contain its text', () => {
+  const { id } = new OriginLog('a');
+  const batch = new Batch(new MemoryKeyValue());
+  batch.put('quarantine', seqKey(id, 0), Buffer.from('a secret'));
+  assert.equal(forgetDamagedBytes(batch, id, 5), true);
+  assert.equal(batch.get('quarantine', seqKey(id, 0)), undefined);
 });

@@ -1,7 +1,7 @@
 /**
  * The table `quarantine`: stretches of logs that were found damaged. While a stretch is in quarantine, its segment is
  * not in the log, so it cannot be served. After the repair, the record is kept for a while, to show operators what went
- * wrong on a disk.
+ * wrong on a disk. A record that cannot be read counts as missing: the scrub finds its stretch again.
  *
  * ```
  * key    origin 16 · firstSeq u48
@@ -13,7 +13,7 @@ import { originLength } from '@grapevine/shared/log/head.ts';
 import { minSegmentBytes, segmentFirstSeq, segmentHeadSize } from '../../replication/wire/segment.ts';
 import type { Batch } from './batch.ts';
 import { readStored, unlessDamaged } from './damage.ts';
-import type { KeyValue, KeyValueReader } from './key-value.ts';
+import type { KeyRange, KeyValue, KeyValueReader } from './key-value.ts';
 import { everything, seqKey, seqOfKey, seqsDownFrom, seqsFrom } from './keys.ts';
 
 /** A stretch of a log, from `firstSeq` up to but excluding `endSeq`. */
@@ -62,8 +62,7 @@ export function isQuarantined(reader: KeyValueReader, origin: string, seq: numbe
 
 /** The stretch around entry `seq` that is in quarantine now. */
 export function quarantinedAt(reader: KeyValueReader, origin: string, seq: number): Stretch | undefined {
-  for (const pair of reader.range('quarantine', seqsDownFrom(origin, seq))) {
-    const record = decode(pair);
+  for (const record of listQuarantined(reader, seqsDownFrom(origin, seq))) {
     if (record.repairedMs === undefined) return seq < record.endSeq ? record : undefined;
   }
   return undefined;
@@ -71,16 +70,18 @@ export function quarantinedAt(reader: KeyValueReader, origin: string, seq: numbe
 
 /** The start of the first stretch from entry `seq` on that is in quarantine now. */
 export function nextQuarantined(reader: KeyValueReader, origin: string, seq: number): number | undefined {
-  for (const pair of reader.range('quarantine', seqsFrom(origin, seq))) {
-    const { firstSeq, repairedMs } = decode(pair);
+  for (const { firstSeq, repairedMs } of listQuarantined(reader, seqsFrom(origin, seq))) {
     if (repairedMs === undefined) return firstSeq;
   }
   return undefined;
 }
 
-/** Every record, by origin and position. */
-export function* listQuarantined(reader: KeyValueReader): Generator<Quarantined> {
-  for (const pair of reader.range('quarantine', everything)) yield decode(pair);
+/** Every record, or those of a range, by origin and position. */
+export function* listQuarantined(reader: KeyValueReader, range: KeyRange = everything): Generator<Quarantined> {
+  for (const pair of reader.range('quarantine', range)) {
+    const record = decode(pair);
+    if (record !== undefined) yield record;
+  }
 }
 
 /** Stores or updates the record of a stretch, and deletes old ones beyond the limit. */
@@ -100,10 +101,11 @@ export function putQuarantined(batch: Batch, record: Quarantined): void {
 
 /** Deletes the damaged bytes that are kept of entry `seq`, because they may contain an erased text. */
 export function forgetDamagedBytes(batch: Batch, origin: string, seq: number): boolean {
-  const records = Array.from(batch.range('quarantine', everything), (pair) => unlessDamaged(() => decode(pair)));
-  const holders = records.filter((record) => record !== undefined).filter((record) => mayHold(record, origin, seq));
-  for (const record of holders) {
-    batch.put('quarantine', seqKey(record.origin, record.firstSeq), encode({ ...record, bytes: new Uint8Array(0) }));
+  const records = Array.from(batch.range('quarantine', everything), (pair) => ({ key: pair[0], record: decode(pair) }));
+  const holders = records.filter(({ record }) => record === undefined || mayHold(record, origin, seq));
+  for (const { key, record } of holders) {
+    const value = record && encode({ ...record, bytes: new Uint8Array(0) });
+    batch.add({ table: 'quarantine', key: Uint8Array.from(key), value });
   }
   return holders.length > 0;
 }
@@ -128,7 +130,11 @@ function encode({ endSeq, foundMs, repairedMs = 0, reason, bytes }: Quarantined)
   return writer.finish();
 }
 
-function decode([key, value]: KeyValue): Quarantined {
+function decode(pair: KeyValue): Quarantined | undefined {
+  return unlessDamaged(() => decodeOrThrow(pair));
+}
+
+function decodeOrThrow([key, value]: KeyValue): Quarantined {
   const origin = toHex(key.subarray(0, originLength));
   const firstSeq = seqOfKey(key);
   return readStored(`Quarantine of ${origin}/${firstSeq}`, () => {
