@@ -1,6 +1,6 @@
 /**
  * The table `forks`: evidence of every fork that this node has seen. Open forks are never removed or overwritten. Of
- * the resolved ones, the latest are kept.
+ * the resolved ones, the latest are kept. A damaged record counts as missing: the next comparison finds its fork again.
  *
  * ```
  * key    origin 16 · seq u48 · first 8 bytes of this node's id there · first 8 bytes of the other id
@@ -8,9 +8,8 @@
  * ```
  */
 import { type Fork, forkSchema } from '@grapevine/shared/contracts/node-api.ts';
-import { ByteWriter, fromHex } from '@grapevine/shared/encoding/bytes.ts';
+import { ByteWriter, equalBytes, fromHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { Batch } from '../../storage/store/batch.ts';
-import { damaged } from '../../storage/store/damage.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { everything } from '../../storage/store/keys.ts';
 
@@ -21,7 +20,7 @@ const maxEnded = 64;
 
 /** Open forks first, then the latest first. */
 export function listForks(reader: KeyValueReader): Fork[] {
-  const forks = Array.from(reader.range('forks', everything), ([, value]) => decode(value));
+  const forks = [...reader.range('forks', everything)].flatMap(([key, value]) => decode(key, value) ?? []);
   const openFirst = ({ endedMs }: Fork): number => (endedMs === null ? 0 : 1);
   return forks.sort((a, b) => openFirst(a) - openFirst(b) || b.foundMs - a.foundMs);
 }
@@ -32,8 +31,9 @@ export function listForks(reader: KeyValueReader): Fork[] {
  */
 export function noteFork(batch: Batch, fork: Fork): Fork | undefined {
   const key = keyOf(fork);
-  const known = batch.get('forks', key);
-  const noted = known === undefined ? fork : { ...decode(known), peer: fork.peer, seenMs: fork.seenMs, endedMs: null };
+  const stored = batch.get('forks', key);
+  const known = stored && decode(key, stored);
+  const noted = known === undefined ? fork : { ...known, peer: fork.peer, seenMs: fork.seenMs, endedMs: null };
   if (known === undefined && listForks(batch).filter(({ endedMs }) => endedMs === null).length >= maxOpen) {
     return undefined;
   }
@@ -63,10 +63,9 @@ function encode(fork: Fork): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(fork));
 }
 
-function decode(value: Uint8Array): Fork {
-  const parsed = forkSchema.safeParse(jsonOf(value));
-  if (!parsed.success) throw damaged('Expected the record of a fork, found something else.');
-  return parsed.data;
+function decode(key: Uint8Array, value: Uint8Array): Fork | undefined {
+  const fork = forkSchema.safeParse(jsonOf(value)).data;
+  return fork !== undefined && equalBytes(keyOf(fork), key) ? fork : undefined;
 }
 
 function jsonOf(value: Uint8Array): unknown {

@@ -76,6 +76,24 @@ describe('the fork watch', () => {
     assert.deepEqual(watch.list(), []);
   });
 
+  for (const [what, change] of [
+    ['is no JSON', (text) => text.slice(1)],
+    ['does not match its key', (text) => text.replace('"seq":40', '"seq":41')],
+  ]) {
+    it(`finds a fork again whose record ${what}`, async () => {
+      history = historyOf((await storeWith(branch(40, 5, 'another'))).log);
+      await watch.compareWith(peer);
+      const [[key, value]] = own.disk.range('forks', everything);
+      await own.disk.write([{ table: 'forks', key, value: Buffer.from(change(Buffer.from(value).toString())) }]);
+      watch.start();
+      await watch.compareWith(peer);
+      assert.deepEqual(
+        watch.list().map(({ seq, endedMs }) => [seq, endedMs]),
+        [[40, null]],
+      );
+    });
+  }
+
   it('notices soon that a fork was resolved, however many peers there are', async () => {
     const equal = historyOf(own.log);
     let other = historyOf((await storeWith(branch(40, 5, 'another'))).log);
