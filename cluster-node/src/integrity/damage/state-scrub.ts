@@ -3,7 +3,7 @@ import { unlessDamaged } from '../../storage/store/damage.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { successor } from '../../storage/store/keys.ts';
 import type { LogStore } from '../../storage/store/log-store.ts';
-import { entryIn, segmentFrom } from '../../storage/store/stored-log.ts';
+import { entryIn, segmentAt } from '../../storage/store/stored-log.ts';
 import { isHidden } from '../../storage/views/duplicates.ts';
 import { compareMessages } from '../../storage/views/postings.ts';
 import { allRecords, decodeRecord, keyOfTopic } from '../../storage/views/state-records.ts';
@@ -54,8 +54,8 @@ function isStray(reader: KeyValueReader, key: Uint8Array): boolean {
   if (found === undefined) return true;
   const { message } = found;
   const isRight = unlessDamaged(() => {
-    const segment = segmentFrom(reader, message.origin, message.firstSeq);
-    const entry = message.seq < segment.head.size ? entryIn(segment, message.seq) : undefined;
+    const segment = segmentAt(reader, message.origin, message.firstSeq);
+    const entry = segment?.firstSeq === message.firstSeq ? entryIn(segment, message.seq) : undefined;
     if (entry?.key === undefined || entry.hlc !== message.hlc || isHidden(reader, entry)) return false;
     const own = keyOfTopic(entry.topic, entry.key);
     const newest = readNewest(reader, own);

@@ -172,6 +172,7 @@ describe('the scrub of views', () => {
         ['a truncated', ([key]) => [key, Uint8Array.of(1)]],
         ['an extra', ([key, value]) => [key.with(-1, 0xee), value]],
         ['a wrong', ([key, value]) => [key, value.with(-2, 9)]],
+        ['a misleading', ([key, value]) => [key, value.with(-8, 1)]],
       ];
       return wrong.map(
         ([what, change]) =>
