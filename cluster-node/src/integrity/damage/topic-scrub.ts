@@ -1,4 +1,5 @@
 import { topicNameSchema } from '@grapevine/shared/contracts/messages/topic-name.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { segmentFirstHlc } from '../../replication/wire/segment.ts';
 import { DataDamage, readStored, unlessDamaged } from '../../storage/store/damage.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
@@ -70,7 +71,9 @@ function* confirmedDifference(
     if (second === undefined) return 'none';
     return isSameDifference(first, second) ? second : 'unknown';
   } catch (error) {
-    if (!(error instanceof DataDamage)) throw error;
+    // A damaged posting can name pruned entries.
+    const isPruned = error instanceof GrapevineError && error.code === 'PRUNED';
+    if (!(error instanceof DataDamage || isPruned)) throw error;
     return 'unknown';
   }
 }

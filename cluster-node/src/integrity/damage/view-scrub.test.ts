@@ -9,8 +9,11 @@ import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import type { KeyValue, Table } from '../../storage/store/key-value.ts';
 import { everything, metaKey, postingKey, seqKey, topicKey } from '../../storage/store/keys.ts';
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
+import { eraseEntries } from '../../storage/views/erasure.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import { allRecords, decodeRecord } from '../../storage/views/state-records.ts';
+import { pruneSegments } from '../../storage/views/stored-gaps.ts';
+import { postingPlaceOf } from '../../storage/views/topic-postings.ts';
 import { checkData } from '../fsck/fsck.ts';
 import { Problems } from '../fsck/problems.ts';
 import { Repairer } from './repairer.ts';
@@ -115,6 +118,21 @@ describe('the scrub of views', () => {
     }
     assert.ok(steps > 4, `${steps} steps`);
     assert.equal(repairer.counts.viewRecords, 0);
+    assert.deepEqual(fsck(store), []);
+  });
+
+  it('removes a posting that leads to pruned entries', async () => {
+    const { segment } = segments[3];
+    const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
+    const key = postingKey('news', postingPlaceOf(segment));
+    const value = store.disk.get('postings', key);
+    await store.log.maintain((batch, indexes) => {
+      const seqs = segment.records.map((_, i) => segment.firstSeq + i);
+      eraseEntries(batch, indexes, nodeTreeHash, segment, seqs);
+      pruneSegments(batch, checks, [segment]);
+    });
+    await store.disk.write([{ table: 'postings', key, value }]);
+    await Array.fromAsync(scrubTopics(store.log, { countRepairedViews() {} }));
     assert.deepEqual(fsck(store), []);
   });
 
