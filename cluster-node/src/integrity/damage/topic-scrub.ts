@@ -22,6 +22,8 @@ import type { Repairer } from './repairer.ts';
 const sliceMessages = 2_048;
 /** Postings compared with their segments in one turn. Each comparison decodes a segment. */
 const slicePostings = 32;
+/** Records of topics that are checked for postings in one turn. */
+const sliceTopics = 256;
 
 type Store = Pick<LogStore, 'flushed' | 'maintain'>;
 
@@ -43,9 +45,16 @@ export async function* scrubTopics(store: Store, repairer: Repairer): AsyncGener
       from = postingsOf(topic).to;
     }
   }
+  yield* scrubListed(store, repairer);
+}
+
+/** Corrects the records of topics that have no postings. */
+async function* scrubListed(store: Store, repairer: Repairer): AsyncGenerator<number, void> {
+  let checked = 0;
   for (const topic of topicsListed(store.flushed)) {
-    if (firstKey(store.flushed, postingsOf(topic).from, postingsOf(topic).to) !== undefined) continue;
-    yield* scrubTopic(store, repairer, topic);
+    const { from, to } = postingsOf(topic);
+    if (firstKey(store.flushed, from, to) === undefined) yield* scrubTopic(store, repairer, topic);
+    if (++checked % sliceTopics === 0) yield sliceTopics;
   }
 }
 

@@ -136,6 +136,22 @@ describe('the scrub of views', () => {
     assert.deepEqual(fsck(store), []);
   });
 
+  it('reads a limited number of topics in one turn', async (t) => {
+    const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
+    const topics = (name) => Array.from({ length: 250 }, (_, i) => ({ topic: name + i }));
+    const writer = new OriginLog('many');
+    await log.commit([...'abcd'].map((name) => writer.segment(topics(name))));
+    const { mock } = t.mock.method(disk, 'range');
+    let most = 0;
+    const endTurn = () => {
+      most = Math.max(most, mock.calls.filter((call) => call.arguments[0] === 'topics').length);
+      mock.resetCalls();
+    };
+    for await (const _ of scrubTopics(log, undefined)) endTurn();
+    endTurn();
+    assert.ok(most <= 500, `found ${most} reads`);
+  });
+
   const posting = (): KeyValue => all('postings').find(([, value]) => value.length > 20) ?? assert.fail();
   const news = topicKey('news');
   const states = (kind: string): KeyValue[] =>
