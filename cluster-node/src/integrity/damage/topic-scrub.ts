@@ -6,10 +6,10 @@ import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import {
   everything,
   isPostingKey,
+  listedTopic,
   postingOfKey,
   seqKey,
   successor,
-  topicOfKey,
   topicOfPosting,
 } from '../../storage/store/keys.ts';
 import type { LogStore } from '../../storage/store/log-store.ts';
@@ -48,10 +48,16 @@ export async function* scrubTopics(store: Store, repairer: Repairer): AsyncGener
   yield* scrubListed(store, repairer);
 }
 
-/** Corrects the records of topics that have no postings. */
+/** Corrects the records of topics that have no postings, and removes those without a valid name. */
 async function* scrubListed(store: Store, repairer: Repairer): AsyncGenerator<number, void> {
   let checked = 0;
-  for (const topic of topicsListed(store.flushed)) {
+  for (const key of topicKeys(store.flushed)) {
+    const topic = listedTopic(key);
+    if (topic === undefined) {
+      await store.maintain((batch) => batch.delete('topics', key));
+      repairer.countRepairedViews(1, { topicKey: key.toHex() });
+      continue;
+    }
     const { from, to } = postingsOf(topic);
     if (firstKey(store.flushed, from, to) === undefined) yield* scrubTopic(store, repairer, topic);
     if (++checked % sliceTopics === 0) yield sliceTopics;
@@ -151,13 +157,12 @@ function topicOf(key: Uint8Array): string | undefined {
 }
 
 /** Starts a new read for each topic, because an iterator must not stay open across an await. */
-function* topicsListed(reader: KeyValueReader): Generator<string> {
+function* topicKeys(reader: KeyValueReader): Generator<Uint8Array> {
   for (let from = everything.from; ; ) {
     const [next] = reader.range('topics', { from, to: everything.to });
     if (next === undefined) return;
-    const topic = unlessDamaged(() => readStored('Topic', () => topicOfKey(next[0])));
     from = successor(next[0]);
-    if (topic !== undefined) yield topic;
+    yield Uint8Array.from(next[0]);
   }
 }
 

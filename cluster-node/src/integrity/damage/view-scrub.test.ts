@@ -191,6 +191,10 @@ describe('the scrub of views', () => {
       'a topic with a wrong newest message',
       () => [{ table: 'topics', key: news, value: store.disk.get('topics', news)?.with(50, 9) }],
     ],
+    [
+      'the record of a topic with an invalid name',
+      () => [{ table: 'topics', key: Uint8Array.of(0xee, 0x65), value: all('topics')[0]?.[1] }],
+    ],
     ['a truncated topic record', () => [{ table: 'topics', key: news, value: Uint8Array.of(1) }]],
     ['a topic record of zeros', () => [{ table: 'topics', key: news, value: new Uint8Array(52) }]],
     ['a topic record of ones', () => [{ table: 'topics', key: news, value: new Uint8Array(52).fill(0xff) }]],

@@ -1,6 +1,6 @@
 import { unlessDamaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
-import { lastKey, successor, topicOfKey } from '../store/keys.ts';
+import { lastKey, listedTopic, successor } from '../store/keys.ts';
 import { segmentAt } from '../store/stored-log.ts';
 import { compareMessages, type TopicPlace, walkForward } from '../views/postings.ts';
 import { decodeTopicRecord } from '../views/topic-record.ts';
@@ -23,7 +23,8 @@ export function eraseBySize(
   const due = new DueEntries(slice);
   let stoppedAt: Uint8Array | undefined;
   for (const [key, value] of slice.batch.range('topics', { from, to: lastKey })) {
-    const topic = topicOfKey(key);
+    const topic = listedTopic(key);
+    if (topic === undefined) continue;
     const maxBytes = rules.of(topic)?.maxBytes;
     const record = maxBytes === undefined ? undefined : slice.unlessDamaged(() => decodeTopicRecord(topic, value));
     if (maxBytes !== undefined && record !== undefined) {

@@ -172,6 +172,17 @@ describe('retention and damage', () => {
     });
   }
 
+  test('a topic whose name is damaged stops neither retention nor the list of topics, and can be removed', async () => {
+    const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
+    await log.commit([new OriginLog('a').segment([{}])]);
+    const key = Uint8Array.of(0xee, 0x65);
+    await disk.write([{ table: 'topics', key, value: disk.get('topics', topicKey('news')) }]);
+    await retentionOf(log, [{ topics: '*', maxBytes: 1 }]).run();
+    assert.deepEqual(log.views.topics(9), []);
+    log.views.onTopics(assert.fail);
+    await log.maintain((batch) => batch.delete('topics', key));
+  });
+
   test('by size, no newer messages are erased instead of unreadable ones', async () => {
     const { log } = await damagedStore((bytes) => bytes.subarray(0, 20));
     const { retention, damage, run } = retentionOf(log, [{ topics: '*', maxBytes: 1 }]);

@@ -23,6 +23,7 @@
  * ```
  */
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
+import { topicName } from '@grapevine/shared/log/topic-syntax.ts';
 import type { KeyRange } from './key-value.ts';
 
 /** Greater than every key: no key starts with so many 0xff bytes. */
@@ -96,6 +97,12 @@ export function topicKey(topic: string): Uint8Array {
 
 export function topicOfKey(key: Uint8Array): string {
   return new ByteReader(key).utf8(key.length);
+}
+
+/** The topic of a key of the table `topics`. Undefined if damage has left no valid name; the scrub removes these. */
+export function listedTopic(key: Uint8Array): string | undefined {
+  const name = Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
+  return topicName.test(name) ? name : undefined;
 }
 
 /** The segment that a posting refers to. `hlc` is the clock value of the segment's first record. */

@@ -22,12 +22,12 @@ import { damaged, unlessDamaged } from '../store/damage.ts';
 import type { Indexes } from '../store/indexes.ts';
 import {
   everything,
+  listedTopic,
   type PostingPlace,
   postingOfKey,
   postingsBetween,
   seqKey,
   seqOfKey,
-  topicOfKey,
 } from '../store/keys.ts';
 import { entryIn, segmentAt, treeOf } from '../store/stored-log.ts';
 import { noteExpired, noteUnseen } from './horizons.ts';
@@ -108,7 +108,8 @@ export function forgetErased(batch: Batch, indexes: Indexes, segment: Segment): 
   const isLost = (seq: number): boolean => entryLength(segment, seq) === 0;
   let lostAny = false;
   for (const [key] of [...batch.range('topics', everything)]) {
-    const topic = topicOfKey(key);
+    const topic = listedTopic(key);
+    if (topic === undefined) continue;
     for (const [place, posted] of [...postingsWithin(batch, topic, segment)]) {
       const lost = new Posting();
       lost.bytes = postedBytes(posted);

@@ -2,7 +2,7 @@ import type { TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { erasuresTopic, isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
-import { afterPrefix, firstKey, successor, topicKey, topicOfKey } from '../store/keys.ts';
+import { afterPrefix, firstKey, listedTopic, successor, topicKey } from '../store/keys.ts';
 import type { LogEnd } from './stored-heads.ts';
 import { TopicSeeker } from './topic-seeker.ts';
 
@@ -66,8 +66,8 @@ export class LogSearch {
       const from = topicKey(start);
       const range = { from: start === '' ? firstKey : from, to: isPrefix ? afterPrefix(from) : successor(from) };
       for (const [key] of this.#reader.range('topics', range)) {
-        const topic = topicOfKey(key);
-        if (!isInternalTopic(topic) && topics.push(topic) > maxTopics) return 'too many';
+        const topic = listedTopic(key);
+        if (topic !== undefined && !isInternalTopic(topic) && topics.push(topic) > maxTopics) return 'too many';
       }
     }
     return topics;

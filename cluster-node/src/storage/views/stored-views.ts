@@ -12,7 +12,7 @@ import { type Segment, segmentFirstHlc } from '../../replication/wire/segment.ts
 import { readHead } from '../store/head-record.ts';
 import type { Indexes } from '../store/indexes.ts';
 import type { Change, KeyValueReader } from '../store/key-value.ts';
-import { firstKey, lastKey, postingKey, seqKey, seqOfKey, successor, topicKey, topicOfKey } from '../store/keys.ts';
+import { firstKey, lastKey, listedTopic, postingKey, seqKey, seqOfKey, successor, topicKey } from '../store/keys.ts';
 import { treeOf } from '../store/stored-log.ts';
 import { carriersOf, ownerOf, rethrow } from './duplicates.ts';
 import { isBehindHorizon } from './horizons.ts';
@@ -88,8 +88,8 @@ export class StoredViews implements Views {
     const topics: Topic[] = [];
     for (const [key, record] of this.#reader.range('topics', { from, to })) {
       if (topics.length >= limit) break;
-      const name = topicOfKey(key);
-      if (isInternalTopic(name)) continue;
+      const name = listedTopic(key);
+      if (name === undefined || isInternalTopic(name)) continue;
       topics.push(topicOf(name, decodeTopicRecord(name, record)));
     }
     return topics;
@@ -324,8 +324,8 @@ export class StoredViews implements Views {
     const changed: Topic[] = [];
     for (const { table, key, value } of changes) {
       if (table !== 'topics') continue;
-      const name = topicOfKey(key);
-      if (isInternalTopic(name)) continue;
+      const name = listedTopic(key);
+      if (name === undefined || isInternalTopic(name)) continue;
       changed.push(topicOf(name, value === undefined ? emptyTopic : decodeTopicRecord(name, value)));
     }
     if (changed.length > 0) for (const listener of this.#topicListeners) listener(changed);
