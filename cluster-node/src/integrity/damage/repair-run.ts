@@ -3,6 +3,7 @@ import { maxRangesListed, type OriginRepair, type RepairRequest } from '@grapevi
 import type { Fork } from '@grapevine/shared/contracts/node-api.ts';
 import { readHeads } from '../../storage/store/head-record.ts';
 import type { LogStore } from '../../storage/store/log-store.ts';
+import { isQuarantined } from '../../storage/store/quarantine.ts';
 import type { LogChecks } from '../../storage/store/stored-log.ts';
 import { type Finding, OriginScrub } from './origin-scrub.ts';
 import type { RepairTask } from './repair-task.ts';
@@ -63,7 +64,10 @@ export class RepairRun implements RepairTask {
   async run(): Promise<void> {
     const logs = this.#logs.filter(({ fork }) => fork === undefined);
     for (const log of logs) await this.#repairQuarantined(log);
-    for (const log of logs) await this.#repair(log);
+    for (const log of logs) {
+      await this.#repair(log);
+      if (!this.#request.dryRun) this.#forgetRepaired(log);
+    }
     this.#parts.repairer.count();
     this.complete = !this.#stop.aborted;
   }
@@ -133,6 +137,13 @@ export class RepairRun implements RepairTask {
         if (why === undefined) log.left.delete(firstSeq);
         else log.left.set(firstSeq, { firstSeq, endSeq, damage, why });
       }
+    }
+  }
+
+  /** The scrub repairs what is in quarantine too, and may have been quicker. */
+  #forgetRepaired({ origin, left }: Progress): void {
+    for (const firstSeq of left.keys()) {
+      if (!isQuarantined(this.#parts.store.flushed, origin, firstSeq)) left.delete(firstSeq);
     }
   }
 

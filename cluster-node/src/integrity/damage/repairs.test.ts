@@ -7,13 +7,16 @@ import {
 } from '@grapevine/shared/contracts/cluster/repair.ts';
 import type { Fork } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
+import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import type { CopySource } from '../../replication/wire/segment-copies.ts';
 import type { Table } from '../../storage/store/key-value.ts';
 import { everything, seqKey } from '../../storage/store/keys.ts';
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
+import { Repairer } from './repairer.ts';
 import type { Repairs } from './repairs.ts';
 import { createRepairs, segmentsOf } from './scrubber.fixture.ts';
 
@@ -73,6 +76,16 @@ describe('a repair that an operator requests', () => {
     assert.deepEqual([report.dryRun, found?.state, found?.damaged, found?.mended], [true, 'damaged', 1, 0]);
     assert.equal(found?.left[0]?.why, 'It would be fetched from node-2.');
     assert.deepEqual(contents(store, tables), before);
+  });
+
+  it('reports a stretch as repaired that the scrub has repaired meanwhile', async () => {
+    await damage(3);
+    const parts = { store: store.log, checks: { hash: nodeTreeHash, verifier: nodeHeadVerifier }, clock: systemClock };
+    const repairer = new Repairer({ ...parts, source: segmentsOf(peer.log), logger: { warn() {}, error() {} } });
+    const apply = repairer.apply.bind(repairer);
+    repairer.apply = async (finding) => (await apply(finding)) && (await repairer.repair(finding)) === undefined;
+    const [found] = originsOf(await repair(createRepairs(store.log, undefined, { repairer })), alice);
+    assert.deepEqual([found.state, found.mended, found.left], ['mended', 1, []]);
   });
 
   it('checks only the requested log and asks only the requested peer', async () => {
