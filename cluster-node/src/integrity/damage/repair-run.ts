@@ -84,7 +84,7 @@ export class RepairRun implements RepairTask {
       const { found, isConclusive } = await this.#scrub(log);
       if (!found) return;
       await this.#repairQuarantined(log);
-      if (isConclusive) return;
+      if (isConclusive || this.#request.dryRun) return;
     }
   }
 

@@ -88,6 +88,13 @@ describe('a repair that an operator requests', () => {
     assert.deepEqual([found.state, found.mended, found.left], ['mended', 1, []]);
   });
 
+  it('counts damaged tree nodes once in a dry run', async () => {
+    await damage(3);
+    await store.log.maintain((batch) => batch.deleteRange('tiles', everything));
+    const [found] = originsOf(await repair(createRepairs(store.log), { dryRun: true }), alice);
+    assert.equal(found.treeNodes, 4, 'three leaves and one parent, before the damaged segment');
+  });
+
   it('checks only the requested log and asks only the requested peer', async () => {
     await damage(3);
     const asked: unknown[] = [];
