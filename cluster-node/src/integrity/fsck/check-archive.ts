@@ -4,9 +4,10 @@ import type { Archive, StoredObject } from '../../storage/archive/archive.ts';
 import { isArchiveFailure } from '../../storage/archive/archive-failure.ts';
 import { decodeObject, recordIn } from '../../storage/archive/objects.ts';
 import { waitsForExpiryPass } from '../../storage/notes/archived-remains.ts';
-import { type ArchivedObject, blockEntries, nextBlock, objectsOf } from '../../storage/store/archive-blocks.ts';
-import { readHeads } from '../../storage/store/head-record.ts';
+import { type ArchivedObject, blockEntries, blockStart, objectsOf } from '../../storage/store/archive-blocks.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
+import { seqOfKey, seqsFrom } from '../../storage/store/keys.ts';
+import { originsIn } from '../../storage/store/stored-log.ts';
 import type { Problems } from './problems.ts';
 
 /**
@@ -25,9 +26,8 @@ export async function checkArchive(
   hash: TreeHash,
   problems: Problems,
 ): Promise<void> {
-  for (const { head } of readHeads(data)) {
-    const { origin, size } = head;
-    for (let start = 0; start + blockEntries <= size; start = nextBlock(data, origin, start)) {
+  for (const origin of originsIn(data, 'segments')) {
+    for (const start of storedBlocks(data, origin)) {
       const objects = problems.attempt(`Archive of ${origin}/${start}`, () => objectsOf(data, origin, start));
       for (const object of objects ?? []) {
         const found = await getWithRetries(archive, object.name).catch((error: unknown) => {
@@ -37,6 +37,16 @@ export async function checkArchive(
         if (found !== 'unreadable') checkObject(data, object, found, hash, problems);
       }
     }
+  }
+}
+
+/** The starts of the blocks that have segments. The head may be damaged, so it does not say where the log ends. */
+function* storedBlocks(data: KeyValueReader, origin: string): Generator<number> {
+  for (let from = 0; ; from += blockEntries) {
+    const [next] = data.range('segments', seqsFrom(origin, from));
+    if (next === undefined) return;
+    from = blockStart(seqOfKey(next[0]));
+    yield from;
   }
 }
 

@@ -20,6 +20,7 @@ import type { MemoryKeyValue } from '../../storage/store/memory-key-value.fixtur
 import { outdatedViews } from '../../storage/store/schema.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import { allRecords } from '../../storage/views/state-records.ts';
+import { checkArchive } from './check-archive.ts';
 import { checkData, type FsckReport, fsck } from './fsck.ts';
 import { Problems } from './problems.ts';
 import { rebuildFolder } from './rebuild-folder.ts';
@@ -126,6 +127,16 @@ describe('fsck of any store', () => {
     const old = sound.copy();
     await old.write([...records.map(([key]) => ({ table: 'meta' as const, key, value: undefined })), outdatedViews]);
     assert.deepEqual(checkAll(old).problems, []);
+  });
+
+  test('checks only the stored blocks in the archive, whatever the heads say', async () => {
+    const [[key, head]] = sound.range('heads', everything);
+    for (const value of [head.with(5, 4), head.subarray(1)]) {
+      const [data, problems] = [sound.copy(), new Problems()];
+      await data.write([{ table: 'heads', key, value }]);
+      await checkArchive(data, { get: assert.fail }, nodeTreeHash, problems);
+      assert.equal(problems.list().length, 1);
+    }
   });
 
   test('reports records that should not exist', async () => {

@@ -46,7 +46,8 @@ export async function fsck(dataDir: string, archive?: Archive): Promise<FsckRepo
     checkSchema(data);
     origins.push(...checkData(data, { hash: nodeTreeHash, verifier: nodeHeadVerifier }, problems));
     unsigned = problems.attempt('Last commit', () => readUnsigned(data).length) ?? 0;
-    return archive && checkArchive(data, archive, nodeTreeHash, problems);
+    const report = (error: unknown): void => problems.addError('Archive', error);
+    return archive && checkArchive(data, archive, nodeTreeHash, problems).catch(report);
   });
   await database?.close();
   lock?.release();
