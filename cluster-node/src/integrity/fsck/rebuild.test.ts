@@ -6,12 +6,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { databaseFolder } from '../../storage/data-folder/database-identity.ts';
 import { openNodeStore } from '../../storage/open-node-store.ts';
+import { Eraser } from '../../storage/retention/eraser.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
 import { positionChange, readPosition, withNewSalt } from '../../storage/store/journal-position.ts';
 import type { Change, KeyValueReader, Table } from '../../storage/store/key-value.ts';
@@ -21,6 +23,7 @@ import type { CheckedSegment } from '../../storage/store/log-store.ts';
 import { MemoryKeyValue } from '../../storage/store/memory-key-value.fixture.ts';
 import { listQuarantined } from '../../storage/store/quarantine.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
+import { erasureRecord } from '../../storage/views/requested-erasures.ts';
 import { allRecords } from '../../storage/views/state-records.ts';
 import { repairSegment } from '../damage/repair-segment.ts';
 import { checkData, fsck } from './fsck.ts';
@@ -226,6 +229,25 @@ describe('a rebuild of a data folder', () => {
   it('includes the data in the journal', async () => {
     await rebuildFolder(join(root, 'killed'), () => undefined);
     await requireRestored(join(root, 'killed'));
+  });
+
+  it('leaves the next start to wipe an erased text from the journal', async () => {
+    const dataDir = join(root, 'unwiped');
+    const journal = () => readFileSync(join(dataDir, 'journal-0'));
+    const writer = new OriginLog('writer');
+    const secret = writer.segment([{ body: 'the secret' }]);
+    let store = await openNodeStore(dataDir);
+    await store.log.commit([secret]);
+    await store.log.commit([
+      writer.segment([erasureRecord('ops', [{ id: secret.leafHashes.toHex(), topic: 'news' }])]),
+    ]);
+    await store.close();
+    await rebuildFolder(dataDir, () => undefined);
+    assert.ok(journal().includes('the secret'));
+    store = await openNodeStore(dataDir);
+    await new Eraser({ ...store, store: store.log, hash: nodeTreeHash, clock: systemClock }).wipe();
+    await store.close();
+    assert.ok(!journal().includes('the secret'));
   });
 
   it('can be interrupted at any moment and started again', async () => {

@@ -7,6 +7,7 @@ import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import { maxSegmentRecords } from '../../replication/wire/segment.ts';
 import { archiveNotes } from '../../storage/notes/archived-remains.ts';
 import { pruningNotes } from '../../storage/notes/pruning-notes.ts';
+import { remainsNotes } from '../../storage/notes/remains.ts';
 import { Batch } from '../../storage/store/batch.ts';
 import { changesLength } from '../../storage/store/changes.ts';
 import { readStored, unlessDamaged } from '../../storage/store/damage.ts';
@@ -77,7 +78,7 @@ export async function rebuild(source: KeyValueReader, target: KeyValueStore, opt
     await copy(target, table, everything, (range) => source.range(table, range));
   }
   const records = [unsignedPlace.key, damageHistoryKey].map((key) => ({ from: key, to: successor(key) }));
-  for (const notes of [archiveNotes, pruningNotes, ...records]) {
+  for (const notes of [archiveNotes, pruningNotes, remainsNotes, ...records]) {
     await copy(target, 'meta', notes, (range) => source.range('meta', range));
   }
   const origins = [...new Set([...originsIn(source, 'heads'), ...originsIn(source, 'segments')])].sort();
