@@ -62,6 +62,11 @@ test('all fragments are sent if the request lists none, or fragments of another 
   assert.deepEqual(missingFragments(fragments, otherSize), fragments);
 });
 
+test('the fragments that a request lists say nothing about later segments', () => {
+  const later = splitSegment(origin, 4, bytes, fragmentBytes);
+  assert.deepEqual(missingFragments(later, { origin, firstSeq: 3, fragmentBytes, have: Uint8Array.of(0xc0) }), later);
+});
+
 test('a shortened segment is sent in full to a requester that has fragments of the longer one', () => {
   const reassembly = new Reassembly();
   addAll(reassembly, fragments.slice(0, 4));

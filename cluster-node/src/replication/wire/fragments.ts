@@ -33,7 +33,7 @@ export function splitSegment(
 }
 
 /**
- * The fragments that a requester lacks. Returns all fragments if the requester has none of this size.
+ * The fragments of one segment that a requester lacks. Returns all if `partial` is of another segment or size.
  *
  * Also returns all of them if the requester has every one. A requester with the whole segment would not ask, so its
  * fragments belong to a longer form of the segment, from before retention erased a part.
@@ -42,7 +42,7 @@ export function missingFragments(
   fragments: readonly FragmentPiece[],
   partial: PartialSegment | undefined,
 ): readonly FragmentPiece[] {
-  if (partial === undefined) return fragments;
+  if (partial === undefined || partial.firstSeq !== fragments[0]?.firstSeq) return fragments;
   const missing = fragments.filter(
     ({ fragmentBytes, offset }) =>
       fragmentBytes !== partial.fragmentBytes || !hasFragment(partial.have, offset / fragmentBytes),

@@ -53,8 +53,8 @@ export interface PartialSegment {
   /** Payload bytes of every fragment but the last. u16. */
   readonly fragmentBytes: number;
   /**
-   * Bit i, starting from the highest bit of byte 0, is set if fragment i was received. 1 to 256 bytes; the last one is
-   * not zero.
+   * Bit i, starting from the highest bit of byte 0, is set if fragment i was received. 1 to `maxBitmapBytes` bytes; the
+   * last one is not zero.
    */
   readonly have: Uint8Array;
 }
