@@ -26,11 +26,14 @@ export async function runInstalled() {
   if (isRecentEnough(process.versions.node, version)) {
     requireBuilt();
     if (isSingle) (await import('./single-process.js')).saveMemory();
-    process.env.NODE_COMPILE_CACHE ??= join(cache, 'compiled');
-    module.enableCompileCache(process.env.NODE_COMPILE_CACHE);
+    if (cache !== undefined) {
+      process.env.NODE_COMPILE_CACHE ??= join(cache, 'compiled');
+      module.enableCompileCache(process.env.NODE_COMPILE_CACHE);
+    }
     await import(commandLine.href);
     return;
   }
+  if (cache === undefined) fail('this user has no home folder to install Node into. Set GRAPEVINE_CACHE_DIR.');
   const folder = join(cache, `${packageName}-${version}`);
   const runtime = join(folder, 'node_modules', packageName, 'bin/node');
   if (!existsSync(runtime)) await install(`${packageName}@${version}`, cache, folder, runtime);
@@ -61,10 +64,20 @@ function isRecentEnough(found, wanted) {
   return Number.parseInt(found, 10) >= Number.parseInt(wanted, 10);
 }
 
-/** An absolute path, because npm runs in another folder. */
+/** An absolute path, because npm runs in another folder. Undefined if there is none. */
 function cacheFolder() {
-  const usual = process.platform === 'darwin' ? join(homedir(), 'Library/Caches') : join(homedir(), '.cache');
-  return resolve(process.env.GRAPEVINE_CACHE_DIR || join(process.env.XDG_CACHE_HOME || usual, 'grapevine'));
+  if (process.env.GRAPEVINE_CACHE_DIR) return resolve(process.env.GRAPEVINE_CACHE_DIR);
+  const caches = process.env.XDG_CACHE_HOME || cachesInHome();
+  return caches && resolve(caches, 'grapevine');
+}
+
+function cachesInHome() {
+  try {
+    return join(homedir(), process.platform === 'darwin' ? 'Library/Caches' : '.cache');
+  } catch {
+    // The user has neither HOME nor an entry in passwd, as in many containers.
+    return undefined;
+  }
 }
 
 /**

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { globSync } from 'node:fs';
-import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
@@ -91,4 +91,19 @@ test('a Node that was removed from the cache without its folders is installed ag
   const [node] = globSync('grapevine/*/node_modules/*/bin/node', { cwd: home.path });
   await rm(join(home.path, node));
   assert.equal(await run(), 'started\n');
+});
+
+test('a user without a home folder needs a cache folder only to install Node', async () => {
+  await using project = await temporaryFolder();
+  await using home = await temporaryFolder();
+  const preload = join(home.path, 'no-home.cjs');
+  await writeFile(preload, "require('node:os').homedir = () => { throw new Error('uv_os_homedir returned ENOENT'); };");
+  const homeless = { NODE_OPTIONS: `--require=${preload}`, XDG_CACHE_HOME: '' };
+  const run = await needingNewerNode(project.path, home.path);
+  assert.equal(await run({ ...homeless, GRAPEVINE_CACHE_DIR: 'cache' }), 'started\n');
+  await assert.rejects(run(homeless), { code: 1, stderr: /^grapevine: .*GRAPEVINE_CACHE_DIR/ });
+  const bin = await installUnbuilt(project.path);
+  await mkdir(join(bin, '../dist/cli/src'), { recursive: true });
+  await writeFile(join(bin, '../dist/cli/src/main.js'), "console.log('built');");
+  assert.equal(await run(homeless), 'built\n');
 });
