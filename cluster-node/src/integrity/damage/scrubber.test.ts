@@ -379,6 +379,20 @@ describe('the scrub', () => {
     assert.deepEqual(fsck(store), []);
   });
 
+  it('keeps a duplicate hidden while its first message is in quarantine, also after a restart', async () => {
+    await store.disk.write([{ table: 'segments', key: seqKey(alice.id, 70), value: undefined }]);
+    scrubber = createScrubber(store.log);
+    scrubber.start();
+    await until(() => scrubber.counts.quarantined === 1);
+    await scrubber.stop();
+    store = await store.crash();
+    scrubber = createScrubber(store.log);
+    scrubber.suspect(new DataDamage('look up its key', { origin: bob.id, seq: 5 }));
+    scrubber.start();
+    await twoPasses();
+    assert.deepEqual(contents(store, 'hidden'), contents(peer, 'hidden'));
+  });
+
   it('rejects every copy that does not match the log', async () => {
     const key = seqKey(alice.id, 70);
     const value = store.disk.get('segments', key) ?? assert.fail();

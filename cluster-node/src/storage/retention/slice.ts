@@ -5,7 +5,7 @@ import { isUnchecked } from '../notes/unchecked-holes.ts';
 import { Batch } from '../store/batch.ts';
 import { DataDamage } from '../store/damage.ts';
 import type { Indexes } from '../store/indexes.ts';
-import { listQuarantined } from '../store/quarantine.ts';
+import { hasQuarantine } from '../store/quarantine.ts';
 import { entryIn, segmentAt } from '../store/stored-log.ts';
 import { carriersOf } from '../views/duplicates.ts';
 import { type ErasedEntry, eraseEntries } from '../views/erasure.ts';
@@ -63,7 +63,7 @@ export class Slice {
 
   /** Whether some segment waits for its repair. It may contain any message, and the views may not know which. */
   get hasQuarantine(): boolean {
-    this.#hasQuarantine ??= listQuarantined(this.batch).some(({ repairedMs }) => repairedMs === undefined);
+    this.#hasQuarantine ??= hasQuarantine(this.batch);
     return this.#hasQuarantine;
   }
 

@@ -60,6 +60,11 @@ export function isQuarantined(reader: KeyValueReader, origin: string, seq: numbe
   return quarantinedAt(reader, origin, seq) !== undefined;
 }
 
+/** Whether any stretch is in quarantine now. */
+export function hasQuarantine(reader: KeyValueReader): boolean {
+  return listQuarantined(reader).some(({ repairedMs }) => repairedMs === undefined);
+}
+
 /** The stretch around entry `seq` that is in quarantine now. */
 export function quarantinedAt(reader: KeyValueReader, origin: string, seq: number): Stretch | undefined {
   for (const record of listQuarantined(reader, seqsDownFrom(origin, seq))) {

@@ -8,6 +8,7 @@ import { hashOfKey, type Indexes } from '../store/indexes.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { type PostingPlace, postingKey, seqKey, seqOfKey } from '../store/keys.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
+import { hasQuarantine } from '../store/quarantine.ts';
 import type { Place } from '../store/place-record.ts';
 import { carriersOf, firstOf } from './duplicates.ts';
 import { encodePosting } from './postings.ts';
@@ -130,5 +131,7 @@ function losesItsKey(reader: KeyValueReader, indexes: Indexes, entry: LocalEntry
   const carriers = [...carriersOf(reader, indexes, author, idempotencyKey, onDamage)].map((found) => found.entry);
   const owner = firstOf([...carriers, entry].map((one) => ({ entry: one })));
   if (!isComplete) return undefined;
-  return owner?.entry.origin !== origin || owner.entry.seq !== seq;
+  if (owner?.entry.origin !== origin || owner.entry.seq !== seq) return true;
+  // After a restart, the keys of quarantined entries are not indexed, so one of those may have hidden this entry.
+  return reader.get('hidden', seqKey(origin, seq)) !== undefined && hasQuarantine(reader) ? undefined : false;
 }
