@@ -325,6 +325,74 @@ describe('the scrub', () => {
     }
   });
 
+  it('pauses after a failure, also while reported damage waits', async (t) => {
+    await store.disk.write([{ table: 'segments', key: seqKey(alice.id, 70), value: undefined }]);
+    const write = t.mock.method(store.disk, 'write', () => Promise.reject(new Error('The disk is full.')));
+    const clock = new ManualClock();
+    let failures = 0;
+    // The limit ends a loop that never pauses.
+    const logger = { warn() {}, error: () => ++failures === 100 && scrubber.stop() };
+    scrubber = createScrubber(store.log, segmentsOf(peer.log), { clock, logger });
+    scrubber.suspect(new DataDamage('a lost segment', precious));
+    scrubber.start();
+    await until(() => failures > 0);
+    assert.equal(failures, 1);
+    write.mock.restore();
+    clock.advance(1_000);
+    await until(() => scrubber.counts.repaired === 1);
+  });
+
+  for (const [where, firstSeq, wrong] of [
+    ['inside itself', 70, 71],
+    ['inside the one before', 73, 72],
+    ['beyond the end of its log', 208, 464],
+  ]) {
+    for (const finder of ['a pass', 'a reader']) {
+      it(`repairs a segment whose key lies ${where}, if ${finder} finds it`, async () => {
+        const sound = contents(store, 'segments');
+        const key = seqKey(alice.id, firstSeq);
+        await store.disk.write([
+          { table: 'segments', key: seqKey(alice.id, wrong), value: store.disk.get('segments', key) },
+          { table: 'segments', key, value: undefined },
+        ]);
+        scrubber = createScrubber(store.log, segmentsOf(peer.log));
+        if (finder === 'a reader') scrubber.suspect(new DataDamage('a wrong key', { origin: alice.id, seq: wrong }));
+        scrubber.start();
+        await twoPasses();
+        assert.deepEqual(fsck(store), []);
+        assert.deepEqual(contents(store, 'segments'), sound);
+      });
+    }
+  }
+
+  it('repairs a stretch whose record in the quarantine cannot be read', async () => {
+    const key = seqKey(alice.id, 70);
+    await store.disk.write([
+      { table: 'segments', key, value: undefined },
+      { table: 'quarantine', key, value: Uint8Array.of(1) },
+      { table: 'quarantine', key: seqKey(alice.id, 0), value: Uint8Array.of(1) },
+    ]);
+    scrubber = createScrubber(store.log, segmentsOf(peer.log));
+    scrubber.suspect(new DataDamage('a lost segment', precious));
+    scrubber.start();
+    await until(() => scrubber.counts.repaired === 1);
+    assert.deepEqual(fsck(store), []);
+  });
+
+  it('keeps a duplicate hidden while its first message is in quarantine, also after a restart', async () => {
+    await store.disk.write([{ table: 'segments', key: seqKey(alice.id, 70), value: undefined }]);
+    scrubber = createScrubber(store.log);
+    scrubber.start();
+    await until(() => scrubber.counts.quarantined === 1);
+    await scrubber.stop();
+    store = await store.crash();
+    scrubber = createScrubber(store.log);
+    scrubber.suspect(new DataDamage('look up its key', { origin: bob.id, seq: 5 }));
+    scrubber.start();
+    await twoPasses();
+    assert.deepEqual(contents(store, 'hidden'), contents(peer, 'hidden'));
+  });
+
   it('rejects every copy that does not match the log', async () => {
     const key = seqKey(alice.id, 70);
     const value = store.disk.get('segments', key) ?? assert.fail();

@@ -1,14 +1,15 @@
 import { topicNameSchema } from '@grapevine/shared/contracts/messages/topic-name.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { segmentFirstHlc } from '../../replication/wire/segment.ts';
 import { DataDamage, readStored, unlessDamaged } from '../../storage/store/damage.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import {
   everything,
   isPostingKey,
+  listedTopic,
   postingOfKey,
   seqKey,
   successor,
-  topicOfKey,
   topicOfPosting,
 } from '../../storage/store/keys.ts';
 import type { LogStore } from '../../storage/store/log-store.ts';
@@ -21,6 +22,8 @@ import type { Repairer } from './repairer.ts';
 const sliceMessages = 2_048;
 /** Postings compared with their segments in one turn. Each comparison decodes a segment. */
 const slicePostings = 32;
+/** Records of topics that are checked for postings in one turn. */
+const sliceTopics = 256;
 
 type Store = Pick<LogStore, 'flushed' | 'maintain'>;
 
@@ -42,9 +45,22 @@ export async function* scrubTopics(store: Store, repairer: Repairer): AsyncGener
       from = postingsOf(topic).to;
     }
   }
-  for (const topic of topicsListed(store.flushed)) {
-    if (firstKey(store.flushed, postingsOf(topic).from, postingsOf(topic).to) !== undefined) continue;
-    yield* scrubTopic(store, repairer, topic);
+  yield* scrubListed(store, repairer);
+}
+
+/** Corrects the records of topics that have no postings, and removes those without a valid name. */
+async function* scrubListed(store: Store, repairer: Repairer): AsyncGenerator<number, void> {
+  let checked = 0;
+  for (const key of topicKeys(store.flushed)) {
+    const topic = listedTopic(key);
+    if (topic === undefined) {
+      await store.maintain((batch) => batch.delete('topics', key));
+      repairer.countRepairedViews(1, { topicKey: key.toHex() });
+      continue;
+    }
+    const { from, to } = postingsOf(topic);
+    if (firstKey(store.flushed, from, to) === undefined) yield* scrubTopic(store, repairer, topic);
+    if (++checked % sliceTopics === 0) yield sliceTopics;
   }
 }
 
@@ -70,7 +86,9 @@ function* confirmedDifference(
     if (second === undefined) return 'none';
     return isSameDifference(first, second) ? second : 'unknown';
   } catch (error) {
-    if (!(error instanceof DataDamage)) throw error;
+    // A damaged posting can name pruned entries.
+    const isPruned = error instanceof GrapevineError && error.code === 'PRUNED';
+    if (!(error instanceof DataDamage || isPruned)) throw error;
     return 'unknown';
   }
 }
@@ -139,13 +157,12 @@ function topicOf(key: Uint8Array): string | undefined {
 }
 
 /** Starts a new read for each topic, because an iterator must not stay open across an await. */
-function* topicsListed(reader: KeyValueReader): Generator<string> {
+function* topicKeys(reader: KeyValueReader): Generator<Uint8Array> {
   for (let from = everything.from; ; ) {
     const [next] = reader.range('topics', { from, to: everything.to });
     if (next === undefined) return;
-    const topic = unlessDamaged(() => readStored('Topic', () => topicOfKey(next[0])));
     from = successor(next[0]);
-    if (topic !== undefined) yield topic;
+    yield Uint8Array.from(next[0]);
   }
 }
 

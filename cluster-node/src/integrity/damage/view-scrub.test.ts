@@ -9,8 +9,11 @@ import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import type { KeyValue, Table } from '../../storage/store/key-value.ts';
 import { everything, metaKey, postingKey, seqKey, topicKey } from '../../storage/store/keys.ts';
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
+import { eraseEntries } from '../../storage/views/erasure.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import { allRecords, decodeRecord } from '../../storage/views/state-records.ts';
+import { pruneSegments } from '../../storage/views/stored-gaps.ts';
+import { postingPlaceOf } from '../../storage/views/topic-postings.ts';
 import { checkData } from '../fsck/fsck.ts';
 import { Problems } from '../fsck/problems.ts';
 import { Repairer } from './repairer.ts';
@@ -118,6 +121,37 @@ describe('the scrub of views', () => {
     assert.deepEqual(fsck(store), []);
   });
 
+  it('removes a posting that leads to pruned entries', async () => {
+    const { segment } = segments[3];
+    const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
+    const key = postingKey('news', postingPlaceOf(segment));
+    const value = store.disk.get('postings', key);
+    await store.log.maintain((batch, indexes) => {
+      const seqs = segment.records.map((_, i) => segment.firstSeq + i);
+      eraseEntries(batch, indexes, nodeTreeHash, segment, seqs);
+      pruneSegments(batch, checks, [segment]);
+    });
+    await store.disk.write([{ table: 'postings', key, value }]);
+    await Array.fromAsync(scrubTopics(store.log, { countRepairedViews() {} }));
+    assert.deepEqual(fsck(store), []);
+  });
+
+  it('reads a limited number of topics in one turn', async (t) => {
+    const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
+    const topics = (name) => Array.from({ length: 250 }, (_, i) => ({ topic: name + i }));
+    const writer = new OriginLog('many');
+    await log.commit([...'abcd'].map((name) => writer.segment(topics(name))));
+    const { mock } = t.mock.method(disk, 'range');
+    let most = 0;
+    const endTurn = () => {
+      most = Math.max(most, mock.calls.filter((call) => call.arguments[0] === 'topics').length);
+      mock.resetCalls();
+    };
+    for await (const _ of scrubTopics(log, undefined)) endTurn();
+    endTurn();
+    assert.ok(most <= 500, `found ${most} reads`);
+  });
+
   const posting = (): KeyValue => all('postings').find(([, value]) => value.length > 20) ?? assert.fail();
   const news = topicKey('news');
   const states = (kind: string): KeyValue[] =>
@@ -157,6 +191,10 @@ describe('the scrub of views', () => {
       'a topic with a wrong newest message',
       () => [{ table: 'topics', key: news, value: store.disk.get('topics', news)?.with(50, 9) }],
     ],
+    [
+      'the record of a topic with an invalid name',
+      () => [{ table: 'topics', key: Uint8Array.of(0xee, 0x65), value: all('topics')[0]?.[1] }],
+    ],
     ['a truncated topic record', () => [{ table: 'topics', key: news, value: Uint8Array.of(1) }]],
     ['a topic record of zeros', () => [{ table: 'topics', key: news, value: new Uint8Array(52) }]],
     ['a topic record of ones', () => [{ table: 'topics', key: news, value: new Uint8Array(52).fill(0xff) }]],
@@ -172,6 +210,7 @@ describe('the scrub of views', () => {
         ['a truncated', ([key]) => [key, Uint8Array.of(1)]],
         ['an extra', ([key, value]) => [key.with(-1, 0xee), value]],
         ['a wrong', ([key, value]) => [key, value.with(-2, 9)]],
+        ['a misleading', ([key, value]) => [key, value.with(-8, 1)]],
       ];
       return wrong.map(
         ([what, change]) =>
