@@ -32,8 +32,14 @@ const place = { page: 'gateway' } as const;
 /** By the values of `Gateway.troubles`. */
 const troubleWords = new Map<string, readonly [words: string, runbook: Problem['runbook']]>([
   ['config-refused', ['has rejected its configuration file', 'docs/reference/runbooks.md#grapevineconfigrefused']],
-  ['credentials-stale', ['cannot use a source of keys or revocations', 'docs/reference/runbooks.md#grapevinecredentialsstale']],
-  ['revocations-stale', ['cannot read the revocations of the cluster', 'docs/reference/runbooks.md#grapevinerevocationsstale']],
+  [
+    'credentials-stale',
+    ['cannot use a source of keys or revocations', 'docs/reference/runbooks.md#grapevinecredentialsstale'],
+  ],
+  [
+    'revocations-stale',
+    ['cannot read the revocations of the cluster', 'docs/reference/runbooks.md#grapevinerevocationsstale'],
+  ],
   ['rates-not-shared', ['does not share its rate limits', 'docs/reference/runbooks.md#grapevineratesnotshared']],
 ]);
 
@@ -58,12 +64,17 @@ function outage(service: ServiceFacts): Problem {
   const what = named(service);
   return service.kind === 'gateway'
     ? { sentence: `${what} does not respond`, place, runbook: 'docs/reference/runbooks.md#grapevinegatewaydown' }
-    : { sentence: `${what} fails the health checks of a gateway`, place, runbook: 'docs/reference/runbooks.md#grapevinebffdown' };
+    : {
+        sentence: `${what} fails the health checks of a gateway`,
+        place,
+        runbook: 'docs/reference/runbooks.md#grapevinebffdown',
+      };
 }
 
 function instanceProblem({ upstream, url, state, reason }: InstanceFacts): Problem {
   const sentence = `the instance ${url} of ${upstream} is unavailable: ${reason}`;
-  if (state === 'distrusting') return { sentence, place, runbook: 'docs/reference/runbooks.md#grapevineserversdistrust' };
+  if (state === 'distrusting')
+    return { sentence, place, runbook: 'docs/reference/runbooks.md#grapevineserversdistrust' };
   if (state === 'broken' || state === 'ejected')
     return { sentence, place, runbook: 'docs/reference/runbooks.md#grapevinebreakeropen' };
   return { sentence, place, runbook: 'docs/reference/runbooks.md#grapevineupstreamunavailable' };

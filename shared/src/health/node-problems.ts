@@ -68,7 +68,9 @@ function forks({ name, forks: count }: NodeFacts): Found[] {
 
 function fillingDisk(node: NodeFacts): Found[] {
   const isFull = node.disk?.daysUntilFull === 0;
-  const runbook = isFull ? 'docs/reference/runbooks.md#grapevinediskfull' : 'docs/reference/runbooks.md#grapevinediskfilling';
+  const runbook = isFull
+    ? 'docs/reference/runbooks.md#grapevinediskfull'
+    : 'docs/reference/runbooks.md#grapevinediskfilling';
   return spaceWarnings([{ ...node, pruning: null }]).map((sentence) => ({ sentence, runbook }));
 }
 
@@ -80,7 +82,10 @@ function quarantine({ name, quarantined }: NodeFacts): Found[] {
 
 function recentDamage({ name, damage, mendedViews }: NodeFacts, nowMs: number): Found[] {
   const found = (what: string): Found[] => [
-    { sentence: `${name} has ${what}: check its disk and memory`, runbook: 'docs/reference/runbooks.md#grapevinedatadamaged' },
+    {
+      sentence: `${name} has ${what}: check its disk and memory`,
+      runbook: 'docs/reference/runbooks.md#grapevinedatadamaged',
+    },
   ];
   // Release 0.4.0 reports only this count.
   if (damage === null) {

@@ -61,7 +61,8 @@ async function openMachines(folder: string): Promise<Shell> {
 }
 
 async function checkCells(shell: Shell, deployment: string): Promise<void> {
-  for (const { commands } of snippetsOf(await readFile(join(root, 'docs/operate/cells.md'), 'utf8'))) await shell.run(commands);
+  for (const { commands } of snippetsOf(await readFile(join(root, 'docs/operate/cells.md'), 'utf8')))
+    await shell.run(commands);
   await trustDeployment(deployment);
   const [eu, us] = [await tenantOf(deployment, 'eu'), await tenantOf(deployment, 'us')];
   using _ = { [Symbol.dispose]: () => [eu, us].map(({ client }) => client.close()) };

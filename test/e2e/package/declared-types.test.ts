@@ -13,7 +13,11 @@ import { root } from '../../runner/test-files.ts';
 import { typedProgram, untypedProgram } from './typed-programs.ts';
 
 const compilers = { 5: 'test/node_modules/typescript/bin/tsc', 7: 'node_modules/typescript/bin/tsc' };
-const programs = { untyped: untypedProgram, typed: typedProgram, "manual's": codeBlocks('docs/build/types.md', 'ts')[0] };
+const programs = {
+  untyped: untypedProgram,
+  typed: typedProgram,
+  "manual's": codeBlocks('docs/build/types.md', 'ts')[0],
+};
 let project: Awaited<ReturnType<typeof temporaryFolder>>;
 
 before(async () => {
