@@ -26,7 +26,8 @@ test('a page whose messages are about to be erased says where to continue', asyn
       ['backward', 'before', 'hasPrevious'],
     ]) {
       const seqs = [];
-      for (let page = { [more]: true }, position; page[more]; ) {
+      let position: object | undefined;
+      for (let page = { [more]: true }; page[more]; ) {
         page = log.views.page({ topic: 'news', limit: 5, direction, newestPerKey, [side]: position });
         seqs.push(...page.items.map(({ entry }) => entry.seq));
         position = page.stop;
