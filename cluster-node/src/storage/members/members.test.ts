@@ -15,7 +15,7 @@ test('holes are checked when the time goes back, also if a member is listed befo
   const [self, other] = ['self', 'other'].map((name) => ({ name, origin: new OriginLog(name).id }));
   const others = [];
   const membership = { self, records: () => [self, ...others], reachable: () => others, forgotten: () => [] };
-  let peer: Members;
+  let peer: object | undefined;
   const members = new Members({
     rules: new RetentionRules([]),
     forgetAfterMs: 3_600_000,
