@@ -15,6 +15,7 @@ test('uses certificates and a credentials file', async () => {
   const connection = await connectToNats({ servers: [server.url], ...files });
   assert.equal(connection.info.tls_required, true);
   await connection.close();
+  await assert.rejects(connectToNats({ servers: [`tls://${server.address}`] }), /certificate/);
 });
 
 test('a lost connection is closed, and the next one has the current password', async () => {
@@ -34,4 +35,12 @@ test('a lost connection is closed, and the next one has the current password', a
   await server.restart();
   await until('it is closed', () => connection.isClosed());
   await (await connectToNats(config)).close();
+});
+
+test('tls:// refuses a server that offers no TLS', async () => {
+  await using server = await NatsServer.start();
+  for (const scheme of ['tls', 'TLS']) {
+    const connecting = connectToNats({ servers: [`${scheme}://${server.address}`] }).then((one) => one.close());
+    await assert.rejects(connecting, /does not support 'tls'/);
+  }
 });

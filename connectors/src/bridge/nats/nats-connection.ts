@@ -28,6 +28,8 @@ const discovered = new WeakMap<NatsServerConfig, readonly string[]>();
  */
 export async function connectToNats(config: NatsServerConfig, timeoutMs = connectMs): Promise<NatsConnection> {
   const { servers, tls, ...credentials } = config;
+  // The library ignores the scheme. Without its option `tls`, it signs in at a server that offers no TLS.
+  const requiresTls = tls !== undefined || servers.some((url) => /^tls:/i.test(url));
   const connection = await connect({
     servers: [...servers, ...(discovered.get(config) ?? [])],
     name: 'grapevine bridge',
@@ -36,11 +38,10 @@ export async function connectToNats(config: NatsServerConfig, timeoutMs = connec
     pingInterval: pingMs,
     // It would collect a stack for every message, which takes a fifth of the time.
     noAsyncTraces: true,
-    ...(tls === undefined ? {} : { tls: definedOnly(tls) }),
+    ...(requiresTls ? { tls: definedOnly(tls ?? {}) } : {}),
     ...credentialsOf(credentials),
   });
-  const scheme = servers.some((url) => url.startsWith('tls:')) ? 'tls' : 'nats';
-  discovered.set(config, connection.info?.connect_urls?.map((address) => `${scheme}://${address}`) ?? []);
+  discovered.set(config, connection.info?.connect_urls ?? []);
   return connection;
 }
 
