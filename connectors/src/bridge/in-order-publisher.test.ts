@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GrapevineError } from '@grapevine/client/connect.ts';
+import { TransportError } from '@grapevine/client/transport/json-request.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { InOrderPublisher } from './in-order-publisher.ts';
+import { jobOf } from './job.fixture.ts';
+import { UnsupportedMessage } from './target.ts';
+import { topicTarget } from './topic-target.ts';
 
 const drafts = ['a', 'b', 'c'].map((body) => ({ publication: { topic: 'jobs', body, idempotencyKey: body } }));
 const full = { error: new GrapevineError('QUEUE_FULL', 'Full.', 0) };
@@ -61,4 +65,21 @@ test('each message is stored with its receipt, also if it is refused, was left o
     'jobs c, receipts 5-7',
     'receipts 0-2',
   ]);
+});
+
+test('a message that is too large for a proxy in front of the gateway is a dead letter, in every route', async () => {
+  const response = new Response('<html>', { status: 413 });
+  const tooLarge = new TransportError('no JSON', 'status 413', { url: '/mobile/v1/outbox', response });
+  const stored = [];
+  const publisher = publisherWith(async (messages) => {
+    if (JSON.stringify(messages).includes('large')) throw tooLarge;
+    return messages.map(({ topic }) => ({ id: stored.push(topic) }));
+  });
+  const both = ['large', 'small'].map((body, index) => ({ index, origin: '', publication: { topic: 'jobs', body } }));
+  const { signal } = new AbortController();
+  await publisher.publish(both, signal);
+  await publisher.publishWithReceipts(both, { count: 2, receiptOf: () => ({ topic: 'receipts' }) }, signal);
+  assert.deepEqual(stored, ['jobs', 'bridge/in.dead', 'bridge/in.dead', 'receipts', 'jobs', 'receipts']);
+  const target = topicTarget('out', { topic: 'jobs', acks: 1 }, 'here', { publish: () => Promise.reject(tooLarge) });
+  await assert.rejects(target.store(jobOf('large'), []), UnsupportedMessage);
 });

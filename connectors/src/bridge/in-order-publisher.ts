@@ -1,4 +1,5 @@
 import { type Grapevine, GrapevineError, type Publication } from '@grapevine/client/connect.ts';
+import { isTooLarge } from '@grapevine/client/transport/json-request.ts';
 import type { IncomingConfig } from '@grapevine/shared/config/schema.ts';
 import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { Logger } from 'pino';
@@ -13,8 +14,8 @@ const maxRequestBytes = 512 * 1024;
 const lanes = 4;
 /** A queue that is full for a few seconds only slows the route down, as it is meant to. */
 const attemptsBeforeWarning = 10;
-/** Reasons for which a whole request can be refused because of one message in it. */
-const causedByContent: readonly string[] = ['PAYLOAD_TOO_LARGE', 'INVALID_ARGUMENT', 'FORBIDDEN'];
+/** Reasons besides its size for which a whole request can be refused because of one message in it. */
+const causedByContent: readonly string[] = ['INVALID_ARGUMENT', 'FORBIDDEN'];
 /** Reasons that lie in the configuration, not in the message. */
 const causedByCredentials: readonly string[] = ['UNAUTHENTICATED', 'REVOKED', 'UNKNOWN_CELL', 'WRONG_CELL'];
 
@@ -174,7 +175,8 @@ export class InOrderPublisher {
       });
       refusals = results.map(({ error }) => error);
     } catch (error) {
-      if (!(error instanceof GrapevineError && causedByContent.includes(error.code))) throw error;
+      if (!(error instanceof GrapevineError && (causedByContent.includes(error.code) || isTooLarge(error))))
+        throw error;
       if (messages.length === 1 || options.atomic) return [error];
       for (const message of messages) refusals.push(...(await this.#refusalsOf([message], options)));
     }

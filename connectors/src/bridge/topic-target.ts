@@ -1,13 +1,14 @@
 import { hash } from 'node:crypto';
 import { type Grapevine, GrapevineError, type Job } from '@grapevine/client/connect.ts';
+import { isTooLarge } from '@grapevine/client/transport/json-request.ts';
 import type { OutgoingConfig } from '@grapevine/shared/config/schema.ts';
 import { headersInTopic } from './copied-headers.ts';
 import { copyIdOf, digestOf } from './copy-id.ts';
 import { placeOfTopic } from './path.ts';
 import { type Target, UnsupportedMessage } from './target.ts';
 
-/** Refusals that lie in the message. After all others, such as a full queue or a missing permission, it waits. */
-const causedByContent: readonly string[] = ['SCHEMA_MISMATCH', 'PAYLOAD_TOO_LARGE', 'INVALID_ARGUMENT'];
+/** Refusals besides its size that lie in the message. After all others, such as a full queue, it waits. */
+const causedByContent: readonly string[] = ['SCHEMA_MISMATCH', 'INVALID_ARGUMENT'];
 
 /**
  * Another topic of the same cluster as a target. It recognizes copies by their idempotency keys. `cluster`: its name in
@@ -30,7 +31,8 @@ export function topicTarget(
       try {
         await grapevine.publish(topic, text, { ...parts, idempotencyKey, acks, requireAcks: acks > 1, signal });
       } catch (error) {
-        if (!(error instanceof GrapevineError && causedByContent.includes(error.code))) throw error;
+        if (!(error instanceof GrapevineError && (causedByContent.includes(error.code) || isTooLarge(error))))
+          throw error;
         throw new UnsupportedMessage(`${topic} refuses the copy: ${error.message} [${error.code}]`);
       }
     },
