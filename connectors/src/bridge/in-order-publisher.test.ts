@@ -83,3 +83,17 @@ test('a message that is too large for a proxy in front of the gateway is a dead 
   const target = topicTarget('out', { topic: 'jobs', acks: 1 }, 'here', { publish: () => Promise.reject(tooLarge) });
   await assert.rejects(target.store(jobOf('large'), []), UnsupportedMessage);
 });
+
+test('after a failure, the messages of other keys no longer wait for room', async (t) => {
+  const stop = new AbortController();
+  t.after(() => stop.abort());
+  const signals = new Map();
+  const publisher = publisherWith(async ([{ key }], { signal }) => {
+    signals.set(key, signal);
+    if (key === 'fails') throw new GrapevineError('UNAVAILABLE', 'away');
+    return [full];
+  });
+  const keyed = ['waits', 'fails'].map((key) => ({ publication: { topic: 'jobs', key, body: '' } }));
+  await assert.rejects(publisher.publish(keyed, stop.signal), { code: 'UNAVAILABLE' });
+  assert.equal(signals.get('waits').aborted, true);
+});

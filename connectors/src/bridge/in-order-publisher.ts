@@ -61,7 +61,14 @@ export class InOrderPublisher {
   async publish(drafts: readonly Draft[], signal: AbortSignal): Promise<number> {
     for (const draft of drafts) if (draft.defect !== undefined) await this.#bury(draft, draft.defect, signal);
     const intact = drafts.filter(({ defect }) => defect === undefined);
-    const rejected = await Promise.all(lanesOf(intact).map((lane) => this.#publishInOrder(lane, signal)));
+    const failed = new AbortController();
+    const ended = AbortSignal.any([signal, failed.signal]);
+    const publishing = lanesOf(intact).map((lane) => this.#publishInOrder(lane, ended));
+    const rejected = await Promise.all(publishing).catch((error: unknown) => {
+      // A lane that waits for room would otherwise continue beside the next attempt, and after the route has stopped.
+      failed.abort();
+      throw error;
+    });
     return rejected.reduce((sum, count) => sum + count, drafts.length - intact.length);
   }
 
