@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
@@ -51,4 +51,26 @@ test('a route fails while one message cannot be copied although others can, and 
   assert.equal((await route.report()).state, 'copying');
   isAway = true;
   assert.partialDeepStrictEqual(await route.report(), { state: 'failing', reason: 'no queue' });
+});
+
+test('a new route begins at its start also if its group is defined later, and a removed group does not', async (t) => {
+  const clock = new ManualClock(0);
+  const times = [];
+  const queue = {
+    async define({ skipBefore }) {
+      clock.advance(1_000);
+      if (times.push(skipBefore.getTime()) === 1) throw new Error('the gateway is away');
+    },
+    inspect: () => Promise.reject(new Error('the group was removed')),
+  };
+  const ports = { clock, random: new SeededRandom(1), metrics: new RouteMetrics(new Registry()), queue };
+  const config = { direction: 'out', topics: ['orders/eu'], start: 'new' };
+  const route = new OutgoingRoute('test', config, {
+    ...ports,
+    grapevine: new MemoryCluster(),
+    logger: recordingLog().log,
+  });
+  t.after(() => route.stop());
+  await until('the group is defined again', () => times.length >= 3);
+  assert.deepEqual(times.slice(0, 3), [0, 0, 2_000]);
 });

@@ -68,6 +68,8 @@ export class OutgoingRoute implements Stoppable {
   readonly #run: RouteRun;
   /** Messages whose last attempt failed. The route fails while there are any, whatever happens to others. */
   readonly #stuck = new Set<Job>();
+  /** When the route first tried to define its group, until that succeeds. */
+  #definingSince: Date | undefined;
 
   /** Starts immediately. */
   constructor(name: string, config: OutgoingConfig, ports: OutgoingPorts) {
@@ -98,9 +100,11 @@ export class OutgoingRoute implements Stoppable {
     const { grapevine, queue, openTarget, clock } = this.#ports;
     const { topics, filter, start } = this.#config;
     const now = new Date(clock.wallMs());
-    const skipBefore = start === 'new' ? now : new Date(start === 'all' ? 0 : start);
+    this.#definingSince ??= now;
+    const skipBefore = start === 'new' ? this.#definingSince : new Date(start === 'all' ? 0 : start);
     // Only a new group skips something.
     await queue.define({ topics, filter, ordered: true, maxAttempts: limits.attempts, skipBefore }, { signal });
+    this.#definingSince = undefined;
     const cluster = await clusterName(grapevine, clock.wallMs());
     const { oldest = now } = await queue.inspect({ signal });
     const target = await openTarget(oldest, cluster);

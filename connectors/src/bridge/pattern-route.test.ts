@@ -12,7 +12,7 @@ import { RouteMetrics } from './route-metrics.ts';
 
 const firstStart = '2026-12-01T00:00:00.000Z';
 
-function startWith(topics: readonly string[], groups: readonly string[] = []) {
+function startWith(topics: readonly string[], groups: readonly string[] = [], cluster = {}) {
   const started: [string, readonly string[], string][] = [];
   const route = new PatternRoute(
     'shop',
@@ -20,8 +20,9 @@ function startWith(topics: readonly string[], groups: readonly string[] = []) {
     {
       grapevine: {
         topics: async () => topics,
-        messages: async () => ({ messages: [{ body: firstStart }] }) as never,
+        messages: async () => ({ messages: [{ key: 'start', body: firstStart }] }) as never,
         publish: async () => assert.fail('the start is known already'),
+        ...cluster,
       },
       listGroups: async () => groups,
       startRoute: (name: string, { topics: own, start }: OutgoingConfig) => {
@@ -70,4 +71,20 @@ test('after a restart, topics that have a group are not displaced by newer ones'
     started.flatMap(([, topics]) => topics),
     copied,
   );
+});
+
+test('a new route begins at its start, also if the cluster responds later', async (t) => {
+  const messages = [];
+  let askedMs: number | undefined;
+  const { route, started } = startWith(['orders/eu'], [], {
+    async messages() {
+      askedMs ??= Date.now();
+      await until('time has passed', () => Date.now() > askedMs);
+      return { messages };
+    },
+    publish: async (_topic, body, { key }) => messages.push({ key, body }),
+  });
+  t.after(() => route.stop());
+  const [, , start] = await until('it is started', () => started[0]);
+  assert.ok(Date.parse(start) <= askedMs);
 });

@@ -50,6 +50,7 @@ export class PatternRoute implements Stoppable {
   readonly #ports: PatternPorts;
   readonly #routes: ConfiguredParts<OutgoingConfig, TopicRoute>;
   readonly #run: RouteRun;
+  readonly #createdAt = new Date().toISOString();
   /** Where the routes of new topics start; undefined until it is known. */
   #start: string | undefined;
 
@@ -110,9 +111,9 @@ export class PatternRoute implements Stoppable {
     const topic = `bridge/${this.name}`;
     const read = async () => (await grapevine.messages<string>(topic, { first: 1, newestPerKey: true })).messages[0];
     if ((await read()) === undefined) {
-      await grapevine.publish(topic, new Date().toISOString(), { key: 'start', idempotencyKey: `${topic} start` });
+      await grapevine.publish(topic, this.#createdAt, { key: 'start', idempotencyKey: `${topic} start` });
     }
-    return (await read())?.body ?? new Date().toISOString();
+    return (await read())?.body ?? this.#createdAt;
   }
 
   /** Patterns do not match the messages of bridges about themselves. */

@@ -322,3 +322,19 @@ test('a receiver that switches protocols has not taken the webhook', async () =>
   queue.publish('"refused"');
   await until('it is given up', () => queue.dead.length === 1);
 });
+
+test('an endpoint begins at its start also if its group is defined later, and a removed group does not', async () => {
+  const queue = new MemoryQueue(new ManualClock(0));
+  const times: number[] = [];
+  const { work } = queue;
+  queue.define = async ({ skipBefore }) => {
+    if (times.push(skipBefore.getTime()) === 1) throw new GrapevineError('UNAVAILABLE', 'the gateway is away');
+  };
+  queue.work = async () => {
+    queue.work = work;
+    throw new GrapevineError('NO_GROUP', 'the group was removed');
+  };
+  startEndpoint(await lastingPort(), {}, undefined, queue);
+  await until('the group is defined again', () => times.length === 3);
+  assert.deepEqual(times, [0, 0, 20_000]);
+});

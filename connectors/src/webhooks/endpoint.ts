@@ -123,13 +123,15 @@ export class Endpoint implements Stoppable {
   async #run(): Promise<void> {
     const { signal } = this.#stopping;
     const { queue, metrics, logger } = this.#ports;
+    // Only a new group skips something: it begins with the messages since the first attempt to define it.
+    let skipBefore: Date | undefined;
     while (!signal.aborted) {
       try {
-        // Only a new endpoint skips something: it begins with the messages that are published from now on.
-        const skipBefore = new Date(this.#ports.clock.wallMs());
+        skipBefore ??= new Date(this.#ports.clock.wallMs());
         const { topics, filter, ordered, retryDelaysMs } = this.#config;
         const maxAttempts = maxAttemptsOf(retryDelaysMs);
         await queue.define({ topics, filter, ordered, maxAttempts, skipBefore }, { signal });
+        skipBefore = undefined;
         if (this.#state.state === 'failed') {
           this.#reason = undefined;
           metrics.setFailing(this.name, false);
