@@ -52,13 +52,18 @@ const jobHeaders: ReadonlySet<string> = new Set([
 /** Line ends would begin another header, and systems remove spaces around values. */
 const isPlain = (value: string): boolean => value !== '' && value === value.trim() && !/[\r\n\0]/.test(value);
 
-/** Returns the headers with which another system stores a message. `path`: the places where it was. */
+/**
+ * Returns the headers with which another system stores a message. `path`: the places where it was. `bodyName`: the name
+ * that the system needs for the body, if any.
+ */
 export function headersOfCopy(
   { id, topic, key, author, contentType, headers }: Job,
   path: readonly string[],
+  bodyName?: string,
 ): Record<string, string> {
   const own = Object.entries(headers).filter(([name]) => !dropped.has(name));
-  const isHeader = ([name, value]: readonly [string, string]): boolean => isPlain(value) && !reserved.has(name);
+  const isHeader = ([name, value]: readonly [string, string]): boolean =>
+    isPlain(value) && !reserved.has(name) && name !== bodyName;
   const others: Others = {
     ...(key === undefined || isPlain(key) ? {} : { key }),
     ...(own.every(isHeader) ? {} : { headers: Object.fromEntries(own.filter((header) => !isHeader(header))) }),

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { RedisServer } from '@grapevine/test/fixtures/redis-server.ts';
+import { partsInHeaders } from '../copied-headers.ts';
 import { jobOf } from '../job.fixture.ts';
 import type { SourceMessage, Start } from '../source.ts';
 import { RedisConnection } from './redis-connection.ts';
@@ -207,4 +208,11 @@ test('a repeated publish is recognized although an expression has made another b
   await target.store({ ...first, text: 'first', original: first }, []);
   await target.store({ ...repeated, text: 'second', original: repeated }, []);
   assert.deepEqual(bodiesOf(await read('reshaped', 'all')), ['first']);
+});
+
+test('a header with the name body does not take the place of the body', async () => {
+  await (await openTarget('named')).store(jobOf('4 crates', { key: 'k', headers: { body: 'header' } }), ['a']);
+  const [{ body, headers }] = await read('named', 'all');
+  assert.deepEqual([String(body), headers['grapevine-path']], ['4 crates', 'a']);
+  assert.partialDeepStrictEqual(partsInHeaders(headers), { key: 'k', headers: { body: 'header' } });
 });

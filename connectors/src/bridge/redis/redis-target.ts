@@ -71,7 +71,7 @@ export class RedisTarget implements Target {
   async store(message: Job, path: readonly string[]): Promise<void> {
     const body = bodyOf(message);
     const fields = [
-      ...Object.entries(headersOfCopy(message, path)).flat(),
+      ...Object.entries(headersOfCopy(message, path, bodyField)).flat(),
       bodyField,
       typeof body === 'string' ? body : Buffer.from(body),
     ];
