@@ -5,7 +5,7 @@
 export const pathHeader = 'grapevine-path';
 
 export function placesIn(headers: Readonly<Record<string, string>>): readonly string[] {
-  return (headers[pathHeader] ?? '').split(' ').filter((place) => place !== '');
+  return (headers[pathHeader] ?? '').split(/\s/).filter((place) => place !== '');
 }
 
 /** The name of a topic of this cluster in a path. */

@@ -6,6 +6,7 @@ import { until } from '@grapevine/test/fixtures/until.ts';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { headers } from '@nats-io/transport-node';
 import { jobOf } from '../job.fixture.ts';
+import { placesIn } from '../path.ts';
 import { UnsupportedMessage } from '../target.ts';
 import { JetStreamTarget } from './jetstream-target.ts';
 
@@ -243,4 +244,12 @@ test('a refused message is not taken for the copy with another subject that was 
   await streams.deleteMessage('BUSY', 1);
   await second.store(job, []);
   assert.equal((await streams.getMessage('BUSY', { seq: 2 }))?.subject, 'second');
+});
+
+test('a line break in the path or in the content type of an old message does not block a route', async () => {
+  const target = await openTarget('BREAKS', new Date(), 'breaks');
+  const job = jobOf('odd', { topic: 'breaks', headers: { 'grapevine-path': 'a\r\nb' } });
+  await assert.rejects(target.store({ ...job, contentType: 'text/\nplain' }, []), UnsupportedMessage);
+  await target.store(job, placesIn(job.headers));
+  assert.equal(await countIn('BREAKS'), 1);
 });

@@ -1,7 +1,7 @@
 import type { Job } from '@grapevine/client/connect.ts';
 import type { OutgoingConfig } from '@grapevine/shared/config/schema.ts';
 import { JetStreamApiError, type PubAck, type StreamInfo } from '@nats-io/jetstream';
-import { errors, headers } from '@nats-io/transport-node';
+import { errors, headers, type MsgHdrs } from '@nats-io/transport-node';
 import { copyHeaders, headersOfCopy } from '../copied-headers.ts';
 import { copyIdOf, digestOf } from '../copy-id.ts';
 import { bodyOf } from '../message-body.ts';
@@ -182,10 +182,11 @@ function doubtAfter(error: unknown, startMs: number, before: Doubt | undefined):
 }
 
 async function publish({ message, path, subject }: Copy, msgID: string, { stream, info }: Session): Promise<PubAck> {
-  const copied = headers();
-  for (const [name, value] of Object.entries(headersOfCopy(message, path))) copied.set(name, value);
-  copied.set(copyHeaders.subject, subject);
-  copied.set(copyHeaders.digest, digestOf(message));
+  const copied = natsHeaders({
+    ...headersOfCopy(message, path),
+    [copyHeaders.subject]: subject,
+    [copyHeaders.digest]: digestOf(message),
+  });
   // Another stream may take the subject. The header that prevents this is not always sent, because mirrors of NATS 2.9
   // refuse messages with it.
   const isTaken = info.config.subjects?.some((filter) => covers(filter, subject));
@@ -201,6 +202,16 @@ async function publish({ message, path, subject }: Copy, msgID: string, { stream
   if (ack.stream !== stream.name)
     throw new Error(`the stream ${ack.stream} takes messages with the subject ${subject}`);
   return ack;
+}
+
+/** Throws `UnsupportedMessage` for a line break, which the content type of an old message can contain. */
+function natsHeaders(all: Readonly<Record<string, string>>): MsgHdrs {
+  const result = headers();
+  for (const [name, value] of Object.entries(all)) {
+    if (/[\r\n]/.test(value)) throw new UnsupportedMessage(`the header ${name} contains a line break`);
+    result.set(name, value);
+  }
+  return result;
 }
 
 function explained(error: unknown, subject: string): unknown {
