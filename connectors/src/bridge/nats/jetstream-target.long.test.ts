@@ -253,3 +253,13 @@ test('a line break in the path or in the content type of an old message does not
   await target.store(job, placesIn(job.headers));
   assert.equal(await countIn('BREAKS'), 1);
 });
+
+test('a key that names a header of NATS is only a key', async () => {
+  const open = () => openTarget('NAMES', new Date(), 'names');
+  const targets = [await open(), await open()];
+  const keys = ['Nats-Msg-Id', 'Nats-Msg-Id: same', 'Nats-Rollup: all', 'Nats-Expected-Stream: OTHER'];
+  for (const key of keys) {
+    for (const target of targets) await target.store(jobOf(key, { topic: 'names', key }), []);
+  }
+  assert.equal(await countIn('NAMES'), keys.length);
+});

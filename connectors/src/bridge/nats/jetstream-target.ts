@@ -182,18 +182,20 @@ function doubtAfter(error: unknown, startMs: number, before: Doubt | undefined):
 }
 
 async function publish({ message, path, subject }: Copy, msgID: string, { stream, info }: Session): Promise<PubAck> {
+  // Another stream may take the subject. The header that prevents this is not always sent, because mirrors of NATS 2.9
+  // refuse messages with it.
+  const isTaken = info.config.subjects?.some((filter) => covers(filter, subject));
   const copied = natsHeaders({
+    // These come first, because NATS 2.9 overlooks a header whose name occurs in the value of an earlier one.
+    'Nats-Msg-Id': msgID,
+    ...(isTaken ? {} : { 'Nats-Expected-Stream': stream.name }),
     ...headersOfCopy(message, path),
     [copyHeaders.subject]: subject,
     [copyHeaders.digest]: digestOf(message),
   });
-  // Another stream may take the subject. The header that prevents this is not always sent, because mirrors of NATS 2.9
-  // refuse messages with it.
-  const isTaken = info.config.subjects?.some((filter) => covers(filter, subject));
-  const options = { headers: copied, msgID, ...(isTaken ? {} : { expect: { streamName: stream.name } }) };
   const ack = await stream.manager
     .jetstream()
-    .publish(subject, bodyOf(message), { ...options, timeout: stream.timeoutMs })
+    .publish(subject, bodyOf(message), { headers: copied, timeout: stream.timeoutMs })
     .catch((error: unknown) => {
       if (error instanceof JetStreamApiError && error.code === idInProcess)
         return { stream: stream.name, duplicate: true, seq: 0 };
