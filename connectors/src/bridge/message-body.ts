@@ -1,12 +1,12 @@
 import { isUtf8 } from 'node:buffer';
-import { encodingHeader } from '@grapevine/client/binary-body.ts';
+import { bytesOf, encodingHeader } from '@grapevine/client/binary-body.ts';
 import type { Job } from '@grapevine/client/connect.ts';
 
 const base64 = 'base64';
 
 /** Returns the body for another system. */
 export function bodyOf({ text, headers }: Pick<Job, 'text' | 'headers'>): string | Uint8Array {
-  return headers[encodingHeader]?.toLowerCase() === base64 ? Buffer.from(text, base64) : text;
+  return bytesOf(text, headers) ?? text;
 }
 
 /** Returns the body from another system as text, with the headers that it needs. */
