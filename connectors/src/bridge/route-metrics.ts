@@ -53,8 +53,13 @@ export class RouteMetrics {
     this.#delay.set({ route }, seconds ?? 0);
   }
 
-  /** The route does not exist any more. */
-  forget(route: string): void {
+  /** The route, or this part of it, does not exist any more. */
+  forget(name: string): void {
+    const route = routeOf(name);
+    if (name !== route) {
+      if (this.#failingParts.has(route)) this.setFailing(name, false);
+      return;
+    }
     this.#failingParts.delete(route);
     this.#failing.remove({ route });
     this.#delay.remove({ route });
