@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
+import { JobCancelled } from '@grapevine/client/connect.ts';
 import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
@@ -49,6 +50,13 @@ test('a route fails while one message cannot be copied although others can, and 
   isFull = false;
   await large;
   assert.equal((await route.report()).state, 'copying');
+  isFull = true;
+  const cancelling = new AbortController();
+  const cancelled = assert.rejects(copy(jobOf('large', { signal: cancelling.signal })));
+  await until('it fails again', async () => (await route.report()).state === 'failing');
+  cancelling.abort(new JobCancelled());
+  await cancelled;
+  assert.equal((await route.report()).state, 'copying', 'an operator has cancelled the message');
   isAway = true;
   assert.partialDeepStrictEqual(await route.report(), { state: 'failing', reason: 'no queue' });
 });

@@ -2,6 +2,7 @@ import {
   type Grapevine,
   type GroupReport,
   type Job,
+  JobCancelled,
   JobRejected,
   type Queue,
   RetryLater,
@@ -147,6 +148,8 @@ export class OutgoingRoute implements Stoppable {
         if (!signal.aborted) state.failed(error);
         await pause(jitteredBackoffMs(routeBackoff, attempt, random), AbortSignal.any([signal, job.signal]));
         if (signal.aborted) throw new RetryLater('the bridge stopped before the message was copied', 0);
+        // After a lost lease, the message returns. After a cancellation, nothing else may come to end the failure.
+        if (job.signal.reason instanceof JobCancelled) this.#responded(job, state);
         if (job.signal.aborted) throw error;
       }
     }
