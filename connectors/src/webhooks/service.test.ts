@@ -128,3 +128,16 @@ test('sends webhooks with an API key, follows changes of the configuration, and 
   await stop();
   assert.equal(closes.callCount(), 1, 'a service that stops during an outage no longer probes the gateway');
 });
+
+test('a change of the configuration during the start applies', async () => {
+  isAway = false;
+  await configure('old');
+  const sources = { file: `${folder}/grapevine.yaml`, environment: {} };
+  const config = loadConfig(sources);
+  await configure('new');
+  const service = await startWebhooks(config, recordingLog().log, sources);
+  resources.defer(async () => void (await Promise.all(service.parts.map((part) => part.stop()))));
+  await service.reload?.();
+  const { endpoints } = await (await fetch(`http://127.0.0.1:${service.ports['http']}/endpoints`)).json();
+  assert.equal(endpoints[0].name, 'new');
+});

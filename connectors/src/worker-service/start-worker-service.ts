@@ -53,12 +53,13 @@ export async function startWorkerService<Settings>(
   const http = await listen(server, { name, host, port, portFlag, drainMs: 0 });
   opened.defer(() => http.stop());
   opened.defer(() => parts.stop());
-  const settings = settingsIn(config);
+  const file = await watchConfig(sources, logger);
+  opened.defer(() => file?.stop());
+  file?.onChange((next) => void parts.apply(settingsIn(next)));
+  // The file may have changed while the service started.
+  const settings = settingsIn(file?.value ?? config);
   if (Object.keys(settings).length === 0) logger.warn(`the configuration has no ${name}.${partsName}`);
   await parts.apply(settings);
-  const file = await watchConfig(sources, logger);
-  file?.onChange((next) => void parts.apply(settingsIn(next)));
-  opened.defer(() => file?.stop());
   const running = opened.move();
   return {
     parts: [{ name, stop: () => running.disposeAsync() }],
