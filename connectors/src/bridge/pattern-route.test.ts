@@ -16,7 +16,12 @@ function startWith(topics: readonly string[], groups: readonly string[] = [], cl
   const started: [string, readonly string[], string][] = [];
   const route = new PatternRoute(
     'shop',
-    { direction: 'out', topics: ['orders/*'], start: 'new', nats: { stream: 'ORDERS' } } as never,
+    {
+      direction: 'out',
+      topics: ['orders/*', 'b*', 'bridge/in.dead'],
+      start: 'new',
+      nats: { stream: 'ORDERS' },
+    } as never,
     {
       grapevine: {
         topics: async () => topics,
@@ -87,4 +92,11 @@ test('a new route begins at its start, also if the cluster responds later', asyn
   t.after(() => route.stop());
   const [, , start] = await until('it is started', () => started[0]);
   assert.ok(Date.parse(start) <= askedMs);
+});
+
+test('a topic of the bridge is copied if the route names it, as in a route without patterns', async (t) => {
+  const { route, started } = startWith(['bridge/in', 'bridge/in.dead']);
+  t.after(() => route.stop());
+  await until('it has looked', async () => (await route.report()).state === 'copying');
+  assert.deepEqual(started, [['shop/bridge/in.dead', ['bridge/in.dead'], firstStart]]);
 });

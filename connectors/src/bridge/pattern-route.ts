@@ -118,6 +118,7 @@ export class PatternRoute implements Stoppable {
 
   /** Patterns do not match the messages of bridges about themselves. */
   #matches(topic: string): boolean {
+    if (this.#config.topics.includes(topic)) return true;
     if (isInternalTopic(topic) || topic.startsWith('bridge/')) return false;
     return this.#config.topics.some((pattern) => matchesTopic(pattern, topic));
   }
