@@ -274,3 +274,11 @@ test('a busy route that stops finishes its batch and saves its position, so that
   await stopped.promise;
   assert.equal(cluster.in('bridge/test').at(-1).body.position, '50');
 });
+
+test('a route can have the name of a former outgoing route with patterns', async () => {
+  const cluster = new MemoryCluster();
+  await cluster.publish('bridge/test', '2026-12-01T00:00:00.000Z', { key: 'start' });
+  const { route } = start(cluster, [messageOf(1, 'one')]);
+  await until('it has tried', async () => (await route.report()).state !== 'starting');
+  assert.deepEqual(cluster.bodiesIn('from-nats/orders/eu'), ['one']);
+});

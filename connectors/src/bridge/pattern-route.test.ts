@@ -6,6 +6,7 @@ import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { Registry } from 'prom-client';
+import { MemoryCluster } from './memory-cluster.fixture.ts';
 import { PatternRoute } from './pattern-route.ts';
 import { groupOf } from './route-groups.ts';
 import { RouteMetrics } from './route-metrics.ts';
@@ -99,4 +100,17 @@ test('a topic of the bridge is copied if the route names it, as in a route witho
   t.after(() => route.stop());
   await until('it has looked', async () => (await route.report()).state === 'copying');
   assert.deepEqual(started, [['shop/bridge/in.dead', ['bridge/in.dead'], firstStart]]);
+});
+
+test('a route with patterns can have the name of a former incoming route', async (t) => {
+  const cluster = new MemoryCluster();
+  await cluster.publish('bridge/shop', { place: 'nats:ORDERS@', position: '1' }, { key: 'position' });
+  const { route, started } = startWith(['orders/eu'], [], {
+    messages: (...all) => cluster.messages(...all),
+    publish: (...all) => cluster.publish(...all),
+  });
+  t.after(() => route.stop());
+  const [, , start] = await until('it is started', () => started[0]);
+  assert.equal(start, cluster.in('bridge/shop').at(-1).body);
+  assert.equal(typeof start, 'string');
 });

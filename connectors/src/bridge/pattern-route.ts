@@ -10,6 +10,7 @@ import { ConfiguredParts } from '../worker-service/configured-parts.ts';
 import type { OutgoingReport } from './outgoing-route.ts';
 import { groupOf } from './route-groups.ts';
 import type { RouteMetrics } from './route-metrics.ts';
+import { readRecord } from './route-record.ts';
 import { RouteRun } from './route-run.ts';
 
 /** The route of one topic. */
@@ -109,7 +110,7 @@ export class PatternRoute implements Stoppable {
   async #firstStart(): Promise<string> {
     const { grapevine } = this.#ports;
     const topic = `bridge/${this.name}`;
-    const read = async () => (await grapevine.messages<string>(topic, { first: 1, newestPerKey: true })).messages[0];
+    const read = () => readRecord<string>(grapevine, topic, 'start');
     if ((await read()) === undefined) {
       await grapevine.publish(topic, this.#createdAt, { key: 'start', idempotencyKey: `${topic} start` });
     }

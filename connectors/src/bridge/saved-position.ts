@@ -1,6 +1,7 @@
 import type { Grapevine, Publication } from '@grapevine/client/connect.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { z } from 'zod';
+import { readRecord } from './route-record.ts';
 import type { Source } from './source.ts';
 
 /** Release 0.2.0 wrote only `place` and `position`, and ignores the rest. */
@@ -69,9 +70,9 @@ export class SavedPosition {
     this.#saved = saved;
   }
 
-  /** Throws if the newest message of the topic is not a position. */
+  /** Throws if the newest message with its key is not a position. */
   static async read(topic: string, grapevine: Pick<Grapevine, 'messages'>, clock: Clock): Promise<SavedPosition> {
-    const [newest] = (await grapevine.messages(topic, { first: 1, newestPerKey: true })).messages;
+    const newest = await readRecord(grapevine, topic, key);
     if (newest === undefined) return new SavedPosition(topic, clock, undefined);
     const { data } = progressSchema.safeParse(newest.body);
     if (data === undefined) throw new Error(`the message ${newest.id} in ${topic} is not the position of a route`);
