@@ -338,3 +338,18 @@ test('an endpoint begins at its start also if its group is defined later, and a 
   await until('the group is defined again', () => times.length === 3);
   assert.deepEqual(times, [0, 0, 20_000]);
 });
+
+test('the wait for a connection that has the unfinished body of a response does not count as a timeout', async (t) => {
+  const { port } = await startReceiver((_request, response) => response.writeHead(200).write('working'));
+  const config = { url: `http://127.0.0.1:${port}`, secrets: [], headers: {}, timeoutMs: 60_000, concurrency: 1 };
+  const receiver = new Receiver({ config, rules: new TargetRules(['127.0.0.1']) });
+  t.after(() => receiver.close());
+  const timeouts: AbortController[] = [];
+  t.mock.method(AbortSignal, 'timeout', () => timeouts[timeouts.push(new AbortController()) - 1].signal);
+  const webhook = { id: 'a', topic: 'a', text: '', contentType: 'text/plain' };
+  const send = () => receiver.send(webhook, 0, new AbortController().signal);
+  assert.deepEqual(await send(), { kind: 'delivered' });
+  const second = send();
+  for (const timeout of [...timeouts]) timeout.abort();
+  assert.deepEqual(await second, { kind: 'delivered' });
+});

@@ -43,6 +43,8 @@ export class Receiver {
   readonly #url: URL;
   readonly #rules: TargetRules;
   readonly #client: HttpClient;
+  /** Requests that occupy a connection, which they do until the body of their response has ended. */
+  readonly #open = new Set<Promise<void>>();
 
   constructor({ config, rules, lookup }: ReceiverOptions) {
     this.#config = config;
@@ -58,8 +60,16 @@ export class Receiver {
 
   /** Sends a webhook once. Never throws; `signal` ends the request. */
   async send(webhook: Webhook, nowMs: number, signal: AbortSignal): Promise<WebhookOutcome> {
-    const { url, secrets, timeoutMs } = this.#config;
+    const { url, secrets, timeoutMs, concurrency } = this.#config;
     const { id, topic, text, contentType } = webhook;
+    // The timeout begins when there is room for the request. Those before it end within their own.
+    while (this.#open.size >= concurrency) await Promise.race(this.#open);
+    const { promise: ended, resolve } = Promise.withResolvers<void>();
+    this.#open.add(ended);
+    const end = (): void => {
+      this.#open.delete(ended);
+      resolve();
+    };
     const timeout = AbortSignal.timeout(timeoutMs);
     try {
       const headers = {
@@ -71,9 +81,10 @@ export class Receiver {
       };
       const response = await this.#post(headers, text, AbortSignal.any([signal, timeout]));
       // The status decides. The body is read only so that the connection can take the next request.
-      response.text(maxResponseBytes).catch(() => {});
+      response.text(maxResponseBytes).then(end, end);
       return outcomeOf(response, nowMs, url);
     } catch (error) {
+      end();
       if (timeout.aborted) return { kind: 'failed', reason: `no response within ${timeoutMs} ms` };
       return { kind: 'failed', reason: connectionError(error as Error).message };
     }
