@@ -2,6 +2,7 @@ import {
   type Grapevine,
   type GroupReport,
   type Job,
+  JobCancelled,
   JobRejected,
   type Queue,
   RetryLater,
@@ -68,6 +69,8 @@ export class OutgoingRoute implements Stoppable {
   readonly #run: RouteRun;
   /** Messages whose last attempt failed. The route fails while there are any, whatever happens to others. */
   readonly #stuck = new Set<Job>();
+  /** When the route first tried to define its group, until that succeeds. */
+  #definingSince: Date | undefined;
 
   /** Starts immediately. */
   constructor(name: string, config: OutgoingConfig, ports: OutgoingPorts) {
@@ -98,9 +101,11 @@ export class OutgoingRoute implements Stoppable {
     const { grapevine, queue, openTarget, clock } = this.#ports;
     const { topics, filter, start } = this.#config;
     const now = new Date(clock.wallMs());
-    const skipBefore = start === 'new' ? now : new Date(start === 'all' ? 0 : start);
+    this.#definingSince ??= now;
+    const skipBefore = start === 'new' ? this.#definingSince : new Date(start === 'all' ? 0 : start);
     // Only a new group skips something.
     await queue.define({ topics, filter, ordered: true, maxAttempts: limits.attempts, skipBefore }, { signal });
+    this.#definingSince = undefined;
     const cluster = await clusterName(grapevine, clock.wallMs());
     const { oldest = now } = await queue.inspect({ signal });
     const target = await openTarget(oldest, cluster);
@@ -143,6 +148,8 @@ export class OutgoingRoute implements Stoppable {
         if (!signal.aborted) state.failed(error);
         await pause(jitteredBackoffMs(routeBackoff, attempt, random), AbortSignal.any([signal, job.signal]));
         if (signal.aborted) throw new RetryLater('the bridge stopped before the message was copied', 0);
+        // After a lost lease, the message returns. After a cancellation, nothing else may come to end the failure.
+        if (job.signal.reason instanceof JobCancelled) this.#responded(job, state);
         if (job.signal.aborted) throw error;
       }
     }

@@ -6,22 +6,29 @@ import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { Registry } from 'prom-client';
+import { MemoryCluster } from './memory-cluster.fixture.ts';
 import { PatternRoute } from './pattern-route.ts';
 import { groupOf } from './route-groups.ts';
 import { RouteMetrics } from './route-metrics.ts';
 
 const firstStart = '2026-12-01T00:00:00.000Z';
 
-function startWith(topics: readonly string[], groups: readonly string[] = []) {
+function startWith(topics: readonly string[], groups: readonly string[] = [], cluster = {}) {
   const started: [string, readonly string[], string][] = [];
   const route = new PatternRoute(
     'shop',
-    { direction: 'out', topics: ['orders/*'], start: 'new', nats: { stream: 'ORDERS' } } as never,
+    {
+      direction: 'out',
+      topics: ['orders/*', 'b*', 'bridge/in.dead'],
+      start: 'new',
+      nats: { stream: 'ORDERS' },
+    } as never,
     {
       grapevine: {
         topics: async () => topics,
-        messages: async () => ({ messages: [{ body: firstStart }] }) as never,
+        messages: async () => ({ messages: [{ key: 'start', body: firstStart }] }) as never,
         publish: async () => assert.fail('the start is known already'),
+        ...cluster,
       },
       listGroups: async () => groups,
       startRoute: (name: string, { topics: own, start }: OutgoingConfig) => {
@@ -70,4 +77,40 @@ test('after a restart, topics that have a group are not displaced by newer ones'
     started.flatMap(([, topics]) => topics),
     copied,
   );
+});
+
+test('a new route begins at its start, also if the cluster responds later', async (t) => {
+  const messages = [];
+  let askedMs: number | undefined;
+  const { route, started } = startWith(['orders/eu'], [], {
+    async messages() {
+      askedMs ??= Date.now();
+      await until('time has passed', () => Date.now() > askedMs);
+      return { messages };
+    },
+    publish: async (_topic, body, { key }) => messages.push({ key, body }),
+  });
+  t.after(() => route.stop());
+  const [, , start] = await until('it is started', () => started[0]);
+  assert.ok(Date.parse(start) <= askedMs);
+});
+
+test('a topic of the bridge is copied if the route names it, as in a route without patterns', async (t) => {
+  const { route, started } = startWith(['bridge/in', 'bridge/in.dead']);
+  t.after(() => route.stop());
+  await until('it has looked', async () => (await route.report()).state === 'copying');
+  assert.deepEqual(started, [['shop/bridge/in.dead', ['bridge/in.dead'], firstStart]]);
+});
+
+test('a route with patterns can have the name of a former incoming route', async (t) => {
+  const cluster = new MemoryCluster();
+  await cluster.publish('bridge/shop', { place: 'nats:ORDERS@', position: '1' }, { key: 'position' });
+  const { route, started } = startWith(['orders/eu'], [], {
+    messages: (...all) => cluster.messages(...all),
+    publish: (...all) => cluster.publish(...all),
+  });
+  t.after(() => route.stop());
+  const [, , start] = await until('it is started', () => started[0]);
+  assert.equal(start, cluster.in('bridge/shop').at(-1).body);
+  assert.equal(typeof start, 'string');
 });

@@ -10,6 +10,7 @@ import { ConfiguredParts } from '../worker-service/configured-parts.ts';
 import type { OutgoingReport } from './outgoing-route.ts';
 import { groupOf } from './route-groups.ts';
 import type { RouteMetrics } from './route-metrics.ts';
+import { readRecord } from './route-record.ts';
 import { RouteRun } from './route-run.ts';
 
 /** The route of one topic. */
@@ -50,6 +51,7 @@ export class PatternRoute implements Stoppable {
   readonly #ports: PatternPorts;
   readonly #routes: ConfiguredParts<OutgoingConfig, TopicRoute>;
   readonly #run: RouteRun;
+  readonly #createdAt = new Date().toISOString();
   /** Where the routes of new topics start; undefined until it is known. */
   #start: string | undefined;
 
@@ -108,15 +110,16 @@ export class PatternRoute implements Stoppable {
   async #firstStart(): Promise<string> {
     const { grapevine } = this.#ports;
     const topic = `bridge/${this.name}`;
-    const read = async () => (await grapevine.messages<string>(topic, { first: 1, newestPerKey: true })).messages[0];
+    const read = () => readRecord<string>(grapevine, topic, 'start');
     if ((await read()) === undefined) {
-      await grapevine.publish(topic, new Date().toISOString(), { key: 'start', idempotencyKey: `${topic} start` });
+      await grapevine.publish(topic, this.#createdAt, { key: 'start', idempotencyKey: `${topic} start` });
     }
-    return (await read())?.body ?? new Date().toISOString();
+    return (await read())?.body ?? this.#createdAt;
   }
 
   /** Patterns do not match the messages of bridges about themselves. */
   #matches(topic: string): boolean {
+    if (this.#config.topics.includes(topic)) return true;
     if (isInternalTopic(topic) || topic.startsWith('bridge/')) return false;
     return this.#config.topics.some((pattern) => matchesTopic(pattern, topic));
   }

@@ -322,3 +322,34 @@ test('a receiver that switches protocols has not taken the webhook', async () =>
   queue.publish('"refused"');
   await until('it is given up', () => queue.dead.length === 1);
 });
+
+test('an endpoint begins at its start also if its group is defined later, and a removed group does not', async () => {
+  const queue = new MemoryQueue(new ManualClock(0));
+  const times: number[] = [];
+  const { work } = queue;
+  queue.define = async ({ skipBefore }) => {
+    if (times.push(skipBefore.getTime()) === 1) throw new GrapevineError('UNAVAILABLE', 'the gateway is away');
+  };
+  queue.work = async () => {
+    queue.work = work;
+    throw new GrapevineError('NO_GROUP', 'the group was removed');
+  };
+  startEndpoint(await lastingPort(), {}, undefined, queue);
+  await until('the group is defined again', () => times.length === 3);
+  assert.deepEqual(times, [0, 0, 20_000]);
+});
+
+test('the wait for a connection that has the unfinished body of a response does not count as a timeout', async (t) => {
+  const { port } = await startReceiver((_request, response) => response.writeHead(200).write('working'));
+  const config = { url: `http://127.0.0.1:${port}`, secrets: [], headers: {}, timeoutMs: 60_000, concurrency: 1 };
+  const receiver = new Receiver({ config, rules: new TargetRules(['127.0.0.1']) });
+  t.after(() => receiver.close());
+  const timeouts: AbortController[] = [];
+  t.mock.method(AbortSignal, 'timeout', () => timeouts[timeouts.push(new AbortController()) - 1].signal);
+  const webhook = { id: 'a', topic: 'a', text: '', contentType: 'text/plain' };
+  const send = () => receiver.send(webhook, 0, new AbortController().signal);
+  assert.deepEqual(await send(), { kind: 'delivered' });
+  const second = send();
+  for (const timeout of [...timeouts]) timeout.abort();
+  assert.deepEqual(await second, { kind: 'delivered' });
+});

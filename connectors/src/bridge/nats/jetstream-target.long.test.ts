@@ -6,6 +6,7 @@ import { until } from '@grapevine/test/fixtures/until.ts';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { headers } from '@nats-io/transport-node';
 import { jobOf } from '../job.fixture.ts';
+import { placesIn } from '../path.ts';
 import { UnsupportedMessage } from '../target.ts';
 import { JetStreamTarget } from './jetstream-target.ts';
 
@@ -243,4 +244,22 @@ test('a refused message is not taken for the copy with another subject that was 
   await streams.deleteMessage('BUSY', 1);
   await second.store(job, []);
   assert.equal((await streams.getMessage('BUSY', { seq: 2 }))?.subject, 'second');
+});
+
+test('a line break in the path or in the content type of an old message does not block a route', async () => {
+  const target = await openTarget('BREAKS', new Date(), 'breaks');
+  const job = jobOf('odd', { topic: 'breaks', headers: { 'grapevine-path': 'a\r\nb' } });
+  await assert.rejects(target.store({ ...job, contentType: 'text/\nplain' }, []), UnsupportedMessage);
+  await target.store(job, placesIn(job.headers));
+  assert.equal(await countIn('BREAKS'), 1);
+});
+
+test('a key that names a header of NATS is only a key', async () => {
+  const open = () => openTarget('NAMES', new Date(), 'names');
+  const targets = [await open(), await open()];
+  const keys = ['Nats-Msg-Id', 'Nats-Msg-Id: same', 'Nats-Rollup: all', 'Nats-Expected-Stream: OTHER'];
+  for (const key of keys) {
+    for (const target of targets) await target.store(jobOf(key, { topic: 'names', key }), []);
+  }
+  assert.equal(await countIn('NAMES'), keys.length);
 });
