@@ -8,6 +8,9 @@ import { RecentIds } from './recent-ids.ts';
 /** A badge has room for two digits, and each counted message has to be downloaded. */
 const maxCount = 99;
 
+/** Ended keys that are remembered. The end of a key can overtake its message, but hardly this many ends do. */
+const maxEndedKeys = 10_000;
+
 /** The consistency token that covers no message. */
 const beginning = 'AQAA';
 
@@ -47,10 +50,12 @@ class Counter {
   readonly #reader: string | undefined;
   readonly #show: (count: UnreadCount) => void;
   readonly #signal: AbortSignal;
-  /** By the name of each unread message, its first version. */
+  /** By the name of each unread message, its newest version that counts. */
   readonly #unread = new Map<string, Pick<Message, 'id' | 'createdAt'>>();
+  /** By name, when a key has last ended. */
+  readonly #endedMs = new Map<string, number>();
   readonly #erased = new RecentIds();
-  /** Messages that keep another one from being counted: the end of its key, or an earlier version. */
+  /** Messages that keep another one from being counted: the end of its key, or a later version. */
   readonly #hiding = new RecentIds();
   #position: string;
   #shown = -1;
@@ -110,15 +115,21 @@ class Counter {
     return false;
   }
 
+  /** Messages of different nodes arrive in any order, so their times decide, as in a list. */
   #add(message: Message): void {
     const { id, createdAt, endsKey, author } = message;
     const name = nameOf(message);
-    const first = this.#unread.get(name);
+    if (+createdAt < (this.#endedMs.get(name) ?? 0)) return;
+    const known = this.#unread.get(name);
+    const isNewest = known === undefined || +known.createdAt <= +createdAt;
     if (endsKey) {
-      if (this.#unread.delete(name)) this.#hiding.add(id);
+      this.#hiding.add(id);
+      this.#endedMs.set(name, +createdAt);
+      if (this.#endedMs.size > maxEndedKeys) this.#endedMs.delete(this.#endedMs.keys().next().value as string);
+      if (isNewest) this.#unread.delete(name);
     } else if (!isEdit(message) && author !== this.#reader) {
-      if (first === undefined) this.#unread.set(name, { id, createdAt });
-      else this.#hiding.add(first.id);
+      if (known !== undefined) this.#hiding.add(isNewest ? id : known.id);
+      if (isNewest) this.#unread.set(name, { id, createdAt });
     }
     this.#report();
   }
