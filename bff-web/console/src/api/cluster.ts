@@ -17,6 +17,12 @@ export function pairOf(cluster: Cluster, a: string, b: string): Pair | undefined
 
 /** Returns how many messages the node lacks compared with the most complete other node. */
 export function lagOf(cluster: Cluster, name: string): number {
-  const others = cluster.nodes.map((other) => pairOf(cluster, name, other.name));
-  return Math.max(0, ...others.map((pair) => (pair?.state === 'behind' || pair?.state === 'diverged' ? pair.by : 0)));
+  const own = cluster.nodes.find((node) => node.name === name)?.messages ?? 0;
+  const lags = cluster.nodes.map((other) => {
+    const pair = pairOf(cluster, name, other.name);
+    // `by` is the sum of what each of the two lacks, and their totals differ by the difference of these.
+    if (pair?.state === 'diverged') return (pair.by + (other.messages ?? 0) - own) / 2;
+    return pair?.state === 'behind' ? pair.by : 0;
+  });
+  return Math.max(0, ...lags);
 }
