@@ -24,7 +24,7 @@ export function signIn(given: string): void {
 
 /** Whether an error with this code means that the operator needs another token. */
 export function rejectsToken(code: string): boolean {
-  return ['UNAUTHENTICATED', 'UNKNOWN_CELL', 'WRONG_CELL'].includes(code);
+  return ['UNAUTHENTICATED', 'REVOKED', 'UNKNOWN_CELL', 'WRONG_CELL'].includes(code);
 }
 
 /** `why` is the server's reason for rejecting the token. */

@@ -1,0 +1,117 @@
+/** The console without a browser, with responses that a cluster seldom gives. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { before, test } from 'node:test';
+import { Script } from 'node:vm';
+import { Window } from 'happy-dom';
+import { build } from 'rolldown';
+import { until } from '../fixtures/until.ts';
+import { root } from '../runner/test-files.ts';
+
+/** The interval at which pages read their data again. */
+const pollMs = 5_000;
+
+let program: Script;
+
+before(async () => {
+  // happy-dom has no canvas.
+  const withoutCharts = {
+    name: 'without-charts',
+    resolveId: (id) => (id === 'uplot' ? '\0uplot' : null),
+    load: (id) => (id === '\0uplot' ? 'export default class { setData() {} setSize() {} destroy() {} }' : null),
+  };
+  const { output } = await build({
+    input: join(root, 'bff-web/console/src/main.tsx'),
+    platform: 'browser',
+    moduleTypes: { '.css': 'empty' },
+    plugins: [withoutCharts],
+    output: { format: 'iife' },
+    write: false,
+  });
+  program = new Script(output[0].code);
+});
+
+const failure = (code) => ({ errors: [{ message: `Failed with ${code}.`, extensions: { code } }] });
+
+/**
+ * Opens a page. `responses` has a function for each request that contains its name, which returns the data or a
+ * `failure`. Other requests stay open.
+ */
+function open(t, hash, responses) {
+  const window = new Window({ url: `http://gateway.invalid/console/${hash}` });
+  t.after(() => window.happyDOM.close());
+  const { document, setInterval, clearInterval } = window;
+  const polls = new Set();
+  const subscriptions = [];
+  const scopes = ['cluster:read', 'cluster:admin', 'queues:work', 'messages:read', 'messages:write'];
+  const all = { callerScopes: () => ({ cluster: { callerScopes: scopes } }), ...responses };
+  Object.assign(window, {
+    async fetch(_url, { body = '' }) {
+      const name = Object.keys(all).find((one) => body.includes(one));
+      const data = await (name === undefined ? new Promise(() => {}) : all[name](JSON.parse(body).variables));
+      return Response.json(data.errors ? data : { data });
+    },
+    WebSocket: class {
+      readyState = 1;
+      constructor() {
+        queueMicrotask(() => this.onopen());
+      }
+      send(text) {
+        const { type, id } = JSON.parse(text);
+        const reply = (message) => this.onmessage({ data: JSON.stringify({ id, ...message }) });
+        if (type === 'connection_init') reply({ type: 'connection_ack' });
+        if (type === 'subscribe') subscriptions.push(reply);
+      }
+      close() {}
+    },
+    setInterval: (run, ms) => (ms === pollMs ? polls.add(run) && run : setInterval(run, ms)),
+    clearInterval: (timer) => polls.delete(timer) || clearInterval(timer),
+  });
+  window.sessionStorage.setItem('grapevine-token', 'token');
+  document.body.innerHTML = '<div id="console"></div>';
+  program.runInContext(window);
+  const find = (selector, text = '') =>
+    [...document.querySelectorAll(selector)].find((element) => element.textContent.includes(text));
+  const shows = (selector, text = '') => until(`${selector} with "${text}"`, () => find(selector, text));
+  return {
+    find,
+    shows,
+    click: async (selector, text) => (await shows(`${selector}:not([disabled])`, text)).click(),
+    poll() {
+      for (const run of [...polls]) run();
+    },
+    /** Sends a result to the subscription to the cluster. */
+    tell: async (payload) => (await until(() => subscriptions[0]))({ type: 'next', payload }),
+  };
+}
+
+const lastPage = { hasNextPage: false, endCursor: null };
+const group = {
+  ...{ name: 'mail', topics: ['mail'], filter: null, rateLimit: null, maxDepth: null, maxAttempts: 5, maxInFlight: 9 },
+  ...{ owner: 'node-1', activity: null, depth: 3, oldestAt: null, inFlight: 0, retrying: 0, deadLetters: 2 },
+};
+const queue = {
+  unsettledMessages: () => ({ unsettledMessages: { group, nodes: [], pageInfo: lastPage } }),
+  'query DeadLetters': () => ({ deadLetters: { nodes: [], pageInfo: lastPage } }),
+  deadLetterSummary: () => ({ deadLetterSummary: { count: 2, complete: true, snapshot: 'all', reasons: [] } }),
+  deadLetterIds: ({ after }) => ({ deadLetterIds: { ids: [after ?? 'first'], next: after ? null : 'second' } }),
+};
+
+const node = {
+  ...{ name: 'node-1', origin: 'a'.repeat(32), state: 'alive', reachable: true, messages: 0, startedAt: new Date(0) },
+  ...{ version: null, commit: null, trouble: null, forks: 0, quarantined: 0, mendedViews: 0, catchUp: null },
+  ...{ damage: null, brokenObjects: [], agreement: null },
+};
+const oneNode = { data: { clusterChanged: { consistency: { verdict: 'equal', pairs: [] }, nodes: [node] } } };
+
+function forked(forkEvidence) {
+  const origins = [{ origin: node.origin, state: 'forked', sizeA: 1, sizeB: 1, by: 0, fork: null }];
+  return () => ({ cluster: { compare: { verdict: 'forked', origins }, nodes: [{ name: 'a', forkEvidence }] } });
+}
+
+test('a revoked token leads to the sign-in form', async (t) => {
+  const following = open(t, '#/schemas', {});
+  await following.tell(failure('REVOKED'));
+  await following.shows('.sign-in', 'Failed with REVOKED.');
+  await open(t, '#/schemas', { messageSchemas: () => failure('REVOKED') }).shows('.sign-in', 'Failed with REVOKED.');
+});
