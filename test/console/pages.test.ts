@@ -115,3 +115,11 @@ test('a revoked token leads to the sign-in form', async (t) => {
   await following.shows('.sign-in', 'Failed with REVOKED.');
   await open(t, '#/schemas', { messageSchemas: () => failure('REVOKED') }).shows('.sign-in', 'Failed with REVOKED.');
 });
+
+test('the verdict is marked as outdated when its subscription has ended for good', async (t) => {
+  const page = open(t, '#/', {});
+  await page.tell(oneNode);
+  await page.shows('.verdict[data-stale="false"]');
+  await page.tell(failure('FORBIDDEN'));
+  await page.shows('.verdict[data-stale="true"]');
+});

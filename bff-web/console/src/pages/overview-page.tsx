@@ -48,7 +48,7 @@ function Overview({ cluster, news, figures, services }: OverviewPageProps & { re
   const start = sawChange ? { since, exact: true } : startOf(cluster.consistency.verdict, figures, since);
   return (
     <>
-      <VerdictBanner cluster={cluster} health={health} reported={start} stale={connection === 'lost'} />
+      <VerdictBanner cluster={cluster} health={health} reported={start} stale={connection !== 'live'} />
       <div class="columns">
         <section class="card" aria-labelledby="nodes-title">
           <h2 id="nodes-title">Nodes</h2>
