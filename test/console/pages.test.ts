@@ -123,3 +123,13 @@ test('the verdict is marked as outdated when its subscription has ended for good
   await page.tell(failure('FORBIDDEN'));
   await page.shows('.verdict[data-stale="true"]');
 });
+
+test('the headline says so while the states of gateways and BFFs cannot be read', async (t) => {
+  let figures = failure('UNAVAILABLE');
+  const page = open(t, '#/', { 'query Figures': () => figures });
+  await page.tell(oneNode);
+  await page.shows('.verdict', 'The gateways could not be checked: Failed with UNAVAILABLE.');
+  figures = { cluster: { figures: [], services: [] } };
+  page.poll();
+  await until(() => page.find('.verdict', 'could not be checked') === undefined);
+});

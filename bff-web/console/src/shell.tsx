@@ -100,7 +100,7 @@ interface PageProps {
 function Page({ route, news, sampled }: PageProps) {
   switch (route.page) {
     case 'overview':
-      return <OverviewPage news={news} {...sampled} />;
+      return <OverviewPage news={news} sampled={sampled} />;
     case 'node':
       return <NodePage key={route.name} name={route.name} cluster={news.cluster} figures={sampled.figures} />;
     case 'gateway':

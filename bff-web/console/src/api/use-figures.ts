@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { Figures, Service } from './figures.ts';
-import { ask } from './graphql.ts';
+import { type ApiError, apiErrorOf, ask } from './graphql.ts';
 
 /** Milliseconds between two requests; equal to the server's sampling interval. */
 const everyMs = 5_000;
@@ -13,28 +13,31 @@ export interface Sampled {
   readonly figures: readonly Figures[];
   /** The gateways and BFFs. */
   readonly services: readonly Service[];
+  /** Why the last request failed. */
+  readonly problem: ApiError | undefined;
 }
 
 /** Returns what the server samples every few seconds. Loads all statistics first, then only new ones. */
 export function useFigures(): Sampled {
   const [figures, setFigures] = useState<readonly Figures[]>([]);
   const [services, setServices] = useState<readonly Service[]>([]);
+  const [problem, setProblem] = useState<ApiError | undefined>();
   useEffect(() => {
     let last = 0;
     const load = async (): Promise<void> => {
       const since = last === 0 ? null : new Date(last).toISOString();
       const { cluster } = await ask('figures', { since });
+      setProblem(undefined);
       setServices(cluster.services);
       const fresh = cluster.figures.map((one) => ({ ...one, at: Date.parse(one.at) })).filter(({ at }) => at > last);
       last = fresh.at(-1)?.at ?? last;
       if (fresh.length > 0) setFigures((before) => [...before, ...fresh].slice(-maxSamples));
     };
-    // The header already shows whether the server can be reached.
-    const quietly = (): void => void load().catch(() => undefined);
-    quietly();
+    const update = (): void => void load().catch((error: unknown) => setProblem(apiErrorOf(error)));
+    update();
     // A cluster that has just started has no samples yet, but will have one soon.
-    const timers = [setInterval(quietly, everyMs), setTimeout(quietly, firstMs)];
+    const timers = [setInterval(update, everyMs), setTimeout(update, firstMs)];
     return () => timers.forEach(clearTimeout);
   }, []);
-  return { figures, services };
+  return { figures, services, problem };
 }

@@ -5,9 +5,9 @@ import type { Finding } from '@grapevine/shared/verifier/agreement/finding.ts';
 import { useContext } from 'preact/hooks';
 import { useAgreement } from '../proof/use-agreement.ts';
 import type { Cluster } from './cluster.ts';
-import type { Service } from './figures.ts';
 import { ask, send } from './graphql.ts';
 import { Scopes, useMay } from './permissions.ts';
+import type { Sampled } from './use-figures.ts';
 import { type Asked, usePolledQuery, usePolledRead } from './use-query.ts';
 
 export interface ShownHealth extends Health {
@@ -18,7 +18,7 @@ export interface ShownHealth extends Health {
 }
 
 /** Reads and proves what the health of the cluster depends on, and keeps it up to date. */
-export function useHealth({ nodes, consistency }: Cluster, services: readonly Service[]): ShownHealth {
+export function useHealth({ nodes, consistency }: Cluster, { services, problem }: Sampled): ShownHealth {
   const finding = useAgreement(nodes);
   const space = usePolledRead(readSpace, 'space', {});
   const gateways = usePolledQuery('gateways', {});
@@ -40,9 +40,10 @@ export function useHealth({ nodes, consistency }: Cluster, services: readonly Se
     groups: queues?.groups ?? [],
     nowMs: Date.now(),
   });
+  const gatewayProblem = gateways.problem ?? problem;
   const unchecked = [
     space.problem && `The disks could not be checked: ${space.problem.message}`,
-    gateways.problem && `The gateways could not be checked: ${gateways.problem.message}`,
+    gatewayProblem && `The gateways could not be checked: ${gatewayProblem.message}`,
     gateways.data?.cluster.services.length === 0 &&
       'Gateways and BFFs are not checked: bffWeb.gatewayMetrics is not set.',
     areScopesKnown && !mayInspect && 'Queues are not checked: that needs the scope cluster:inspect.',

@@ -4,6 +4,7 @@ import type { Cluster, Verdict } from '../api/cluster.ts';
 import type { Figures, Service } from '../api/figures.ts';
 import { useMay } from '../api/permissions.ts';
 import type { ClusterNews } from '../api/use-cluster.ts';
+import type { Sampled } from '../api/use-figures.ts';
 import { useHealth } from '../api/use-health.ts';
 import type { Subscribed } from '../api/use-subscription.ts';
 import { counted } from '../format.ts';
@@ -19,8 +20,7 @@ import { QueueSummary } from '../parts/queues/queue-summary.tsx';
 
 interface OverviewPageProps {
   readonly news: ClusterNews;
-  readonly figures: readonly Figures[];
-  readonly services: readonly Service[];
+  readonly sampled: Sampled;
 }
 
 /** The first page: the health of the cluster, its nodes and queues, and statistics. */
@@ -30,10 +30,11 @@ export function OverviewPage(props: OverviewPageProps) {
   return <Overview {...props} cluster={cluster} />;
 }
 
-function Overview({ cluster, news, figures, services }: OverviewPageProps & { readonly cluster: Cluster }) {
+function Overview({ cluster, news, sampled }: OverviewPageProps & { readonly cluster: Cluster }) {
   const { since, sawChange, connection } = news;
+  const { figures, services } = sampled;
   const may = useMay();
-  const health = useHealth(cluster, services);
+  const health = useHealth(cluster, sampled);
   const inStep = isInStep(health.finding);
   // The page is rendered several times a second. Charts are drawn again only for new statistics.
   const charts = useMemo(
