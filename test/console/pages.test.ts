@@ -133,3 +133,25 @@ test('the headline says so while the states of gateways and BFFs cannot be read'
   page.poll();
   await until(() => page.find('.verdict', 'could not be checked') === undefined);
 });
+
+for (const read of ['unsettledMessages', 'query DeadLetters']) {
+  test(`a redrive of all letters continues when "${read}" fails behind its dialog`, async (t) => {
+    const firstStep = Promise.withResolvers();
+    let failures: number | undefined;
+    const page = open(t, '#/queues/mail', {
+      ...queue,
+      [read]: () => (failures !== undefined && ++failures ? failure('RATE_LIMITED') : queue[read]()),
+      redriveDeadLettersById: () => firstStep.promise.then(() => ({ cleared: { count: 1, refused: [] } })),
+    });
+    await page.click('button', 'Redrive all…');
+    await page.click('dialog[open] button', 'Redrive all');
+    failures = 0;
+    // A page polls again only when it has handled the last failure.
+    await until('two failed reads', () => page.poll() ?? failures >= 2);
+    failures = undefined;
+    firstStep.resolve();
+    assert.equal((await page.shows('.outcome')).textContent, 'Redrove 2 dead letters.');
+    failures = 0;
+    await until('the failure is shown without a dialog', () => page.poll() ?? page.find('.problem', 'RATE_LIMITED'));
+  });
+}

@@ -1,5 +1,6 @@
 import { useCallback, useEffect, useState } from 'preact/hooks';
 import { type ApiError, apiErrorOf, ask, type DataOf, type Operation, type VariablesOf } from './graphql.ts';
+import { hasDialog } from './has-dialog.ts';
 import { rejectsToken, signOut } from './session.ts';
 
 export interface Asked<Data> {
@@ -64,8 +65,12 @@ function useRequest<Data>(read: () => Promise<Data>, name: string, variables: ob
       .catch((error: unknown) => {
         if (!wanted) return;
         const problem = apiErrorOf(error);
-        if (rejectsToken(problem.code)) signOut(problem.message);
-        else setResult({ key, round, problem });
+        if (rejectsToken(problem.code)) return signOut(problem.message);
+        // An error takes the place of the data, and so of its dialog. A poll after the dialog shows it if it lasts.
+        const keepsData = problem.retryable && hasDialog();
+        setResult((before) =>
+          keepsData && before.key === key && before.data !== undefined ? { ...before, round } : { key, round, problem },
+        );
       });
     return () => {
       wanted = false;

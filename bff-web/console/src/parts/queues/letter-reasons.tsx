@@ -1,5 +1,6 @@
 import { useEffect } from 'preact/hooks';
 import { ask, type DataOf } from '../../api/graphql.ts';
+import { hasDialog } from '../../api/has-dialog.ts';
 import { useMay } from '../../api/permissions.ts';
 import type { LetterReason, QueueGroup } from '../../api/queues.ts';
 import type { Asked } from '../../api/use-query.ts';
@@ -27,8 +28,7 @@ export function LetterReasons({ group, summary: { data, problem, isAsking, again
   const summary = data?.deadLetterSummary;
   useEffect(() => {
     // A new count could remove the row whose dialog is open, and so stop its action.
-    const isUndisturbed = document.querySelector('dialog') === null;
-    if (summary !== undefined && group.deadLetters <= maxFollowed && isUndisturbed) again();
+    if (summary !== undefined && group.deadLetters <= maxFollowed && !hasDialog()) again();
   }, [group.deadLetters]);
   if (summary === undefined) return <Unavailable problem={problem} />;
   const { snapshot, reasons, complete } = summary;
