@@ -155,3 +155,8 @@ for (const read of ['unsettledMessages', 'query DeadLetters']) {
     await until('the failure is shown without a dialog', () => page.poll() ?? page.find('.problem', 'RATE_LIMITED'));
   });
 }
+
+test('an empty page of a group that has jobs does not say that all are settled', async (t) => {
+  const page = open(t, '#/queues/mail', queue);
+  assert.match((await page.shows('section', 'Why jobs wait')).textContent, /This page has no jobs left/);
+});

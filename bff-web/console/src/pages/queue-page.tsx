@@ -67,7 +67,7 @@ export function QueuePage({ name }: { readonly name: string }) {
             {data === undefined ? (
               <p class="note">Loading…</p>
             ) : (
-              <UnsettledMessages group={name} messages={data.unsettledMessages.nodes} />
+              <UnsettledMessages group={name} depth={group.depth} messages={data.unsettledMessages.nodes} />
             )}
             <Pager
               pages={pages}

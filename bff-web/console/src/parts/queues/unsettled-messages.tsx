@@ -7,12 +7,16 @@ import { WaitingReason } from './waiting-reason.tsx';
 
 interface UnsettledMessagesProps {
   readonly group: string;
+  /** The number of unsettled messages on all pages. */
+  readonly depth: number;
   readonly messages: readonly UnsettledMessage[];
 }
 
 /** Messages that a group has not settled, with the reason why each one waits. */
-export function UnsettledMessages({ group, messages }: UnsettledMessagesProps) {
-  if (messages.length === 0) return <p class="note">Every job is settled.</p>;
+export function UnsettledMessages({ group, depth, messages }: UnsettledMessagesProps) {
+  if (messages.length === 0) {
+    return <p class="note">{depth === 0 ? 'Every job is settled.' : 'This page has no jobs left.'}</p>;
+  }
   return <DataTable caption="Unsettled jobs" columns={columnsOf(group)} rows={messages} keyOf={({ id }) => id} />;
 }
 
