@@ -160,3 +160,24 @@ test('an empty page of a group that has jobs does not say that all are settled',
   const page = open(t, '#/queues/mail', queue);
   assert.match((await page.shows('section', 'Why jobs wait')).textContent, /This page has no jobs left/);
 });
+
+test('a dialog does not show the error of an attempt during or after the next one', async (t) => {
+  const outcomes = [failure('UNAVAILABLE'), { repair: { origins: [{ state: 'adopted', left: [], setAside: null }] } }];
+  const fork = open(t, '#/compare/a/b', {
+    'query Compare': forked([]),
+    'mutation Repair': ({ dryRun }) => (dryRun ? { repair: { origins: [] } } : outcomes.shift()),
+  });
+  await fork.click('button', 'Keep this history');
+  await fork.click('dialog button', 'aside');
+  await fork.shows('dialog .problem');
+  await fork.click('dialog button', 'aside');
+  assert.doesNotMatch((await fork.shows('dialog', 'Done')).textContent, /UNAVAILABLE/);
+
+  const attempts = [failure('UNAVAILABLE'), new Promise(() => {})];
+  const page = open(t, '#/queues/mail', { ...queue, defineQueueGroup: () => attempts.shift() });
+  await page.click('button', 'Pause…');
+  await page.click('dialog button', 'Pause');
+  await page.shows('dialog .problem');
+  await page.click('dialog button', 'Pause');
+  assert.doesNotMatch((await page.shows('dialog', 'Pausing…')).textContent, /UNAVAILABLE/);
+});

@@ -45,6 +45,7 @@ export function ConfirmDialog(props: ConfirmDialogProps) {
   };
   const confirm = (): void => {
     setBusy(true);
+    setProblem(undefined);
     stop.current = new AbortController();
     run(stop.current.signal)
       .then(() => {

@@ -40,6 +40,7 @@ export function RepairDialog({ onClose, ...chosen }: RepairDialogProps) {
   }, [report, problem, busy]);
   const confirm = (): void => {
     setBusy(true);
+    setProblem(undefined);
     repair(false)
       .then(setReport)
       .catch(fail)
