@@ -181,3 +181,15 @@ test('a dialog does not show the error of an attempt during or after the next on
   await page.click('dialog button', 'Pause');
   assert.doesNotMatch((await page.shows('dialog', 'Pausing…')).textContent, /UNAVAILABLE/);
 });
+
+test('malformed evidence of a fork is reported', async (t) => {
+  const [hash, { origin }] = ['0'.repeat(64), node];
+  const head = { origin, size: 1, root: hash, hlc: '0'.repeat(16), publicKey: hash, signature: hash + hash };
+  const own = { id: hash, root: hash, path: [], head };
+  const fork = { origin, seq: 0, size: 1, own, other: own, peer: 'b', foundAt: new Date(0), endedAt: null };
+  const pageWith = (changes) => open(t, '#/compare/a/b', { 'query Compare': forked([{ ...fork, ...changes }]) });
+  await pageWith({}).shows('.fork', 'Both sides have the same root.');
+  for (const changes of [{ foundAt: 'never' }, { own: { ...own, root: 'x' } }, { other: { ...own, path: ['x'] } }]) {
+    await pageWith(changes).shows('.problem', 'The response has an unknown format.');
+  }
+});

@@ -1,4 +1,4 @@
-import { signedHeadSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { forkSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { z } from 'zod';
 import { ask, type DataOf } from './graphql.ts';
 
@@ -7,23 +7,14 @@ export type OriginComparison = DataOf<'comparison'>['cluster']['compare']['origi
 export type RepairReport = DataOf<'repair'>['repair'];
 export type SetAsideReport = NonNullable<RepairReport['origins'][number]['setAside']>;
 
-const sideSchema = z.object({ id: z.string(), root: z.string(), path: z.array(z.string()), head: signedHeadSchema });
-export type ForkSide = z.infer<typeof sideSchema>;
-
-const forkSchema = z.object({
-  origin: z.string(),
-  seq: z.number(),
-  size: z.number(),
-  own: sideSchema,
-  other: sideSchema,
-  peer: z.string(),
-  foundAt: z.string(),
-  endedAt: z.string().nullable(),
-});
-export type Fork = z.infer<typeof forkSchema>;
+const shownForkSchema = forkSchema
+  .omit({ foundMs: true, seenMs: true, endedMs: true })
+  .extend({ foundAt: z.iso.datetime(), endedAt: z.string().nullable() });
+export type Fork = z.infer<typeof shownForkSchema>;
+export type ForkSide = Fork['own'];
 
 /** The browser verifies the evidence of forks without trust in the server, so it also checks their format. */
-const evidenceSchema = z.array(z.object({ name: z.string(), forkEvidence: z.array(forkSchema).nullable() }));
+const evidenceSchema = z.array(z.object({ name: z.string(), forkEvidence: z.array(shownForkSchema).nullable() }));
 
 /** Compares the nodes `a` and `b`, and reads every node's evidence of forks. Throws like `ask`. */
 export async function readComparison(a: string, b: string) {
