@@ -143,7 +143,7 @@ test('an open dialog keeps its action when a colleague has done the same, and st
   const dialog = page.getByRole('dialog');
   await dialog.getByRole('button', { name: 'Pause', exact: true }).click();
   await dialog.getByRole('button', { name: 'Cancel', disabled: true }).waitFor();
-  await page.keyboard.press('Escape');
+  for (let i = 0; i < 3; i++) await page.keyboard.press('Escape');
   assert.equal(await dialog.isVisible(), true);
   sent.resolve();
   await dialog.waitFor({ state: 'detached' });

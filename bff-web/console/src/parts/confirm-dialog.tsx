@@ -36,6 +36,7 @@ export function ConfirmDialog(props: ConfirmDialogProps) {
     dialog.current?.showModal();
     return () => stop.current.abort();
   }, []);
+  const isLocked = isBusy && (!canStop || isStopping);
   const cancel = (): void => {
     if (!isBusy) dialog.current?.close();
     else if (canStop) {
@@ -65,14 +66,14 @@ export function ConfirmDialog(props: ConfirmDialogProps) {
     <dialog
       ref={dialog}
       aria-labelledby="confirm-title"
-      {...closingOnlyBy(cancel)}
+      {...closingOnlyBy(cancel, isLocked)}
       onClose={() => onClose(isDone.current)}
     >
       <h2 id="confirm-title">{title}</h2>
       {children}
       <Problem problem={problem} />
       <div class="actions">
-        <button type="button" disabled={isBusy && (!canStop || isStopping)} onClick={cancel}>
+        <button type="button" disabled={isLocked} onClick={cancel}>
           {isBusy && canStop ? 'Stop' : 'Cancel'}
         </button>
         <button type="button" class={isDangerous ? 'danger' : 'primary'} disabled={isBusy} onClick={confirm}>

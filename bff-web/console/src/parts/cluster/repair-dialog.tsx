@@ -54,7 +54,7 @@ export function RepairDialog({ onClose, ...chosen }: RepairDialogProps) {
     <dialog
       ref={dialog}
       aria-labelledby="repair-title"
-      {...closingOnlyBy(cancel)}
+      {...closingOnlyBy(cancel, busy)}
       onClose={() => onClose(report !== undefined)}
     >
       <h2 id="repair-title">Keep the history of {keep}?</h2>
