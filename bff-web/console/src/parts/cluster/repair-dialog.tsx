@@ -40,6 +40,7 @@ export function RepairDialog({ onClose, ...chosen }: RepairDialogProps) {
   }, [report, problem, busy]);
   const confirm = (): void => {
     setBusy(true);
+    setProblem(undefined);
     repair(false)
       .then(setReport)
       .catch(fail)
@@ -53,7 +54,7 @@ export function RepairDialog({ onClose, ...chosen }: RepairDialogProps) {
     <dialog
       ref={dialog}
       aria-labelledby="repair-title"
-      {...closingOnlyBy(cancel)}
+      {...closingOnlyBy(cancel, busy)}
       onClose={() => onClose(report !== undefined)}
     >
       <h2 id="repair-title">Keep the history of {keep}?</h2>
