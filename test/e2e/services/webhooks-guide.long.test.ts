@@ -1,4 +1,6 @@
-/** The configuration and the receiver of docs/connect/webhooks.md, run as they are printed, apart from their addresses. */
+/**
+ * The configuration and the receiver of docs/connect/webhooks.md, run as they are printed, apart from their addresses.
+ */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';

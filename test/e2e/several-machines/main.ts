@@ -1,8 +1,8 @@
 /**
- * Runs the commands of docs/operate/several-machines.md on machines that are network namespaces, while a client publishes and
- * reads. `--upgrade-from FOLDER` starts the services of another checkout, which has its packages installed, upgrades
- * them to this one and back. `--all` runs all sections of the page, `--keep FOLDER` keeps the files and logs of all
- * machines.
+ * Runs the commands of docs/operate/several-machines.md on machines that are network namespaces, while a client
+ * publishes and reads. `--upgrade-from FOLDER` starts the services of another checkout, which has its packages
+ * installed, upgrades them to this one and back. `--all` runs all sections of the page, `--keep FOLDER` keeps the files
+ * and logs of all machines.
  */
 import assert from 'node:assert/strict';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';

@@ -1,4 +1,6 @@
-/** The configurations in docs/access/permissions.md, with claims as each provider sends them. The values are made up. */
+/**
+ * The configurations in docs/access/permissions.md, with claims as each provider sends them. The values are made up.
+ */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
