@@ -326,3 +326,11 @@ test('api-key and token refuse what the gateway could not read, and change no fi
   assert.deepEqual([code, stdout, await readFile(path, 'utf8')], [1, '', nearlyFull]);
   assert.match(stderr, /the gateway reads at most 1048576 bytes/);
 });
+
+test('api-key stores every key that it prints, also if several commands run at once', async () => {
+  await using folder = await temporaryFolder();
+  await makeMissingSecrets(`${folder.path}/secrets`, systemRandom);
+  const made = await Promise.all(Array.from({ length: 6 }, () => runCommand(['api-key', '--data-dir', folder.path])));
+  const { keys } = JSON.parse(await readFile(`${folder.path}/secrets/api-keys.json`, 'utf8'));
+  assert.deepEqual(keys.map(({ id }) => id).sort(), made.map(({ stdout }) => apiKeyIdOf(stdout.trim())).sort());
+});

@@ -9,6 +9,7 @@ import { type ApiKeyEntry, apiKeyFileSchema } from '@grapevine/shared/identity/a
 import { revocationFileSchema } from '@grapevine/shared/identity/revocation-file.ts';
 import { z } from 'zod';
 import { CommandError } from '../command-error.ts';
+import { lockFile } from './file-lock.ts';
 import { writePrivateFile } from './private-file.ts';
 
 /** The files that people edit. The gateway checks the keys in `jwks.json` when it imports them. */
@@ -36,6 +37,7 @@ export async function readKeyFile(path: string): Promise<string> {
  */
 export async function addApiKeyEntry(path: string, entry: ApiKeyEntry): Promise<void> {
   try {
+    await using _lock = await lockFile(path);
     const { keys } = parse(apiKeyFileSchema, decodeText(await readFile(path)));
     const text = `${JSON.stringify({ keys: [...keys, entry] }, undefined, 2)}\n`;
     parse(apiKeyFileSchema, text);
