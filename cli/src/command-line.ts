@@ -1,5 +1,7 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { loopbackExceptions } from '@grapevine/shared/http/loopback-exceptions.ts';
 import type { Context, Output } from './context.ts';
+import { exitCodes } from './exit-codes.ts';
 import { isHangupIgnored } from './hangup.ts';
 import { runProgram } from './program.ts';
 
@@ -13,13 +15,23 @@ export async function runCommandLine(
     host.on('SIGHUP', () => {});
   }
   Object.assign(host.env, loopbackExceptions(host.env));
-  return runProgram(host.argv.slice(2), {
+  let isOutputLost = false;
+  host.stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
+    // A reader that has left, or a terminal that was closed, does not miss the output.
+    if (isOutputLost || code === 'EPIPE' || host.stdout.isTTY) return;
+    isOutputLost = true;
+    host.stderr.write(`grapevine: cannot write the output (${message}).\n`);
+  });
+  const exitCode = await runProgram(host.argv.slice(2), {
     ...own,
     host,
     stdin: host.stdin,
     stdout: output(host.stdout, host),
     stderr: output(host.stderr, host),
   });
+  // Streams report the error of the last write only after it has returned.
+  await nextTurn();
+  return isOutputLost && exitCode === exitCodes.ok ? exitCodes.failed : exitCode;
 }
 
 function output(stream: NodeJS.WriteStream, host: NodeJS.Process): Output {
