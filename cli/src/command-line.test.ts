@@ -3,6 +3,7 @@ import { EventEmitter } from 'node:events';
 import { Writable } from 'node:stream';
 import { test } from 'node:test';
 import { runCommandLine } from './command-line.ts';
+import { fakeGateway, sendJson } from './commands/command.fixture.ts';
 
 /** Runs a command in a process with this standard output. */
 async function run(args, stdout) {
@@ -21,4 +22,13 @@ test('a command fails if its output is lost, but not if its reader has left', as
     errors: 'grapevine: cannot write the output (ENOSPC).\n',
   });
   assert.deepEqual(await run(['completion', 'bash'], failingWith('EPIPE')), { code: 0, errors: '' });
+});
+
+test('a terminal that reports no width shows tables', async () => {
+  const items = [{ pattern: 'orders/*', version: 1, author: 'ada', at: 'noon' }];
+  await using gateway = await fakeGateway((_request, response) => sendJson(response, 200, { items }));
+  let shown = '';
+  const terminal = { isTTY: true, columns: 0, hasColors: () => false, write: (text) => void (shown += text) };
+  await run(['schema', 'list', ...gateway.target], Object.assign(new EventEmitter(), terminal));
+  assert.match(shown, /orders\/\* +1 +ada +noon/);
 });

@@ -5,6 +5,9 @@ import { exitCodes } from './exit-codes.ts';
 import { isHangupIgnored } from './hangup.ts';
 import { runProgram } from './program.ts';
 
+/** For a terminal that reports 0 columns, as those of CI runners can: wide enough for ids and what follows them. */
+const assumedColumns = 160;
+
 /** Runs the command that was typed, and returns its exit code. `host` is Node's `process`. */
 export async function runCommandLine(
   host: NodeJS.Process,
@@ -43,6 +46,6 @@ function output(stream: NodeJS.WriteStream, host: NodeJS.Process): Output {
   return {
     write: (text) => stream.write(text),
     colour: stream.isTTY && stream.hasColors(),
-    columns: stream.isTTY ? stream.columns : undefined,
+    columns: stream.isTTY ? stream.columns || assumedColumns : undefined,
   };
 }
