@@ -1,11 +1,22 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runCommand } from './commands/command.fixture.ts';
+import { fakeGateway, runCommand, sendJson } from './commands/command.fixture.ts';
 
 test('says where options of commands belong', async () => {
   for (const option of ['--url', '--data-dir', '--json']) {
     const { code, stderr } = await runCommand([`${option}=x`, 'status']);
     assert.equal(code, 64);
     assert.match(stderr, new RegExp(`${option} belongs after the command: .+ COMMAND ${option} …`));
+  }
+});
+
+test('a value that looks like the option for the version is a value', async () => {
+  await using gateway = await fakeGateway((_request, response) => sendJson(response, 201, { id: 'job' }));
+  for (const key of ['-V', '-Vx3', '--version']) {
+    const { stdout } = await runCommand(['queue', 'add', 'reports', 'x', '--key', key, ...gateway.target]);
+    assert.deepEqual([stdout, gateway.requests.at(-1)?.body.key], ['job\n', key]);
+  }
+  for (const args of [['-V'], ['status', '--version'], ['queue', 'list', '--version']]) {
+    assert.match((await runCommand([...args, ...gateway.target])).stdout, /^\d+\.\d+\.\d+/);
   }
 });

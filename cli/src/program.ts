@@ -1,6 +1,6 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { release } from '@grapevine/shared/process/release.ts';
-import { Command, CommanderError } from 'commander';
+import { Command, CommanderError, Option } from 'commander';
 import { exitCodeOf } from './calls/gateway-errors.ts';
 import { CommandError } from './command-error.ts';
 import { addApiKey } from './commands/api-key.ts';
@@ -66,6 +66,8 @@ export function buildProgram(context: Context, setExitCode: SetExitCode): Comman
   const program = new Command('grapevine')
     .description('Publish at any node, read at any other, and prove that all replicas hold the same messages.')
     .version(`${version} (${commit})`)
+    // Otherwise any later argument that begins with -V, such as the id of a token, prints the version.
+    .enablePositionalOptions()
     .exitOverride()
     .showSuggestionAfterError()
     .configureOutput({
@@ -115,7 +117,19 @@ Examples:
   addConfig(program, context, setExitCode);
   program.commandsGroup('Shell:');
   addCompletion(program, context);
+  addVersionBelow(program, () => {
+    context.stdout.write(`${program.version()}\n`);
+    throw new CommanderError(exitCodes.ok, 'commander.version', '');
+  });
   return program;
+}
+
+/** Lets all commands below `parent` take `--version`, too. */
+function addVersionBelow(parent: Command, printAndExit: () => never): void {
+  for (const command of parent.commands) {
+    command.addOption(new Option('--version').hideHelp()).on('option:version', printAndExit);
+    addVersionBelow(command, printAndExit);
+  }
 }
 
 function report(error: unknown, { stderr, host }: Context): number {
