@@ -8,6 +8,9 @@ import { exitCodes } from '../exit-codes.ts';
 /** Errors of a connection that was open, so that the request may have arrived. */
 const closedCodes: ReadonlySet<string | undefined> = new Set(['UND_ERR_SOCKET', 'ECONNRESET']);
 
+/** With these statuses, a proxy or load balancer says that it cannot reach the gateway. */
+const proxyStatuses: ReadonlySet<number | undefined> = new Set([502, 503, 504]);
+
 /** OpenSSL's errors for a certificate whose authority is not trusted. */
 const untrustedCodes: ReadonlySet<string | undefined> = new Set([
   'DEPTH_ZERO_SELF_SIGNED_CERT',
@@ -55,9 +58,11 @@ export function errorForUser(error: Error, gateway: string): Error {
 }
 
 function transportErrorForUser({ failure, url, status, cause }: TransportError, gateway: string): CommandError {
-  if (failure === 'no error code') return new CommandError(`the gateway returned status ${status}.`);
+  const exitCode = proxyStatuses.has(status) ? exitCodes.unreachable : exitCodes.failed;
+  if (failure === 'no error code') return new CommandError(`the gateway returned status ${status}.`, exitCode);
   if (failure === 'no JSON') {
-    return new CommandError(`${url} returned status ${status} and a body that is not JSON; is it a Grapevine gateway?`);
+    const message = `${url} returned status ${status} and a body that is not JSON; is it a Grapevine gateway?`;
+    return new CommandError(message, exitCode);
   }
   // `fetch` reports the reason for a failure as its cause.
   const { code, message } = ((cause as Error).cause ?? cause) as NodeJS.ErrnoException;
@@ -89,6 +94,6 @@ export function exitCodeOf(error: GrapevineError): number {
 
 /** Whether a retry can succeed: true for every error except a clear rejection. */
 export function isRetryable(error: unknown): boolean {
-  if (error instanceof GrapevineError) return exitCodeOf(error) === exitCodes.unreachable;
+  if (error instanceof GrapevineError) return unreachableCodes.has(error.code) || catalogue[error.code].retryable;
   return !(error instanceof CommandError) || error.exitCode === exitCodes.unreachable;
 }

@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isRetryable } from '../calls/gateway-errors.ts';
 import { type Context, stopSignal } from '../context.ts';
 import { exitCodes } from '../exit-codes.ts';
+import { printableLine } from '../terminal/printable.ts';
 
 /** The state of the cluster at one moment, in its printed forms. */
 export interface Snapshot {
@@ -43,7 +44,7 @@ export async function watch(
 
 function unreachable(error: unknown): Snapshot {
   if (!isRetryable(error)) throw error;
-  const headline = `unreachable: ${(error as Error).message}`;
+  const headline = `unreachable: ${printableLine((error as Error).message)}`;
   const json = JSON.stringify({ verdict: 'unreachable', nodes: [], pairs: [] });
   return { headline, text: headline, json, exitCode: exitCodes.unreachable };
 }

@@ -372,3 +372,23 @@ test('--watch ends at a rejected request, and rejects invalid intervals', async 
     assert.match(stderr, /expected 0.1 to 3600 seconds/);
   }
 });
+
+test('errors of a proxy mean unreachable, and --watch outlasts them and rate limits', async () => {
+  const failures = [
+    (response) => response.writeHead(502).end('<h1>Bad Gateway</h1>'),
+    (response) => sendJson(response, 503, { message: 'no healthy upstream' }),
+  ];
+  for (const fail of failures) {
+    await using down = await fakeGateway((_request, response) => fail(response));
+    assert.equal((await runCommand(['status', ...down.target])).code, 2);
+  }
+  failures.push((response) => sendProblem(response, 429, 'RATE_LIMITED', 'Too many.\u001b[2J'));
+  await using gateway = await gatewayOf((_request, response) =>
+    failures.length > 0 ? failures.shift()(response) : sendJson(response, 200, report('equal', [])),
+  );
+  const { code, stdout } = await runCommand(['status', '--watch', '0.1', ...gateway.target], {
+    stopAfter: (text) => text.includes('equal'),
+  });
+  assert.equal(code, 0);
+  assert.match(stdout, /Too many\.\\u001b/);
+});
