@@ -75,6 +75,14 @@ export function stopSignal(host: HostProcess): AbortSignal & Disposable {
   });
 }
 
+/** Runs `work` with a `stopSignal`. An error after the stop is that of an aborted call, and is not thrown. */
+export async function untilStopped(host: HostProcess, work: (stop: AbortSignal) => Promise<void>): Promise<void> {
+  using stop = stopSignal(host);
+  await work(stop).catch((error: unknown) => {
+    if (!stop.aborted) throw error;
+  });
+}
+
 export function isAlive(host: HostProcess, pid: number): boolean {
   try {
     host.kill(pid, 0);

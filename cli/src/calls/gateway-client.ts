@@ -2,7 +2,7 @@ import { Audit } from '@grapevine/client/audit.ts';
 import { requiring } from '@grapevine/client/reading/consistency.ts';
 import { readProof } from '@grapevine/client/reading/proofs.ts';
 import { Subscriptions } from '@grapevine/client/reading/subscriptions.ts';
-import { Api, type Call } from '@grapevine/client/transport/api.ts';
+import { Api, type Call, type CallOptions } from '@grapevine/client/transport/api.ts';
 import type { ConnectionListener } from '@grapevine/client/transport/connection-state.ts';
 import { Streams } from '@grapevine/client/transport/streams.ts';
 import { type CellList, cellHeader, cellListSchema, cellsPath } from '@grapevine/shared/contracts/edge/cells.ts';
@@ -26,9 +26,9 @@ export interface FollowOptions extends Selection {
   readonly onLost: (error: Error) => void;
 }
 
-/** Returns a client for the gateway that the options of a command select. */
-export async function gatewayFor(context: Context, options: TargetOptions): Promise<GatewayClient> {
-  return new GatewayClient(await findTarget(context, options));
+/** Returns a client for the gateway that the options of a command select. `stop` aborts its calls. */
+export async function gatewayFor(context: Context, options: TargetOptions, stop?: AbortSignal): Promise<GatewayClient> {
+  return new GatewayClient(await findTarget(context, options), stop);
 }
 
 /**
@@ -37,10 +37,12 @@ export async function gatewayFor(context: Context, options: TargetOptions): Prom
  */
 export class GatewayClient {
   readonly #target: Target;
+  readonly #once: CallOptions;
   #hasCells = false;
 
-  constructor(target: Target) {
+  constructor(target: Target, signal?: AbortSignal) {
     this.#target = target;
+    this.#once = { ...once, ...(signal && { signal }) };
   }
 
   /** Returns the gateway's cells; undefined unless an earlier response has shown that it has any. */
@@ -49,7 +51,7 @@ export class GatewayClient {
   }
 
   async graphql<T>(schema: z.ZodType<T>, query: string, variables: object = {}): Promise<T> {
-    const data = await this.#api().graphql(query, variables, once).catch(this.#fail);
+    const data = await this.#api().graphql(query, variables, this.#once).catch(this.#fail);
     return parseInput(schema, data, 'the response of the web API', 'UPSTREAM_FAILED');
   }
 
@@ -67,13 +69,15 @@ export class GatewayClient {
 
   /** Calls the REST API. */
   async call<T>(schema: z.ZodType<T>, call: Call): Promise<T> {
-    const body = await this.#api().call(call, once).catch(this.#fail);
+    const body = await this.#api().call(call, this.#once).catch(this.#fail);
     return parseInput(schema, body, `the response of ${call.path}`, 'UPSTREAM_FAILED');
   }
 
   /** Returns the proof of a message, unverified, from a node that has what `token` covers. Null if there is none. */
   proof(id: string, token?: string): Promise<unknown> {
-    return readProof((document) => this.#api().graphql(document, { id }, once, requiring(token))).catch(this.#fail);
+    return readProof((document) => this.#api().graphql(document, { id }, this.#once, requiring(token))).catch(
+      this.#fail,
+    );
   }
 
   /** Runs `use` with the library's calls for auditors. */

@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 import { z } from 'zod';
 import { gatewayFor } from '../calls/gateway-client.ts';
 import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
-import { type Context, stopSignal } from '../context.ts';
+import { type Context, untilStopped } from '../context.ts';
 import { messageLine } from '../terminal/message-line.ts';
 import { printableJson } from '../terminal/printable.ts';
 import { wholeNumber } from '../terminal/whole-number.ts';
@@ -50,25 +50,28 @@ Examples:
   grapevine messages orders/eu --key order-17 --json | jq .body`,
     );
   addTargetOptions(command);
-  command.action(async (topic: string, options: MessagesOptions) => {
-    requireTopicName(topic);
-    const client = await gatewayFor(context, options);
-    const { last, key, newestPerKey } = options;
-    const filter = key === undefined ? undefined : { key };
-    const document = filter === undefined ? placedDocuments().page : documents.filteredPage;
-    using stop = stopSignal(context.host);
-    let position: { readonly after?: string | null; readonly consistencyToken?: string } = {};
-    while (!stop.aborted) {
-      const bounds = last === undefined ? { first: limits.pageSize } : { last };
-      const variables = { topic, filter, newestPerKey, ...bounds, ...position };
-      const { messages } = await client.graphql(pageSchema, document, variables);
-      const { edges, pageInfo, consistencyToken } = messages;
-      for (const { node } of edges) print(context, node, options);
-      if (last !== undefined || !pageInfo.hasNextPage) return;
-      // With the token, the next page includes everything that this one covered.
-      position = { after: pageInfo.endCursor, consistencyToken };
-    }
-  });
+  command.action((topic: string, options: MessagesOptions) =>
+    untilStopped(context.host, (stop) => printAll(context, topic, options, stop)),
+  );
+}
+
+async function printAll(context: Context, topic: string, options: MessagesOptions, stop: AbortSignal): Promise<void> {
+  requireTopicName(topic);
+  const client = await gatewayFor(context, options, stop);
+  const { last, key, newestPerKey } = options;
+  const filter = key === undefined ? undefined : { key };
+  const document = filter === undefined ? placedDocuments().page : documents.filteredPage;
+  let position: { readonly after?: string | null; readonly consistencyToken?: string } = {};
+  while (!stop.aborted) {
+    const bounds = last === undefined ? { first: limits.pageSize } : { last };
+    const variables = { topic, filter, newestPerKey, ...bounds, ...position };
+    const { messages } = await client.graphql(pageSchema, document, variables);
+    const { edges, pageInfo, consistencyToken } = messages;
+    for (const { node } of edges) print(context, node, options);
+    if (last !== undefined || !pageInfo.hasNextPage) return;
+    // With the token, the next page includes everything that this one covered.
+    position = { after: pageInfo.endCursor, consistencyToken };
+  }
 }
 
 function print(

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isRetryable } from '../calls/gateway-errors.ts';
-import { type Context, stopSignal } from '../context.ts';
+import type { Output } from '../context.ts';
 import { exitCodes } from '../exit-codes.ts';
 import { printableLine } from '../terminal/printable.ts';
 
@@ -17,20 +17,22 @@ export interface Snapshot {
 const clearScreen = '\u001b[H\u001b[2J';
 
 /**
- * Prints a snapshot every `seconds` until Ctrl-C, and returns the exit code of the last one. Continues while the
+ * Prints a snapshot every `seconds` until `stop`, and returns the exit code of the last one. Continues while the
  * cluster is unreachable. Throws when a request is rejected.
  */
 export async function watch(
   takeSnapshot: () => Promise<Snapshot>,
   seconds: number,
   asJson: boolean,
-  { host, stdout }: Context,
+  stdout: Output,
+  stop: AbortSignal,
 ): Promise<number> {
-  using stop = stopSignal(host);
   let exitCode: number = exitCodes.unreachable;
   let previous: string | undefined;
   while (!stop.aborted) {
     const snapshot = await takeSnapshot().catch(unreachable);
+    // Its requests were aborted, so it says nothing about the cluster.
+    if (stop.aborted) break;
     exitCode = snapshot.exitCode;
     const time = new Date().toISOString();
     if (asJson) stdout.write(`${snapshot.json}\n`);

@@ -7,7 +7,7 @@ import type { Command } from 'commander';
 import { gatewayFor } from '../calls/gateway-client.ts';
 import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
-import type { Context } from '../context.ts';
+import { type Context, stopSignal } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
 import { type Painter, painter } from '../terminal/paint.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
@@ -65,19 +65,30 @@ Examples:
     );
   addTargetOptions(command);
   command.action(async (options: StatusOptions) => {
-    const client = await gatewayFor(context, options);
     const { stdout } = context;
-    const prover = graphqlProver(senderOf(client));
-    const takeSnapshot = async (): Promise<Snapshot> =>
-      snapshotOf(await fetchStatus(client, prover), painter(stdout), stdout.columns, options);
     if (options.watch !== undefined) {
-      setExitCode(await watch(takeSnapshot, watchSeconds(options.watch), options.json === true, context));
+      using stop = stopSignal(context.host);
+      const takeSnapshot = await snapshotsOf(context, options, stop);
+      setExitCode(await watch(takeSnapshot, watchSeconds(options.watch), options.json === true, stdout, stop));
       return;
     }
+    const takeSnapshot = await snapshotsOf(context, options);
     const { json, text, exitCode } = await takeSnapshot();
     stdout.write(`${options.json === true ? json : text}\n`);
     setExitCode(exitCode);
   });
+}
+
+/** Returns the function that takes a snapshot. */
+async function snapshotsOf(
+  context: Context,
+  options: StatusOptions,
+  stop?: AbortSignal,
+): Promise<() => Promise<Snapshot>> {
+  const { stdout } = context;
+  const client = await gatewayFor(context, options, stop);
+  const prover = graphqlProver(senderOf(client));
+  return async () => snapshotOf(await fetchStatus(client, prover), painter(stdout), stdout.columns, options);
 }
 
 function snapshotOf(status: Status, paint: Painter, width: number | undefined, { disk }: StatusOptions): Snapshot {

@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 import { z } from 'zod';
 import { gatewayFor } from '../calls/gateway-client.ts';
 import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
-import { type Context, stopSignal } from '../context.ts';
+import { type Context, untilStopped } from '../context.ts';
 import { addFilterOptions, type FilterOptions, filterOf } from '../terminal/filter-options.ts';
 import { messageLine } from '../terminal/message-line.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
@@ -50,28 +50,36 @@ Examples:
     );
   addFilterOptions(command);
   addTargetOptions(command);
-  command.action(async (names: readonly string[], options: TailOptions) => {
-    const selection = parseSelection(names, filterOf(options));
-    const isOneTopic = namedTopics(selection)?.length === 1;
-    const topic = anyTopicOf(selection.topics);
-    const client = await gatewayFor(context, options);
-    const { stdout, stderr } = context;
-    using signal = stopSignal(context.host);
-    const since =
-      options.since ?? (await client.graphql(positionSchema, documents.present, { topic })).messages.consistencyToken;
-    const onLost = ({ message }: Error): void =>
-      void stderr.write(`grapevine: lost the stream (${printableLine(message)}); reconnecting\n`);
-    const events = client.follow(eventSchema, query, { ...selection, since, signal, onLost });
-    for await (const { message, consistencyToken } of events) {
-      const text =
-        options.json === true
-          ? printableJson({ ...message, consistencyToken })
-          : messageLine(
-              [message.createdAt, ...(isOneTopic ? [] : [message.topic]), message.author],
-              message.body,
-              stdout,
-            );
-      stdout.write(`${text}\n`);
-    }
-  });
+  command.action((names: readonly string[], options: TailOptions) =>
+    untilStopped(context.host, (stop) => tail(context, names, options, stop)),
+  );
+}
+
+async function tail(
+  context: Context,
+  names: readonly string[],
+  options: TailOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const selection = parseSelection(names, filterOf(options));
+  const isOneTopic = namedTopics(selection)?.length === 1;
+  const topic = anyTopicOf(selection.topics);
+  const client = await gatewayFor(context, options, signal);
+  const { stdout, stderr } = context;
+  const since =
+    options.since ?? (await client.graphql(positionSchema, documents.present, { topic })).messages.consistencyToken;
+  const onLost = ({ message }: Error): void =>
+    void stderr.write(`grapevine: lost the stream (${printableLine(message)}); reconnecting\n`);
+  const events = client.follow(eventSchema, query, { ...selection, since, signal, onLost });
+  for await (const { message, consistencyToken } of events) {
+    const text =
+      options.json === true
+        ? printableJson({ ...message, consistencyToken })
+        : messageLine(
+            [message.createdAt, ...(isOneTopic ? [] : [message.topic]), message.author],
+            message.body,
+            stdout,
+          );
+    stdout.write(`${text}\n`);
+  }
 }
