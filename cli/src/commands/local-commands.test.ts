@@ -7,6 +7,9 @@ import { spawnGrapevine } from '@grapevine/test/e2e/command.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { decodeJwt, decodeProtectedHeader } from 'jose';
+import { stoppedNodeFolders } from '../files/node-folders.ts';
+import { lockDataDir } from '../supervisor/instance-lock.ts';
+import { recordProcesses } from '../supervisor/run-record.ts';
 import { makeMissingSecrets } from '../supervisor/secrets.ts';
 import { runCommand } from './command.fixture.ts';
 
@@ -265,16 +268,22 @@ test('help shows defaults as users type them, and a token needs a scope', async 
   assert.deepEqual([none.code, /at least one of messages:read/.test(none.stderr)], [64, true]);
 });
 
-test('fsck rejects the folder of a running cluster', async () => {
+test('fsck rejects the folder of a running cluster, but not one whose process ids others have now', async () => {
   await using folder = await temporaryFolder();
   const gateway = `http://127.0.0.1:${await lastingPort()}`;
   const tokens = { web: 'w', mobile: 'm', operator: 'o' };
   const processes = [{ name: 'node-1', pid: process.pid, http: gateway }];
   const content = { gateway, admin: gateway, console: gateway, tokens, processes };
   await writeFile(`${folder.path}/cluster.json`, JSON.stringify(content));
+  recordProcesses(folder.path, [process.pid]);
   const { code, stderr } = await runCommand(['fsck', folder.path]);
   assert.equal(code, 1);
   assert.match(stderr, /^grapevine: a cluster runs from .*; stop it first/);
+  await writeFile(`${folder.path}/up.pids`, `${process.pid} 1\n`);
+  assert.deepEqual(await stoppedNodeFolders(folder.path, { host: process }, 'the check'), [folder.path]);
+  // As `up --single` does, which records no processes.
+  await lockDataDir(folder.path, { pid: process.pid, isAlive: () => true });
+  assert.match((await runCommand(['compact', folder.path])).stderr, /a cluster runs from/);
 });
 
 test('the help of every command has examples', async () => {

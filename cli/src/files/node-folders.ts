@@ -1,7 +1,9 @@
 import { readdir } from 'node:fs/promises';
 import { CommandError } from '../command-error.ts';
-import { type Context, isAlive } from '../context.ts';
+import { type Context, type HostProcess, isAlive } from '../context.ts';
+import { lockDataDir } from '../supervisor/instance-lock.ts';
 import { nodeNumbers } from '../supervisor/plan.ts';
+import { remainingProcesses } from '../supervisor/run-record.ts';
 import { readClusterFile } from './cluster-file.ts';
 
 /**
@@ -9,8 +11,7 @@ import { readClusterFile } from './cluster-file.ts';
  * Throws `CommandError` if the cluster runs; `work` names what needs it stopped, such as `the check`.
  */
 export async function stoppedNodeFolders(dataDir: string, { host }: Context, work: string): Promise<string[]> {
-  const { processes = [] } = (await readClusterFile(dataDir)) ?? {};
-  if (processes.some(({ pid }) => isAlive(host, pid))) {
+  if (await isRunning(dataDir, host)) {
     throw new CommandError(
       `a cluster runs from ${dataDir}; stop it first, since running nodes change their data during ${work}.`,
     );
@@ -21,4 +22,15 @@ export async function stoppedNodeFolders(dataDir: string, { host }: Context, wor
   const numbers = nodeNumbers(names);
   if (numbers.length === 0) return [dataDir];
   return numbers.sort((a, b) => a - b).map((number) => `${dataDir}/node-${number}`);
+}
+
+async function isRunning(dataDir: string, host: HostProcess): Promise<boolean> {
+  const exists = (pid: number): boolean => isAlive(host, pid);
+  if (remainingProcesses(dataDir).some(exists)) return true;
+  const { processes = [] } = (await readClusterFile(dataDir)) ?? {};
+  if (!processes.some(({ pid }) => exists(pid))) return false;
+  // After a reboot or in a new container, other processes have these ids. The lock also compares start times.
+  const unlock = await lockDataDir(dataDir, { pid: host.pid, isAlive: exists }).catch(() => undefined);
+  await unlock?.();
+  return unlock === undefined;
 }
