@@ -343,3 +343,10 @@ test('api-key stores every key that it prints, also if several commands run at o
   const { keys } = JSON.parse(await readFile(`${folder.path}/secrets/api-keys.json`, 'utf8'));
   assert.deepEqual(keys.map(({ id }) => id).sort(), made.map(({ stdout }) => apiKeyIdOf(stdout.trim())).sort());
 });
+
+test('the folders of nodes are found in the order of their numbers, also with leading zeros', async () => {
+  await using folder = await temporaryFolder();
+  const nodes = ['node-01', 'node-2', 'node-10'].map((name) => `${folder.path}/${name}`);
+  for (const path of [...nodes, `${folder.path}/logs`]) await mkdir(path);
+  assert.deepEqual(await stoppedNodeFolders(folder.path, { host: process }, 'the check'), nodes);
+});

@@ -19,9 +19,9 @@ export async function stoppedNodeFolders(dataDir: string, { host }: Context, wor
   const names = await readdir(dataDir).catch((error: NodeJS.ErrnoException) => {
     throw new CommandError(`cannot read ${dataDir} (${error.code}); name the data folder of a node or a cluster.`);
   });
-  const numbers = nodeNumbers(names);
-  if (numbers.length === 0) return [dataDir];
-  return numbers.sort((a, b) => a - b).map((number) => `${dataDir}/node-${number}`);
+  const nodes = names.flatMap((name) => nodeNumbers([name]).map((number) => ({ name, number })));
+  if (nodes.length === 0) return [dataDir];
+  return nodes.sort((a, b) => a.number - b.number).map(({ name }) => `${dataDir}/${name}`);
 }
 
 async function isRunning(dataDir: string, host: HostProcess): Promise<boolean> {
