@@ -6,7 +6,9 @@ import { checkConfig, loadConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { decodeJwt } from 'jose';
+import { parseDocument } from 'yaml';
 import { z } from 'zod';
+import { operatorFileOf } from '../deployment/cells.ts';
 import { runCommand } from './command.fixture.ts';
 
 const reportSchema = z.object({
@@ -274,4 +276,17 @@ test('token and api-key warn of a credential that fits no cell of the deployment
   assert.deepEqual([decodeJwt(stdout.trim()).org, stderr], ['acme', '']);
   await writeFile(file, 'gateway: [');
   assert.equal((await run('token', '--cell', 'eu')).code, 0);
+});
+
+test("the operator's token has the issuer and audience that the gateway expects", async () => {
+  await using folder = await temporaryFolder();
+  await init(folder.path, '--nodes', 'a.test');
+  const file = `${folder.path}/a.test/grapevine.yaml`;
+  const document = parseDocument(await readFile(file, 'utf8'));
+  document.setIn(['gateway', 'auth', 'issuer'], 'acme');
+  document.setIn(['gateway', 'auth', 'audience'], 'shop');
+  await writeFile(file, String(document));
+  await init(folder.path);
+  const [, token] = /GRAPEVINE_TOKEN='(.*)'/.exec(await readFile(`${folder.path}/${operatorFileOf()}`, 'utf8'));
+  assert.partialDeepStrictEqual(decodeJwt(token), { iss: 'acme', aud: 'shop' });
 });

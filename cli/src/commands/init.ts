@@ -88,9 +88,9 @@ function clustersIn({ hosts }: DeploymentReport): readonly (string | undefined)[
 async function writeOperatorFile(folder: string, { hosts, gateway }: DeploymentReport, cell?: string): Promise<void> {
   const host = hosts.find(({ roles }) => roles.includes('gateway'))?.host;
   if (gateway === undefined) return;
-  const { cellClaim } = loadConfig({ file: `${folder}/${host}/grapevine.yaml`, environment: {} }).gateway;
+  const { cellClaim, auth } = loadConfig({ file: `${folder}/${host}/grapevine.yaml`, environment: {} }).gateway;
   const others = cell === undefined ? {} : { [cellClaim]: cell };
-  const { issuer, audience } = loadConfig({ environment: {} }).gateway.auth;
+  const { issuer, audience } = auth;
   const claims = { subject: 'operator', scopes, ttlSeconds: tokenSeconds, issuer, audience, others };
   const key = await readTokenKey(`${folder}/secrets`, 'EdDSA');
   const token = await signToken(claims, 'EdDSA', key, systemClock, systemRandom);
