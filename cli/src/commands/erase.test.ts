@@ -46,3 +46,10 @@ test('needs either ids or an author', async () => {
     assert.deepEqual([code, erased], [64, []]);
   }
 });
+
+test('finds an author however the accents of the name are encoded', async () => {
+  const page = { items: [{ id: ids[0], author: 'zo\u00eb' }], token: 'AQ', more: false };
+  await using gateway = await fakeGateway((_request, response) => sendJson(response, 200, page));
+  const { stderr } = await runCommand(['erase', '--author', 'zoe\u0308', ...gateway.target]);
+  assert.match(stderr, /add --yes to erase one message/);
+});

@@ -8,6 +8,7 @@ import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { exitCodes } from '../exit-codes.ts';
+import { parseAuthor } from '../terminal/author-option.ts';
 import { requireConsent } from '../terminal/confirm.ts';
 import { printableJson } from '../terminal/printable.ts';
 
@@ -31,7 +32,7 @@ export function addErase(program: Command, context: Context): void {
     .command('erase')
     .description('Erase the bodies of messages on all nodes. This cannot be undone.')
     .argument('[ids...]', 'message ids: 64 hexadecimal digits each', parseIds)
-    .option('--author <name>', 'all messages that this principal has published')
+    .option('--author <name>', 'all messages that this principal has published', parseAuthor)
     .option('--yes', 'do not ask for confirmation')
     .option('--json', 'print {"erased": [id, …]}')
     .addHelpText(

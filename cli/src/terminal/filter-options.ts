@@ -1,5 +1,6 @@
 import { type MessageFilter, normalFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
 import type { Command } from 'commander';
+import { parseAuthor } from './author-option.ts';
 import { addHeader } from './header-option.ts';
 
 export interface FilterOptions {
@@ -11,7 +12,7 @@ export interface FilterOptions {
 export function addFilterOptions(command: Command): void {
   command
     .option('--key <key>', 'only messages with this key')
-    .option('--author <name>', 'only messages of this author')
+    .option('--author <name>', 'only messages of this author', parseAuthor)
     .option('--header <name=value>', 'only messages with this header; can be repeated', addHeader);
 }
 

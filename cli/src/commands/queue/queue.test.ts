@@ -190,3 +190,8 @@ test('a name of the bridge without a group leads to the groups of its topics, an
     assert.doesNotMatch(await pause(name), /queue define/);
   }
 });
+
+test('a filter names its author as gateways do', async () => {
+  const { requests } = await queue(['define', 'hers', '--author', 'zoe\u0308'], group);
+  assert.deepEqual(requests[0]?.body, { filter: { author: 'zo\u00eb' } });
+});
