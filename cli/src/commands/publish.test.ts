@@ -79,6 +79,7 @@ test('exit code 2 for an unreachable gateway, 64 for wrong usage', async () => {
     ['publish'],
     ['publish', 'a', 'b', '--acks', 'many'],
     ['publich'],
+    ['publish', 'a', 'b', '--if-newest', 'none'],
     ['publish', 'a', '--header', 'x'],
   ]) {
     const { code, stdout, stderr } = await runCommand(args);

@@ -12,6 +12,7 @@ import { type GatewayClient, gatewayFor } from '../calls/gateway-client.ts';
 import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
+import { exitCodes } from '../exit-codes.ts';
 import { readBody } from '../files/read-document.ts';
 import { writeJson } from '../files/write-json.ts';
 import { addHeader } from '../terminal/header-option.ts';
@@ -79,7 +80,9 @@ Examples:
   command.action(async (topic: string, text: string, options: PublishOptions) => {
     requireTopicName(topic);
     const { contentType, key, header, ifNewest } = options;
-    if (ifNewest !== undefined && key === undefined) throw new CommandError('--if-newest needs --key.', 2);
+    if (ifNewest !== undefined && key === undefined) {
+      throw new CommandError('--if-newest needs --key.', exitCodes.usage);
+    }
     const body = text === '-' ? await readBody('-', context) : text;
     const client = await gatewayFor(context, options);
     const idempotencyKey = options.idempotencyKey ?? (ifNewest && randomUUID());
