@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
+import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { fakeGateway, runCommand, sendJson } from './commands/command.fixture.ts';
 
 test('says where options of commands belong', async () => {
@@ -32,4 +34,12 @@ test('commands that handle Ctrl-C stop while the gateway hangs', async () => {
     const result = await runCommand([...args, ...gateway.target], { signal: stop.signal });
     assert.deepEqual(result, { code, stdout: '', stderr: '' });
   }
+});
+
+test('with a gateway and a token, the file of the local cluster does not matter', async () => {
+  await using folder = await temporaryFolder();
+  await writeFile(`${folder.path}/cluster.json`, '{');
+  await using gateway = await fakeGateway((_request, response) => sendJson(response, 200, { items: [] }));
+  const { code, stderr } = await runCommand(['schema', 'list', '--data-dir', folder.path, ...gateway.target]);
+  assert.deepEqual([code, stderr], [0, '']);
 });

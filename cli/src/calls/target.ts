@@ -57,8 +57,9 @@ export function dataDirOf({ root, host }: Context, options: DataDirOptions): str
 export async function findTarget(context: Context, options: TargetOptions): Promise<Target> {
   const { env } = context.host;
   const dataDir = dataDirOf(context, options);
-  const local = await readClusterFile(dataDir);
-  const url = (options.url ?? env['GRAPEVINE_URL'] ?? local?.gateway)?.replace(/\/+$/, '');
+  const [givenUrl, givenToken] = [options.url ?? env['GRAPEVINE_URL'], options.token ?? env['GRAPEVINE_TOKEN']];
+  const local = givenUrl === undefined || givenToken === undefined ? await readClusterFile(dataDir) : undefined;
+  const url = (givenUrl ?? local?.gateway)?.replace(/\/+$/, '');
   if (url === undefined) {
     const isDefault = dataDir === dataDirOf(context, {});
     const startCommand = isDefault ? 'grapevine up' : `grapevine up --data-dir ${dataDir}`;
@@ -76,7 +77,7 @@ export async function findTarget(context: Context, options: TargetOptions): Prom
     throw new CommandError("the gateway's URL contains a user or password; use --token instead.", exitCodes.usage);
   }
   const localToken = url === local?.gateway ? local.tokens.operator : undefined;
-  const token = (options.token ?? env['GRAPEVINE_TOKEN'] ?? localToken)?.trim();
+  const token = (givenToken ?? localToken)?.trim();
   if (token === undefined) {
     throw new CommandError(
       `there is no token for ${url}; pass one with --token or in GRAPEVINE_TOKEN.`,
