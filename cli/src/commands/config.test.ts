@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { writeFile } from 'node:fs/promises';
+import { symlink, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { grapevine } from '@grapevine/test/e2e/command.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
@@ -42,4 +42,11 @@ test('checks a folder as services read it, and suggests the folder for a file in
   assert.ok((await grapevine('config', 'check', folder.path)).stderr.includes(`${folder.path}/grapevine.yaml`));
   const ofFile = await runCommand(['config', 'check', `${host}/grapevine.yaml`]);
   assert.ok(ofFile.stderr.includes(`--config ${host}.`), ofFile.stderr);
+});
+
+test('says in one line why a path cannot be opened', async () => {
+  await using folder = await temporaryFolder();
+  await symlink('loop', `${folder.path}/loop`);
+  const { code, stderr } = await runCommand(['config', 'check', `${folder.path}/loop`]);
+  assert.deepEqual([code, stderr], [1, `grapevine: cannot open ${folder.path}/loop (ELOOP).\n`]);
 });

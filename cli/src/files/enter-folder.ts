@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
+import { CommandError } from '../command-error.ts';
 import type { HostProcess } from '../context.ts';
 
 /**
@@ -7,7 +8,11 @@ import type { HostProcess } from '../context.ts';
  * relative paths in its `grapevine.yaml` work wherever the folder was copied to.
  */
 export function enterFolder(config: string, host: HostProcess): string {
-  if (statSync(config, { throwIfNoEntry: false })?.isDirectory() !== true) return config;
-  host.chdir(config);
+  try {
+    if (statSync(config, { throwIfNoEntry: false })?.isDirectory() !== true) return config;
+    host.chdir(config);
+  } catch (error) {
+    throw new CommandError(`cannot open ${config} (${(error as NodeJS.ErrnoException).code}).`);
+  }
   return join(host.cwd(), 'grapevine.yaml');
 }
