@@ -14,7 +14,7 @@ function verdictLine(status: Status, health: Health, paint: Painter): string {
   const { nodes, consistency, finding } = status;
   const { yellow, red } = paint;
   const { differences } = health;
-  const besides = differences === undefined ? '' : `; ${differences}`;
+  const besides = differences === undefined ? '' : `; ${printableLine(differences)}`;
   if (health.replicas === 'invalid') return red('invalid: a response does not verify; run `grapevine audit`');
   if (health.replicas === 'forked') {
     return red('forked: replicas have different histories of a log; `grapevine compare A B` shows which');
@@ -25,7 +25,9 @@ function verdictLine(status: Status, health: Health, paint: Painter): string {
   }
   if (finding.kind !== 'behind' && (consistency.verdict === 'equal' || isInStep(finding)))
     return agreementLine(status, health, paint);
-  const blocked = nodes.filter(({ reachable, trouble }) => reachable && trouble !== null).map(({ name }) => name);
+  const blocked = nodes
+    .filter(({ reachable, trouble }) => reachable && trouble !== null)
+    .map(({ name }) => printableLine(name));
   const outlook = blocked.length === 0 ? 'gossip will deliver them' : `${blocked.join(', ')} cannot store messages now`;
   return yellow(`behind: some replicas lack messages that others have; ${outlook}${besides}`);
 }
@@ -39,7 +41,7 @@ function agreementLine(
   const isEqual = consistency.verdict === 'equal';
   const all = `${isEqual ? 'equal' : 'in step'}: all ${nodes.length} replicas`;
   if (replicas === 'differing') {
-    return yellow(`${all} have the same ${isEqual ? 'root' : 'history'}, but ${differences}`);
+    return yellow(`${all} have the same ${isEqual ? 'root' : 'history'}, but ${printableLine(`${differences}`)}`);
   }
   const but = problems.length === 1 ? '; there is 1 problem' : `; there are ${problems.length} problems`;
   const finish = (line: string, colour = green): string => (problems.length === 0 ? colour(line) : yellow(line + but));

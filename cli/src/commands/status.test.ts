@@ -392,3 +392,17 @@ test('errors of a proxy mean unreachable, and --watch outlasts them and rate lim
   assert.equal(code, 0);
   assert.match(stdout, /Too many\.\\u001b/);
 });
+
+test('a name that the server reports cannot control the terminal', async () => {
+  const name = 'node-1\u001b[2J';
+  const answer = report('behind', [{ a: name, b: 'node-2', state: 'behind', by: 1 }]);
+  Object.assign(answer.data.cluster.nodes[0], {
+    name,
+    trouble: 'The disk is full.',
+    catchUp: { from: 'node-2', entries: 1, of: 2, bytesPerSecond: 1 },
+    damage: { records: 1, lastFoundAt: '2026-01-31T12:00:00.000Z' },
+  });
+  const { stdout } = await status(answer);
+  assert.match(stdout, /^behind: /);
+  assert.ok(!stdout.includes('\u001b'), JSON.stringify(stdout));
+});

@@ -125,7 +125,7 @@ function describe(status: Status, health: Health, paint: Painter, width: number 
   ]);
   const catchUps = nodes.flatMap(({ name, catchUp }) => (catchUp === null ? [] : describeCatchUp(name, catchUp)));
   const problems = health.problems.flatMap((problem) => describeProblem(problem, paint));
-  const notes = [...nodes.flatMap(describeDamage), ...(unchecked === undefined ? [] : [printableLine(unchecked)])];
+  const notes = [...nodes.flatMap(describeDamage), ...(unchecked === undefined ? [] : [unchecked])];
   const versions = describeVersions(status);
   const differing = consistency.pairs
     .filter(({ state }) => state === 'forked' || state === 'unreachable' || (state !== 'equal' && !isInStep(finding)))
@@ -135,10 +135,10 @@ function describe(status: Status, health: Health, paint: Painter, width: number 
     '',
     table([['node', 'state', 'messages', 'root'], ...rows], width),
     ...(problems.length === 0 ? [] : ['', ...problems]),
-    ...(notes.length === 0 ? [] : ['', ...notes]),
+    ...(notes.length === 0 ? [] : ['', ...notes.map(printableLine)]),
     ...(versions.length === 0 ? [] : ['', ...versions]),
-    ...(catchUps.length === 0 ? [] : ['', ...catchUps]),
-    ...(differing.length === 0 ? [] : ['', ...differing]),
+    ...(catchUps.length === 0 ? [] : ['', ...catchUps.map(printableLine)]),
+    ...(differing.length === 0 ? [] : ['', ...differing.map(printableLine)]),
     ...(status.cells === undefined ? [] : ['', cellTable(status, width)]),
   ].join('\n');
 }
