@@ -66,7 +66,8 @@ function transportErrorForUser({ failure, url, status, cause }: TransportError, 
   }
   // `fetch` reports the reason for a failure as its cause.
   const { code, message } = ((cause as Error).cause ?? cause) as NodeJS.ErrnoException;
-  const reason = failure === 'timeout' ? 'The operation was aborted due to timeout' : message;
+  // If a host has several addresses, their common error has no message.
+  const reason = failure === 'timeout' ? 'The operation was aborted due to timeout' : message || `${code}`;
   return new CommandError(
     failure === 'no response' && !closedCodes.has(code)
       ? describeNoConnection(gateway, code, reason)
