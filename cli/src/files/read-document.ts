@@ -6,7 +6,7 @@ import { parseYaml } from '@grapevine/shared/files/parse-yaml.ts';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 
-/** Limit for one file: more than any schema or message takes. */
+/** Limit for standard input, which may never end: more than any schema or message takes. */
 const maxBytes = 4 * 1024 * 1024;
 
 /**
