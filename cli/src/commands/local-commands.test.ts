@@ -7,6 +7,9 @@ import { spawnGrapevine } from '@grapevine/test/e2e/command.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { decodeJwt, decodeProtectedHeader } from 'jose';
+import { stoppedNodeFolders } from '../files/node-folders.ts';
+import { lockDataDir } from '../supervisor/instance-lock.ts';
+import { recordProcesses } from '../supervisor/run-record.ts';
 import { makeMissingSecrets } from '../supervisor/secrets.ts';
 import { runCommand } from './command.fixture.ts';
 
@@ -265,16 +268,22 @@ test('help shows defaults as users type them, and a token needs a scope', async 
   assert.deepEqual([none.code, /at least one of messages:read/.test(none.stderr)], [64, true]);
 });
 
-test('fsck rejects the folder of a running cluster', async () => {
+test('fsck rejects the folder of a running cluster, but not one whose process ids others have now', async () => {
   await using folder = await temporaryFolder();
   const gateway = `http://127.0.0.1:${await lastingPort()}`;
   const tokens = { web: 'w', mobile: 'm', operator: 'o' };
   const processes = [{ name: 'node-1', pid: process.pid, http: gateway }];
   const content = { gateway, admin: gateway, console: gateway, tokens, processes };
   await writeFile(`${folder.path}/cluster.json`, JSON.stringify(content));
+  recordProcesses(folder.path, [process.pid]);
   const { code, stderr } = await runCommand(['fsck', folder.path]);
   assert.equal(code, 1);
   assert.match(stderr, /^grapevine: a cluster runs from .*; stop it first/);
+  await writeFile(`${folder.path}/up.pids`, `${process.pid} 1\n`);
+  assert.deepEqual(await stoppedNodeFolders(folder.path, { host: process }, 'the check'), [folder.path]);
+  // As `up --single` does, which records no processes.
+  await lockDataDir(folder.path, { pid: process.pid, isAlive: () => true });
+  assert.match((await runCommand(['compact', folder.path])).stderr, /a cluster runs from/);
 });
 
 test('the help of every command has examples', async () => {
@@ -325,4 +334,19 @@ test('api-key and token refuse what the gateway could not read, and change no fi
   const { code, stdout, stderr } = await run('api-key', scopesOf(1));
   assert.deepEqual([code, stdout, await readFile(path, 'utf8')], [1, '', nearlyFull]);
   assert.match(stderr, /the gateway reads at most 1048576 bytes/);
+});
+
+test('api-key stores every key that it prints, also if several commands run at once', async () => {
+  await using folder = await temporaryFolder();
+  await makeMissingSecrets(`${folder.path}/secrets`, systemRandom);
+  const made = await Promise.all(Array.from({ length: 6 }, () => runCommand(['api-key', '--data-dir', folder.path])));
+  const { keys } = JSON.parse(await readFile(`${folder.path}/secrets/api-keys.json`, 'utf8'));
+  assert.deepEqual(keys.map(({ id }) => id).sort(), made.map(({ stdout }) => apiKeyIdOf(stdout.trim())).sort());
+});
+
+test('the folders of nodes are found in the order of their numbers, also with leading zeros', async () => {
+  await using folder = await temporaryFolder();
+  const nodes = ['node-01', 'node-2', 'node-10'].map((name) => `${folder.path}/${name}`);
+  for (const path of [...nodes, `${folder.path}/logs`]) await mkdir(path);
+  assert.deepEqual(await stoppedNodeFolders(folder.path, { host: process }, 'the check'), nodes);
 });

@@ -372,3 +372,37 @@ test('--watch ends at a rejected request, and rejects invalid intervals', async 
     assert.match(stderr, /expected 0.1 to 3600 seconds/);
   }
 });
+
+test('errors of a proxy mean unreachable, and --watch outlasts them and rate limits', async () => {
+  const failures = [
+    (response) => response.writeHead(502).end('<h1>Bad Gateway</h1>'),
+    (response) => sendJson(response, 503, { message: 'no healthy upstream' }),
+  ];
+  for (const fail of failures) {
+    await using down = await fakeGateway((_request, response) => fail(response));
+    assert.equal((await runCommand(['status', ...down.target])).code, 2);
+  }
+  failures.push((response) => sendProblem(response, 429, 'RATE_LIMITED', 'Too many.\u001b[2J'));
+  await using gateway = await gatewayOf((_request, response) =>
+    failures.length > 0 ? failures.shift()(response) : sendJson(response, 200, report('equal', [])),
+  );
+  const { code, stdout } = await runCommand(['status', '--watch', '0.1', ...gateway.target], {
+    stopAfter: (text) => text.includes('equal'),
+  });
+  assert.equal(code, 0);
+  assert.match(stdout, /Too many\.\\u001b/);
+});
+
+test('a name that the server reports cannot control the terminal', async () => {
+  const name = 'node-1\u001b[2J';
+  const answer = report('behind', [{ a: name, b: 'node-2', state: 'behind', by: 1 }]);
+  Object.assign(answer.data.cluster.nodes[0], {
+    name,
+    trouble: 'The disk is full.',
+    catchUp: { from: 'node-2', entries: 1, of: 2, bytesPerSecond: 1 },
+    damage: { records: 1, lastFoundAt: '2026-01-31T12:00:00.000Z' },
+  });
+  const { stdout } = await status(answer);
+  assert.match(stdout, /^behind: /);
+  assert.ok(!stdout.includes('\u001b'), JSON.stringify(stdout));
+});

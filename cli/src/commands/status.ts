@@ -7,7 +7,7 @@ import type { Command } from 'commander';
 import { gatewayFor } from '../calls/gateway-client.ts';
 import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
-import type { Context } from '../context.ts';
+import { type Context, stopSignal } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
 import { type Painter, painter } from '../terminal/paint.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
@@ -65,19 +65,30 @@ Examples:
     );
   addTargetOptions(command);
   command.action(async (options: StatusOptions) => {
-    const client = await gatewayFor(context, options);
     const { stdout } = context;
-    const prover = graphqlProver(senderOf(client));
-    const takeSnapshot = async (): Promise<Snapshot> =>
-      snapshotOf(await fetchStatus(client, prover), painter(stdout), stdout.columns, options);
     if (options.watch !== undefined) {
-      setExitCode(await watch(takeSnapshot, watchSeconds(options.watch), options.json === true, context));
+      using stop = stopSignal(context.host);
+      const takeSnapshot = await snapshotsOf(context, options, stop);
+      setExitCode(await watch(takeSnapshot, watchSeconds(options.watch), options.json === true, stdout, stop));
       return;
     }
+    const takeSnapshot = await snapshotsOf(context, options);
     const { json, text, exitCode } = await takeSnapshot();
     stdout.write(`${options.json === true ? json : text}\n`);
     setExitCode(exitCode);
   });
+}
+
+/** Returns the function that takes a snapshot. */
+async function snapshotsOf(
+  context: Context,
+  options: StatusOptions,
+  stop?: AbortSignal,
+): Promise<() => Promise<Snapshot>> {
+  const { stdout } = context;
+  const client = await gatewayFor(context, options, stop);
+  const prover = graphqlProver(senderOf(client));
+  return async () => snapshotOf(await fetchStatus(client, prover), painter(stdout), stdout.columns, options);
 }
 
 function snapshotOf(status: Status, paint: Painter, width: number | undefined, { disk }: StatusOptions): Snapshot {
@@ -114,7 +125,7 @@ function describe(status: Status, health: Health, paint: Painter, width: number 
   ]);
   const catchUps = nodes.flatMap(({ name, catchUp }) => (catchUp === null ? [] : describeCatchUp(name, catchUp)));
   const problems = health.problems.flatMap((problem) => describeProblem(problem, paint));
-  const notes = [...nodes.flatMap(describeDamage), ...(unchecked === undefined ? [] : [printableLine(unchecked)])];
+  const notes = [...nodes.flatMap(describeDamage), ...(unchecked === undefined ? [] : [unchecked])];
   const versions = describeVersions(status);
   const differing = consistency.pairs
     .filter(({ state }) => state === 'forked' || state === 'unreachable' || (state !== 'equal' && !isInStep(finding)))
@@ -124,10 +135,10 @@ function describe(status: Status, health: Health, paint: Painter, width: number 
     '',
     table([['node', 'state', 'messages', 'root'], ...rows], width),
     ...(problems.length === 0 ? [] : ['', ...problems]),
-    ...(notes.length === 0 ? [] : ['', ...notes]),
+    ...(notes.length === 0 ? [] : ['', ...notes.map(printableLine)]),
     ...(versions.length === 0 ? [] : ['', ...versions]),
-    ...(catchUps.length === 0 ? [] : ['', ...catchUps]),
-    ...(differing.length === 0 ? [] : ['', ...differing]),
+    ...(catchUps.length === 0 ? [] : ['', ...catchUps.map(printableLine)]),
+    ...(differing.length === 0 ? [] : ['', ...differing.map(printableLine)]),
     ...(status.cells === undefined ? [] : ['', cellTable(status, width)]),
   ].join('\n');
 }
