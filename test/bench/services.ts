@@ -102,8 +102,8 @@ function contender(name: string, client: StreamClient, published: number, receiv
 }
 
 /**
- * Publishes with a generated client, as in docs/build/services.md, and receives with the client library, which uses the
- * same API.
+ * Publishes with a generated client, as in docs/build/grpc-typescript.md, and receives with the client library, which
+ * uses the same API.
  */
 class OurClients implements StreamClient {
   readonly #messages: Client<typeof Messages>;

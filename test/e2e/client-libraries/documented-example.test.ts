@@ -1,11 +1,12 @@
-/** The JavaScript examples of docs/build/clients.md and docs/build/graphql.md, run as they are printed. */
+/** The JavaScript examples of the guides to the library and to GraphQL in docs/build, run as they are printed. */
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
 import { after, before, test } from 'node:test';
+import { codeBlocks } from '../../fixtures/code-blocks.ts';
 import { Relay } from '../../fixtures/relay.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
@@ -16,14 +17,12 @@ import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 let cluster: Cluster;
-let examples: readonly string[];
+const pages = ['clients', 'messages', 'apollo', 'urql', 'graphql-subscriptions'];
+const examples = pages.flatMap((name) => codeBlocks(`docs/build/${name}.md`, 'js'));
 
 before(async () => {
   const { path: dataDir } = resources.use(await temporaryFolder());
   cluster = resources.adopt(await startCluster({ dataDir, nodes: 1 }), stopCluster);
-  const pages = ['clients', 'graphql'].map((name) => readFile(join(root, `docs/build/${name}.md`), 'utf8'));
-  const page = (await Promise.all(pages)).join('');
-  examples = [...page.matchAll(/```js\n(.*?)```/gs)].map(([, code = '']) => code);
 });
 
 interface Run {

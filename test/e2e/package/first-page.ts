@@ -1,5 +1,5 @@
 /**
- * "A first page" of the client guide, followed step by step in a project that has installed the package. Only the ports
+ * "A first page" of the manual, followed step by step in a project that has installed the package. Only the ports
  * differ.
  */
 import assert from 'node:assert/strict';
@@ -16,7 +16,7 @@ const timeout = 120_000;
 
 /** Returns the lines that the page shows in the end. */
 export async function followFirstPage(project: HostProject): Promise<string[]> {
-  const guide = await readFile(join(project.path, 'node_modules/grapevine/docs/build/clients.md'), 'utf8');
+  const guide = await readFile(join(project.path, 'node_modules/grapevine/docs/build/first-page.md'), 'utf8');
   const [, section = ''] = guide.split(/^#+ A first page$/m);
   const block = (language: string): string => section.split(`\`\`\`${language}\n`)[1]?.split('```')[0] ?? '';
   const commands = block('sh').match(/^[^#\n].*/gm) ?? [];

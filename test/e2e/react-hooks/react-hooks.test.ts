@@ -389,7 +389,8 @@ test('the examples of the manual work as they are printed', async () => {
   await using folder = await temporaryFolder();
   const token = await cluster.token('ada', sharing);
   // The examples share their imports. Node has no IndexedDB for the outbox.
-  const [room, ...board] = codeBlocks('docs/build/react.md', 'tsx').map((code) => code.replace(/^import .*\n/gm, ''));
+  const examples = ['docs/build/react.md', 'docs/build/react-server.md'].flatMap((page) => codeBlocks(page, 'tsx'));
+  const [room, ...board] = examples.map((code) => code.replace(/^import .*\n/gm, ''));
   const source = `import { connect as open } from '${import.meta.resolve('@grapevine/client/connect.ts')}';
     import { GrapevineProvider, useMessages, useTopicState } from '${import.meta.resolve('@grapevine/client/react/hooks.ts')}';
     import React from '${import.meta.resolve('react')}';

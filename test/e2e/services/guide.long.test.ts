@@ -18,7 +18,8 @@ import { tokenOf } from '../revocation/credentials.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-const page = await readFile(join(root, 'docs/build/services.md'), 'utf8');
+const pages = ['services', 'grpc-typescript', 'grpc-python'].map((name) => join(root, `docs/build/${name}.md`));
+const page = (await Promise.all(pages.map((path) => readFile(path, 'utf8')))).join('');
 let cluster: Cluster;
 let environment: Readonly<Record<string, string | undefined>>;
 let folder: string;
