@@ -5,7 +5,7 @@ import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { IdentityKeys } from './identity-keys.ts';
-import { decodePayload, encodePayload } from './identity-payload.ts';
+import { decodePayload } from './identity-payload.ts';
 import { topicAccess } from './topic-access.ts';
 
 /** The receivers of identity headers. A header that was signed for one kind of receiver is rejected by the other. */
@@ -76,7 +76,7 @@ export class IdentitySigner {
 
   #make(identity: Identity, nowMs: number): string {
     const payload = { sub: identity.subject, scp: [...identity.scopes], aud: this.#audience, iat: nowMs };
-    const text = `v1.${toBase64Url(new TextEncoder().encode(encodePayload(payload)))}`;
+    const text = `v1.${toBase64Url(new TextEncoder().encode(JSON.stringify(payload)))}`;
     return `${text}.${toBase64Url(macOf(this.#keys.signing, text))}`;
   }
 }

@@ -1,66 +1,61 @@
 /**
- * A rolling upgrade from release 0.3.0, and the way back in the same order, so that every layer runs before both
- * versions of the layer below. One application publishes and subscribes all the time. Each step continues with the
- * cluster of the step before.
+ * Processes of release 0.3.0 do not run beside ours, so its whole cluster is stopped for the upgrade. Its data and its
+ * client library have to work afterwards. Each test continues with the cluster of the test before.
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { releasedCheckout } from '../../fixtures/released-checkout.ts';
 import { root } from '../../runner/test-files.ts';
-import { type Application, startApplication } from './application.ts';
-import { bffs, checkFeatures, startReleased, type Upgrade } from './rolling-upgrade.ts';
+import { request } from '../clients.ts';
+import { untilRootsEqual } from '../node-api.ts';
+import { untilBffsRespond, useLibrary } from './features.ts';
+import { bffs, checkFeatures, nodes, startReleased, type Upgrade } from './rolling-upgrade.ts';
 
-const steps = [
-  ['one new node beside two old ones', 'new', ['node-1']],
-  ['old BFFs on new nodes', 'new', ['node-2', 'node-3']],
-  ['an old gateway before new BFFs', 'new', bffs],
-  ['only new processes', 'new', ['gateway']],
-  ['two old nodes beside a new one, on data that new nodes wrote', 'old', ['node-1', 'node-2']],
-  ['new BFFs on old nodes', 'old', ['node-3']],
-  ['a new gateway before old BFFs', 'old', bffs],
-] as const;
+const layers = [nodes, bffs, ['gateway']];
+const settings = { filter: { key: 'one' }, rateLimit: { jobs: 100, perMs: 1_000 }, maxDepth: 50 };
 
-const released = releasedCheckout('0.3.0');
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 let upgrade: Upgrade;
-let application: Application;
-let isOldWebStopping = false;
-
-/**
- * While it stops, the bff-web of release 0.3.0 accepts a WebSocket on an idle connection of the gateway. It
- * never closes that one, and exits with 1 at its deadline. So the application cannot open one during that time.
- */
-async function stopOldWeb(): Promise<void> {
-  isOldWebStopping = true;
-  try {
-    await upgrade.cluster.stop('bff-web');
-  } finally {
-    isOldWebStopping = false;
-  }
-}
+/** What release 0.3.0 has stored. */
+let stored: { messages: unknown[]; job: string };
 
 before(async () => {
-  upgrade = await startReleased(resources, released);
-  const nowhere = `ws://127.0.0.1:${await lastingPort()}`;
-  class ApplicationSocket extends WebSocket {
-    constructor(url: string, protocols: string[]) {
-      super(isOldWebStopping ? nowhere : url, protocols);
-    }
-  }
-  application = startApplication(upgrade.connectOld({ WebSocket: ApplicationSocket }));
+  upgrade = await startReleased(resources, releasedCheckout('0.3.0'));
+  const { cluster, target, connectOld } = upgrade;
+  await untilBffsRespond(target);
+  const old = connectOld();
+  await useLibrary(old, 'history');
+  const queue = old.queue('reports');
+  await queue.define(settings);
+  const job = await queue.add('May', { key: 'one', acks: 3 });
+  const working = queue.work(({ body }) => `Report for ${body}`);
+  await job.result();
+  old.close();
+  await working;
+  await untilRootsEqual(cluster.nodes);
+  stored = { messages: await cluster.nodes[0].topic('history'), job: job.id };
+
+  for (const name of layers.flat().toReversed()) await cluster.stop(name);
+  for (const layer of layers) await Promise.all(layer.map((name) => cluster.run(name, root)));
+  await untilBffsRespond(target);
 });
 
-for (const [index, [name, age, processes]] of steps.entries()) {
-  test(name, async (t) => {
-    if (age === 'new' && processes === bffs) await stopOldWeb();
-    for (const process of processes) await upgrade.cluster.run(process, age === 'new' ? root : released);
-    await checkFeatures(t, upgrade, index);
-  });
-}
+test('every node has the messages', async () => {
+  assert.equal(stored.messages.length, 3);
+  for (const node of upgrade.cluster.nodes) assert.deepEqual(await node.topic('history'), stored.messages, node.name);
+});
 
-test('the application received each of its messages once, all roots are equal, and no process logged an error', async () => {
-  await application.assertComplete(upgrade.cluster);
+test('a group keeps its settings and its results', async () => {
+  const queue = upgrade.libraries.new.queue('reports');
+  assert.equal(await queue.job(stored.job).result(), 'Report for May');
+  const { body } = await request(`${upgrade.target.gateway}/mobile/v1/queues/reports`, { token: upgrade.target.token });
+  assert.partialDeepStrictEqual(body, settings);
+});
+
+test('features work', (t) => checkFeatures(t, upgrade, 0));
+
+test('all roots are equal, and no process logged an error', async () => {
+  await untilRootsEqual(upgrade.cluster.nodes);
   assert.deepEqual(upgrade.cluster.errors, []);
 });

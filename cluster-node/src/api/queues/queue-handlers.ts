@@ -1,7 +1,6 @@
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import type { queueOperations } from '@grapevine/shared/contracts/operations.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { previousRelease } from '@grapevine/shared/contracts/previous-release.ts';
 import { addedSettings } from '@grapevine/shared/contracts/queues/group-settings.ts';
 import { leaseCallHeader, leaseCallSchema } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
@@ -101,7 +100,6 @@ export function queueHandlers(
         vector: encodeToken(vector),
         isRecovering,
         doubts: [...doubts],
-        ...previousRelease.requiredInVotes,
         knownSettings: Object.keys(addedSettings),
       };
     },

@@ -1,11 +1,10 @@
 /**
- * How a definition stores the rules that its record has no fields for. Nodes ignore a record with fields that they do
- * not know, so these rules take the form of further topics, which never have messages. A group with a filter or a rate
- * limit is stored as paused, with the true value among those rules. Release 0.3.0 reads and writes the same form.
+ * How a definition stores the rules that its record has no fields for. Nodes of release 0.4.0 ignore a record with
+ * fields that they do not know, and would then deliver by outdated rules. So while they can be in the cluster, all
+ * nodes write the form that they read: these rules take the form of further topics, which never have messages.
  *
- * A node of release 0.3.0 would order a group by author and key, whatever else is stored. So a group that is ordered
- * across authors is stored with room for no job in flight, and such a node delivers nothing of it. That number also
- * marks the setting, because it survives when such a node writes the definition again.
+ * In that form, a group with a filter or a rate limit is stored as paused, and one that is ordered across authors with
+ * room for no job in flight. The true values are among the added rules.
  */
 
 import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
