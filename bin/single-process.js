@@ -5,7 +5,7 @@
 import process from 'node:process';
 
 /**
- * In MiB. From 4 to 16, each doubling saves a busy process 8 % of its processor time. With 16, it takes 17 MB more than
+ * In MiB. From 4 to 16, each doubling saves a busy process 8 % of its CPU time. With 16, it takes 17 MB more than
  * with 8.
  */
 const semiSpace = '--max-semi-space-size=8';

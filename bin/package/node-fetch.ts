@@ -1,6 +1,6 @@
 /**
  * The part of `fetch` that the client library uses, on Node's HTTP client. Node's own `fetch` takes almost twice the
- * processor time for a request.
+ * CPU time for a request.
  */
 import type { IncomingMessage } from 'node:http';
 import type { FetchInit, FetchResponse } from '../../client/src/transport/json-request.ts';

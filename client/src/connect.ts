@@ -273,7 +273,8 @@ export class Grapevine {
 
   /**
    * Replaces the newest message of a key by what `change` returns for it. If another client was faster, it reads the
-   * key and calls `change` again, for up to 30 s. So `change` should have no other effects. An empty text ends the key.
+   * key and calls `change` again, for up to 30 s. So `change` should have no other effects. An empty text deletes the
+   * key.
    *
    * ```ts
    * await grapevine.update<number>('stock', 'lamp', (old) => (old?.body ?? 0) + 1);

@@ -28,7 +28,7 @@ export type BodyOf<Name extends string | readonly string[], Otherwise = unknown>
   ? Otherwise
   : ReadBody<Name extends readonly string[] ? Name[number] : Name, Otherwise>;
 
-/** What can be published to a topic: its declared body, or the empty text that ends a key. */
+/** What can be published to a topic: its declared body, or the empty text that deletes a key. */
 export type BodyFor<Name extends string, Otherwise = unknown> = [keyof Bodies] extends [never]
   ? Otherwise
   : Declared<Bodies, Name, Otherwise> | '';

@@ -1,6 +1,6 @@
 /** JSON for bodies, results, progress, signals and states. What JSON would turn into something else is refused. */
 
-/** Instances of these lose their content, also if they have properties, as React Native's `FormData` has. */
+/** Instances of these lose their content, even if they have properties, as React Native's `FormData` has. */
 const opaqueClasses = ['Error', 'Map', 'Set', 'FormData', 'Headers', 'Response', 'URLSearchParams'] as const;
 
 /**

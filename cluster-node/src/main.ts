@@ -3,7 +3,7 @@ import { runService } from '@grapevine/shared/service/run-service.ts';
 import { startNode } from './start/start-node.ts';
 
 // Collects the whole heap when it has doubled. By default, V8 does so whenever that takes only 3 % of the elapsed time,
-// which is a seventh of the processor time of a node that mostly waits for its disk.
+// which is a seventh of the CPU time of a node that mostly waits for its disk.
 setFlagsFromString('--heap-growing-percent=100');
 
 await runService({ name: 'cluster-node', instance: (config) => config.node.name, start: startNode }, process);

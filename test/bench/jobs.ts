@@ -28,10 +28,10 @@ export const jobs: Benchmark = {
   title: 'client library, gateway and default cluster',
   figures: [
     ...callerCounts.flatMap(rateFigures),
-    { what: 'a lone job: latency of its publish', unit: 'ms', better: 'lower', targets: [] },
-    { what: 'a lone job: time until it starts', unit: 'ms', better: 'lower', targets: [] },
+    { what: 'an unbatched job: latency of its publish', unit: 'ms', better: 'lower', targets: [] },
+    { what: 'an unbatched job: time until it starts', unit: 'ms', better: 'lower', targets: [] },
     {
-      what: 'a lone job: CPU time of servers and client',
+      what: 'an unbatched job: CPU time of servers and client',
       unit: 'ms',
       better: 'lower',
       targets: [{ against: release, must: 1.25 }],

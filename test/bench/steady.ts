@@ -17,7 +17,7 @@ const growth = (what: string): Figure => limit(`${what}, with ten times the hist
 /** Whether the disk and the work of a node follow what it retains, or everything that was ever written. */
 export const steady: Benchmark = {
   name: 'steady',
-  title: 'default cluster, lone messages of the library',
+  title: 'default cluster, unbatched messages of the library',
   figures: [
     limit('left of an expired message of 256 B', 'B', 400),
     limit('left of an expired message of 1,500 B', 'B', 400),

@@ -130,7 +130,7 @@ test('a client that leaves cancels the parts', async () => {
   await until('both parts are cancelled', () => open === 0);
 });
 
-test('JSON arrives as it was sent, also if it is compressed or streamed', async () => {
+test('JSON arrives as it was sent, even if it is compressed or streamed', async () => {
   const response = await gateway.fetch('/usable');
   const parts = `"numbers":${responses.numbers[2]},"gzip":[1],"brotli":[2],"empty":null,"large":${large}`;
   assert.equal(await response.text(), `{"data":{${parts}},"missing":{}}`);

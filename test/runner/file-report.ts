@@ -45,12 +45,12 @@ export class FileReport {
 }
 
 /**
- * Prints the files that took most processor time, which on a machine with few cores decides how long the suite takes.
+ * Prints the files that took most CPU time, which on a machine with few cores decides how long the suite takes.
  */
 export function printMostExpensive(reports: readonly FileReport[]): void {
   if (reports.length <= listedFiles) return;
   const total = reports.reduce((sum, report) => sum + report.processorSeconds, 0);
-  console.log(`${reports.length} files took ${total.toFixed(0)} s of processor time, most of all:`);
+  console.log(`${reports.length} files took ${total.toFixed(0)} s of CPU time, most of all:`);
   const sorted = reports.toSorted((a, b) => b.processorSeconds - a.processorSeconds);
   for (const { file, processorSeconds } of sorted.slice(0, listedFiles)) {
     console.log(`${processorSeconds.toFixed(1).padStart(7)} s  ${file}`);

@@ -66,7 +66,7 @@ function reportFailure({ name, line, details: { error } }: EventData.TestFail): 
   fail({ name, line, reason: inspect(error.cause ?? error) });
 }
 
-/** The processor time of this process and, on Linux, of its descendants that have ended. */
+/** The CPU time of this process and, on Linux, of its descendants that have ended. */
 function processorSeconds(): number {
   const { user, system } = process.cpuUsage();
   const own = (user + system) / 1e6;

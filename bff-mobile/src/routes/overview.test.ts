@@ -67,7 +67,7 @@ test('it lists names and patterns in pages, without topics that are empty or not
   assert.deepEqual(brief(await overview({ topics: ['list/a'] }, '', as('ada'))), ['list/a x 0']);
 });
 
-test('it takes 100 names, also if they are too long for a URL', async () => {
+test('it takes 100 names, even if they are too long for a URL', async () => {
   const topics = Array.from({ length: 100 }, (_, i) => `long/${String(i).padStart(36, '0')}`);
   await mobile.publish(topics[99], 'x');
   assert.deepEqual(brief(await overview({ topics })), [`${topics[99]} x 1`]);

@@ -43,7 +43,7 @@ const syncQuerySchema = z.strictObject({
   newestPerKey: flagSchema
     .optional()
     .describe(
-      'Whether to return only messages that are the newest of their `key`, to follow the state of a topic: start with the `token` of the first page of its state. An empty body ends the key.',
+      'Whether to return only messages that are the newest of their `key`, to follow the state of a topic: start with the `token` of the first page of its state. An empty body deletes the key.',
     ),
   failIfExpired: flagSchema
     .optional()

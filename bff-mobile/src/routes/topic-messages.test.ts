@@ -312,7 +312,7 @@ test('rejects invalid queries, cursors, tokens and keys', async () => {
   assert.deepEqual((await refusal(messagesOf('t'), longKey)).slice(0, 2), [400, 'INVALID_ARGUMENT']);
 });
 
-test('reads the history of a key in both directions, also if a node finds nothing of it on a page', async () => {
+test('reads the history of a key in both directions, even if a node finds nothing of it on a page', async () => {
   for (let i = 0; i < 30; i++) await mobile.publish('edited', `m${i}`, { key: i % 29 === 0 ? 'a&b' : 'other' });
   for (const [parameter, start] of [
     ['after', ''],

@@ -94,7 +94,7 @@ export const pageEndpoints = [
     tag: 'messages',
     summary: 'Read the current state of a topic',
     description:
-      'The newest message of each `key`, in pages like those of all messages. A message with an empty body ends its key, which is then no longer part of the state; messages without a key never are. Send the `Grapevine-Consistency` of each page with the request for the next one. If a key changes meanwhile, its new message follows on a later page and replaces the earlier one.',
+      'The newest message of each `key`, in pages like those of all messages. A message with an empty body deletes its key, which is then no longer part of the state; messages without a key never are. Send the `Grapevine-Consistency` of each page with the request for the next one. If a key changes meanwhile, its new message follows on a later page and replaces the earlier one.',
     scope: operations.readState.scope,
     parameters: [topicParameter, tokenParameter, ifNoneMatch],
     query: messagesQuerySchema,

@@ -3,7 +3,7 @@ import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster
 import type { Job } from '@grapevine/shared/contracts/queues/queue-api.ts';
 
 /**
- * Releases jobs that their worker will never see, also if it has left. If that fails, they wait until their leases end,
+ * Releases jobs that their worker will never see, even if it has left. If that fails, they wait until their leases end,
  * which counts as an attempt.
  */
 export async function handBack(

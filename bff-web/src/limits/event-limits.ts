@@ -15,7 +15,7 @@ export interface MeasuredEvent {
 }
 
 /**
- * Keeps the events of one subscription within the limit of a response, and within the share of its end user. A feed has
+ * Keeps the events of one subscription within the limit of a response, and within the quota of its end user. A feed has
  * counted the message of an event already, so only what the result has beyond that counts here.
  */
 export class EventLimits {
@@ -41,7 +41,7 @@ export class EventLimits {
     const counted = Math.max(ofFeed, characters);
     this.#uncounted += counted - ofFeed;
     if (this.#uncounted < stepBytes) return void this.#finish(result, counted);
-    // The share comes before anything that reads the texts: one event reaches all subscriptions of a user at once.
+    // The quota comes before anything that reads the texts: one event reaches all subscriptions of a user at once.
     return this.#shares.responseBytes
       .take(this.#principal, this.#takeUncounted())
       .then(() => this.#finish(result, counted));

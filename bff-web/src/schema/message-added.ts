@@ -34,7 +34,7 @@ builder.subscriptionField('messageAdded', (t) =>
       failIfExpired: t.arg.boolean({ description: failIfExpiredText }),
       newestPerKey: t.arg.boolean({
         description:
-          'Only messages that are the newest of their `key`, to follow the state of the topic: start with the `consistencyToken` of its first page. An empty body ends the key.',
+          'Only messages that are the newest of their `key`, to follow the state of the topic: start with the `consistencyToken` of its first page. An empty body deletes the key.',
       }),
     },
     extensions: { ...rules },

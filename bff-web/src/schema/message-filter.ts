@@ -38,7 +38,7 @@ export const filterArguments = () =>
     filter: t.field({ type: MessageFilterType }),
     newestPerKey: t.boolean({
       description:
-        'The current state of the topic: only the newest message of each `key`. A message with an empty body ends its key, which is then no longer part of the state; messages without a key never are. To follow the state, subscribe with the `consistencyToken` of the first page.',
+        'The current state of the topic: only the newest message of each `key`. A message with an empty body deletes its key, which is then no longer part of the state; messages without a key never are. To follow the state, subscribe with the `consistencyToken` of the first page.',
     }),
   }));
 

@@ -345,7 +345,7 @@ test('an error in one field does not affect others', async () => {
   );
 });
 
-test('newestPerKey returns the newest message of each key, and an empty body ends a key', async () => {
+test('newestPerKey returns the newest message of each key, and an empty body deletes a key', async () => {
   const messages = ['a1', 'b1', 'c1', 'a2', 'b'].map(([key, body = '']) => ({ topic: 'states', key, body }));
   const { data } = await web.graph(
     `mutation ($input: [PublishInput!]!) { publishBatch(input: $input) { consistencyToken } }`,

@@ -8,7 +8,7 @@ import { until } from '@grapevine/test/fixtures/until.ts';
 import { WebSocket } from 'ws';
 import { startWeb, type WebUnderTest } from '../web.fixture.ts';
 
-test("only the bodies that a subscription selects count for an end user's share", async (t) => {
+test("only the bodies that a subscription selects count for an end user's quota", async (t) => {
   const web = await startWeb(1, {}, { responseBytesPer10Seconds: 300_000 });
   t.after(() => web.stop());
   const publish = (body) =>

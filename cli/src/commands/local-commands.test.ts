@@ -336,7 +336,7 @@ test('api-key and token refuse what the gateway could not read, and change no fi
   assert.match(stderr, /the gateway reads at most 1048576 bytes/);
 });
 
-test('api-key stores every key that it prints, also if several commands run at once', async () => {
+test('api-key stores every key that it prints, even if several commands run at once', async () => {
   await using folder = await temporaryFolder();
   await makeMissingSecrets(`${folder.path}/secrets`, systemRandom);
   const made = await Promise.all(Array.from({ length: 6 }, () => runCommand(['api-key', '--data-dir', folder.path])));

@@ -81,7 +81,7 @@ export class ResumedSubscription {
     // A query that failed at first may have read its page meanwhile.
     const retry = (): void => void this.#continuePage(selection);
     let isOpen = true;
-    // The next step replaces `#cancel`, also if a link responds at once.
+    // The next step replaces `#cancel`, even if a link responds at once.
     const later = (step: () => void): void => queueMicrotask(() => isOpen && step());
     const subscription = this.#forward(asking).subscribe({
       next: (result) => {

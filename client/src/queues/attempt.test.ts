@@ -66,7 +66,7 @@ test('a job that never returns fails at its timeout, and holds up neither the ne
   assert.ok(!calls.Extend.some(({ receipts }) => receipts.includes('a')));
 });
 
-test('the timeout is the reason, also if the job throws another error when it is aborted', async (t) => {
+test('the timeout is the reason, even if the job throws another error when it is aborted', async (t) => {
   const handle = ({ signal }) => new Promise((_, reject) => signal.addEventListener('abort', () => reject('aborted')));
   const { pass, settled } = workOn(t, ['a'], handle, { timeoutMs: 500 });
   await pass(1_000);

@@ -83,7 +83,7 @@ export class JobHandle<Result = unknown, Progress = unknown> {
   }
 
   /**
-   * Cancels the job: if it waits, it never runs, and if it runs, its `signal` is aborted. Returns true also if it was
+   * Cancels the job: if it waits, it never runs, and if it runs, its `signal` is aborted. Returns true even if it was
    * cancelled before, and false if it has ended in another way. Throws like `status`, and `FORBIDDEN` for an author if
    * the group does not have the name of the job's topic, or for an end user if it lacks `keepResults`.
    */

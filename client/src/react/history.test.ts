@@ -15,7 +15,7 @@ test('a late message gets its place, once, whether its page comes before or afte
   assert.deepEqual([idsOf(history), history.older, history.fromMs], [[2, 3, 4, 5, 6, 7], { before: 'two' }, 2]);
 });
 
-test('an erased message stays away, also if its erasure has overtaken it', () => {
+test('an erased message stays away, even if its erasure has overtaken it', () => {
   const history = new History();
   history.prepend(page([3, 4], 'three'));
   for (const id of [2, 4, 5]) history.erase(id);

@@ -1,7 +1,7 @@
 import type { Grapevine, Message } from '../connect.ts';
 
 /**
- * Erases a message with all its versions, or throws and changes nothing. With `endsKey`, it then ends the key if the
+ * Erases a message with all its versions, or throws and changes nothing. With `endsKey`, it then deletes the key if the
  * client may, for followers of the state that do not follow erasures.
  */
 export async function removeMessage(client: Grapevine, { id, topic, key }: Message, endsKey: boolean): Promise<void> {

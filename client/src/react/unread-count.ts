@@ -8,7 +8,7 @@ import { RecentIds } from './recent-ids.ts';
 /** A badge has room for two digits, and each counted message has to be downloaded. */
 const maxCount = 99;
 
-/** Ended keys that are remembered. The end of a key can overtake its message, but hardly this many ends do. */
+/** Deleted keys that are remembered. The deletion of a key can overtake its message, but hardly this many do. */
 const maxEndedKeys = 10_000;
 
 /** The consistency token that covers no message. */
@@ -55,7 +55,7 @@ class Counter {
   /** By name, when a key has last ended. */
   readonly #endedMs = new Map<string, number>();
   readonly #erased = new RecentIds();
-  /** Messages that keep another one from being counted: the end of its key, or a later version. */
+  /** Messages that keep another one from being counted: the deletion of its key, or a later version. */
   readonly #hiding = new RecentIds();
   #position: string;
   #shown = -1;

@@ -85,7 +85,7 @@ function useWrites<Body>(topic: string | undefined, pageSize: number): Writes<Bo
   return useMemo(() => {
     const write = async (key: string, body: unknown, options: WriteOptions): Promise<void> => {
       if (body === '')
-        throw new TypeError('An empty text would end the key of the message. To delete one, call remove.');
+        throw new TypeError('An empty text would delete the key of the message. To delete one, call remove.');
       await stores.writes.publish(requireTopic(topic), key, body, options);
     };
     return {
@@ -101,7 +101,7 @@ function useWrites<Body>(topic: string | undefined, pageSize: number): Writes<Bo
         if (message.isWaiting || stores.writes.willReplace(message)) {
           throw new Error('An edit of this message waits, and would bring it back.');
         }
-        // If an end user ends the key `status` of a service, that ends their own `~ada~status`.
+        // If an end user deletes the key `status` of a service, that deletes their own `~ada~status`.
         const listed = stores.live<WindowValue<Body>>(['messages', topic, pageSize])?.value?.messages ?? [];
         const hasNamesake = listed.some(({ key }) => key?.endsWith(`~${message.key}`));
         await removeMessage(stores.client, message, !hasNamesake);

@@ -32,7 +32,7 @@ export interface LiveState<Body = unknown> {
     change: (old: Message<Body> | undefined) => Body | '' | Promise<Body | ''>,
     options?: WriteOptions,
   ) => Promise<void>;
-  /** Ends a key, like `set`. Its earlier messages stay in the topic. */
+  /** Deletes a key, like `set`. Its earlier messages stay in the topic. */
   readonly remove: (key: string) => Promise<void>;
   /** Writes that the outbox has found refused, with the reason. */
   readonly refused: readonly WaitingMessage<Body>[];
@@ -62,7 +62,7 @@ export function useTopicState<Body = unknown, Name extends string = string>(
       stores.writes.publish(requireTopic(topic), requireKey(key), body, options);
     return {
       set: async (key, body, options = {}) => {
-        if (body === '') throw new TypeError('An empty text would end the key. To do that, call remove.');
+        if (body === '') throw new TypeError('An empty text would delete the key. To do that, call remove.');
         await write(key, body, options);
       },
       update: async (key, change, options) => {

@@ -69,7 +69,7 @@ const publishes = {
   'an outbox': (client) => client.outbox({ storage: memoryStorage() }).publish('news', 'mine'),
 };
 for (const [name, publish] of Object.entries(publishes)) {
-  test(`${name} waits until an earlier subscription has its start, also if the first attempts fail`, async (context) => {
+  test(`${name} waits until an earlier subscription has its start, even if the first attempts fail`, async (context) => {
     const { server, client, pass } = start(context);
     server.fault = 'UNAVAILABLE';
     client.subscribe('news');
@@ -159,7 +159,7 @@ test('after a message was lost, one read says so and all others succeed', async 
   await erased;
   const read = client.messages('news');
   await pass(60);
-  await assert.doesNotReject(read, 'also if a subscription still has it in its token');
+  await assert.doesNotReject(read, 'even if a subscription still has it in its token');
   assert.deepEqual(reported, [], 'the connection has worked all the time');
 });
 

@@ -1,5 +1,5 @@
 /**
- * Asks for a response without compression, which took a fifth of the processor time of a job, in the server and the
+ * Asks for a response without compression, which took a fifth of the CPU time of a job, in the server and the
  * client together. It is for responses that are about as large as what was uploaded for them. Browsers ignore the
  * header.
  */

@@ -121,7 +121,7 @@ for (const erased of ['nothing', 'another message', 'its message']) {
 
 const lasting = {
   'the record of an erasure': erasureRecord('ann', [{ id: unknownId, topic: 'news' }]),
-  'the end of a key': { topic: 'state', key: 'k', body: '' },
+  'the deletion of a key': { topic: 'state', key: 'k', body: '' },
   'the result of a pruned job': { topic: resultsTopic, key: unknownId },
 };
 for (const [name, draft] of Object.entries(lasting)) {
@@ -192,10 +192,10 @@ test('an erasure of versions outlasts those of its author', async () => {
   assert.equal(log.erasedVersions.due.size, 0);
 });
 
-test('the end of a key outlasts older messages and its job', async () => {
+test('the deletion of a key outlasts older messages and its job', async () => {
   const node = await openNode();
   const older = await node.add({ topic: 'state', key: 'k' });
-  await node.add(lasting['the end of a key']);
+  await node.add(lasting['the deletion of a key']);
   assert.equal(await node.left('state'), 2);
   await node.erase(older);
   node.isNeeded = true;
@@ -204,7 +204,7 @@ test('the end of a key outlasts older messages and its job', async () => {
   assert.equal(await node.left('state'), 0);
 });
 
-test('ends of keys go after the age of their rule, in several slices, and nothing else does', async () => {
+test('deletions of keys go after the age of their rule, in several slices, and nothing else does', async () => {
   const { log, origin, add, left } = await openNode();
   await add({ topic: 'kept', key: 'k', body: '' });
   for (const part of 'abc') {

@@ -38,7 +38,7 @@ test('does not report messages as published if it is stopped meanwhile', async (
   await assert.rejects(publisher.publish(drafts, stop.signal), { name: 'AbortError' });
 });
 
-test('each message is stored with its receipt, also if it is refused, was left out, or its queue has little room', async () => {
+test('each message is stored with its receipt, even if it is refused, was left out, or its queue has little room', async () => {
   const stored = [];
   const publisher = publisherWith(async (messages, { atomic }) => {
     const jobs = messages.filter(({ topic }) => topic === 'jobs');

@@ -120,7 +120,7 @@ async function copyAll(cluster: MemoryCluster, all: readonly SourceMessage[], op
   await route.stop();
 }
 
-test('what release 0.2.0 copied after its saved position is not stored again, also if the stream has another name', async () => {
+test('what release 0.2.0 copied after its saved position is not stored again, even if the stream has another name', async () => {
   const cluster = new MemoryCluster();
   const prefix = hash('sha256', JSON.stringify([place, 'copies'])).slice(0, 32);
   await cluster.publishAll([

@@ -61,7 +61,7 @@ test('a route fails while one message cannot be copied although others can, and 
   assert.partialDeepStrictEqual(await route.report(), { state: 'failing', reason: 'no queue' });
 });
 
-test('a new route begins at its start also if its group is defined later, and a removed group does not', async (t) => {
+test('a new route begins at its start even if its group is defined later, and a removed group does not', async (t) => {
   const clock = new ManualClock(0);
   const times = [];
   const queue = {

@@ -79,7 +79,7 @@ test('after a restart, topics that have a group are not displaced by newer ones'
   );
 });
 
-test('a new route begins at its start, also if the cluster responds later', async (t) => {
+test('a new route begins at its start, even if the cluster responds later', async (t) => {
   const messages = [];
   let askedMs: number | undefined;
   const { route, started } = startWith(['orders/eu'], [], {

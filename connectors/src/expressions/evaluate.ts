@@ -33,7 +33,7 @@ export async function evaluate({ expressions: { filter, body }, input }: Evaluat
       compiled.getOrInsertComputed(expression, () => jsonata(expression, limits)).evaluate(value, variables);
     if (filter !== undefined && !(await isTrue.evaluate(null, { value: await run(filter) })))
       return { kind: 'filtered' };
-    // An empty body ends its key, and has to do so in the copy too.
+    // An empty body deletes its key, and has to do so in the copy too.
     if (body === undefined || (input.text === '' && input.key !== undefined)) return { kind: 'unchanged' };
     option = 'body';
     return reshapedTo(await run(body));

@@ -32,14 +32,14 @@ test('a filter sees the body and the other parts of a message, and no result cou
   assert.deepEqual(await verdictOf({ filter: 'items' }, { text: '{"items":[]}' }), { kind: 'filtered' });
 });
 
-test('a body that is not JSON is a string, a string becomes text, and the end of a key stays empty', async () => {
+test('a body that is not JSON is a string, a string becomes text, and the deletion of a key stays empty', async () => {
   const body = async (expression) => (await verdictOf({ body: expression }, { text: '4 crates' })).body;
   assert.deepEqual(await body('{"note": $}'), { text: '{"note":"4 crates"}', contentType: 'application/json' });
   assert.deepEqual(await body('$uppercase($)'), { text: '4 CRATES', contentType: 'text/plain; charset=utf-8' });
   assert.deepEqual(await verdictOf({ body: '{"note": $}' }, { text: '' }), { kind: 'unchanged' });
 });
 
-test('bytes are a string, also if their base64 looks like JSON', async () => {
+test('bytes are a string, even if their base64 looks like JSON', async () => {
   const headers = { 'content-transfer-encoding': 'base64' };
   for (const text of ['1234', 'true']) assert.equal(await textOf('$type($)', { text, headers }), 'string');
 });
@@ -96,7 +96,7 @@ test('a slow regular expression and an endless loop end at the limit of time, an
   const evaluate = pool.evaluatorOf({ body, timeoutMs: 200 });
   const texts = [`${'a'.repeat(60)}!`, 'loop', 'aa'];
   const verdicts = await Promise.all(texts.map((text) => evaluate({ ...message, text }, signal)));
-  const late = 'jsonata: took more than 200 ms of processor time';
+  const late = 'jsonata: took more than 200 ms of CPU time';
   assert.deepEqual(
     verdicts.map(({ reason, body }) => reason ?? body.text),
     [late, late, 'true'],

@@ -7,7 +7,7 @@ const program = new URL(path, import.meta.url);
 /** With a larger heap, the garbage of earlier messages could exceed the limit of the process. */
 const execArgv = [`--max-old-space-size=${maxMemoryMiB / 2}`, '--max-semi-space-size=4'];
 /**
- * Longest wait for a verdict, in milliseconds. The process limits its own processor time, so this matters only if it
+ * Longest wait for a verdict, in milliseconds. The process limits its own CPU time, so this matters only if it
  * does not run.
  */
 const responseMs = 60_000;
@@ -69,7 +69,7 @@ export class Evaluator {
 }
 
 function limitOf(signal: NodeJS.Signals | null, { expressions }: Evaluation): string | undefined {
-  if (signal === limitSignals.time) return `jsonata: took more than ${expressions.timeoutMs} ms of processor time`;
+  if (signal === limitSignals.time) return `jsonata: took more than ${expressions.timeoutMs} ms of CPU time`;
   // V8 ends a process with one of the last two if its heap is full, or an object is too large.
   const isMemory = signal === limitSignals.memory || signal === 'SIGABRT' || signal === 'SIGTRAP';
   return isMemory ? `jsonata: needed more memory than its process has (${maxMemoryMiB} MiB)` : undefined;

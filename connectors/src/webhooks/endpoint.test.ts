@@ -323,7 +323,7 @@ test('a receiver that switches protocols has not taken the webhook', async () =>
   await until('it is given up', () => queue.dead.length === 1);
 });
 
-test('an endpoint begins at its start also if its group is defined later, and a removed group does not', async () => {
+test('an endpoint begins at its start even if its group is defined later, and a removed group does not', async () => {
   const queue = new MemoryQueue(new ManualClock(0));
   const times: number[] = [];
   const { work } = queue;

@@ -50,7 +50,7 @@ export class LoadLimits {
 
   /**
    * Returns why the request must be rejected. If it returns undefined, the request is admitted, and `leave` must be
-   * called when it has finished. Throws `RATE_LIMITED` for a stream above its caller's share.
+   * called when it has finished. Throws `RATE_LIMITED` for a stream above its caller's quota.
    */
   enter(context: RequestContext, asksForStream: boolean): ShedReason | undefined {
     const refusal = asksForStream ? this.#streams.refusal(context, isPriority(context)) : undefined;
@@ -67,7 +67,7 @@ export class LoadLimits {
 
   /**
    * Counts an admitted request as a stream from now on. A stream above `maxStreams` keeps its place among the requests.
-   * Returns false for one above its caller's share, which must be ended: it did not look like a stream, or others began
+   * Returns false for one above its caller's quota, which must be ended: it did not look like a stream, or others began
    * at the same time.
    */
   countAsStream(context: RequestContext): boolean {

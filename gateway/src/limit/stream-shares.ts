@@ -39,7 +39,7 @@ export class StreamShares {
     if (identity !== undefined) this.#byPrincipal.add(keyIn(cell, identity.subject), change);
   }
 
-  /** Returns the error if the caller may have no further stream. `isPriority` exempts it from its address's share. */
+  /** Returns the error if the caller may have no further stream. `isPriority` exempts it from its address's quota. */
   refusal({ identity, cell, address }: RequestContext, isPriority: boolean): GrapevineError | undefined {
     if (identity && this.#exceeds(this.#byPrincipal.of(keyIn(cell, identity.subject)), reserve.principal)) {
       this.#limited.add(identity.subject, 'gateway.load.maxStreams', cell?.name);

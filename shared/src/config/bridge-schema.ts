@@ -123,7 +123,7 @@ const outgoing = z
       .optional()
       .describe('The stream of NATS JetStream to write to.'),
     redis: redis
-      .safeExtend({ trim: trim.optional().describe('Removes old entries, also if they have not been read.') })
+      .safeExtend({ trim: trim.optional().describe('Removes old entries, even if they have not been read.') })
       .optional()
       .describe('The Redis stream to write to.'),
   })

@@ -26,7 +26,7 @@ const webApi: RouteInput = {
   webSockets: true,
   scopes: [...scopes],
 };
-/** Short calls are most of the traffic, and `dispatch` forwards them in less processor time. */
+/** Short calls are most of the traffic, and `dispatch` forwards them in less CPU time. */
 const mobileCalls = { upstream: 'mobile', engine: 'dispatch' } as const;
 const mobileApi: RouteInput = {
   ...mobileCalls,

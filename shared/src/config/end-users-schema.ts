@@ -27,6 +27,6 @@ export const endUsersSchema = z
     ),
   })
   .prefault({})
-  .describe('The share of each end user, at each BFF; what exceeds it gets RATE_LIMITED.');
+  .describe('The quota of each end user, at each BFF; what exceeds it gets RATE_LIMITED.');
 
 export type EndUsersConfig = z.output<typeof endUsersSchema>;

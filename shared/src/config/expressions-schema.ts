@@ -14,7 +14,7 @@ export const expressions = z
       .max(10_000)
       .default(1_000)
       .describe(
-        'Milliseconds of processor time for one message, which is a dead letter after that. Higher: a slow message holds up its route or endpoint for longer.',
+        'Milliseconds of CPU time for one message, which is a dead letter after that. Higher: a slow message holds up its route or endpoint for longer.',
       ),
   })
   .refine(({ filter, body }) => filter !== undefined || body !== undefined, 'expected filter or body');

@@ -83,7 +83,7 @@ export const rateLimit = z
           ),
       })
       .prefault({})
-      .describe('The share of each end user, in each process.'),
+      .describe('The quota of each end user, in each process.'),
     redis,
   })
   .prefault({})

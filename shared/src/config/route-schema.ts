@@ -100,7 +100,7 @@ const routeSchema = z
       .enum(['proxy', 'dispatch', 'http2'])
       .default('proxy')
       .describe(
-        'How the upstream gets requests: by HTTP/1.1 with http-proxy-middleware (proxy) or with undici (dispatch), which needs less processor time for short requests; or by HTTP/2 (http2), which gRPC needs.',
+        'How the upstream gets requests: by HTTP/1.1 with http-proxy-middleware (proxy) or with undici (dispatch), which needs less CPU time for short requests; or by HTTP/2 (http2), which gRPC needs.',
       ),
     webSockets: z.boolean().default(false).describe('Whether clients may open WebSockets on this route.'),
     scopes: z

@@ -52,7 +52,7 @@ export interface Command extends Resource {
    * - `afterFailure`: but not while the first attempt may still take effect at a node that has only paused.
    */
   readonly repeatable: boolean | 'withKeys' | 'afterFailure';
-  /** Marks a read whose request does not fit into a URL. It counts against the shares of an end user like a GET. */
+  /** Marks a read whose request does not fit into a URL. It counts against the quotas of an end user like a GET. */
   readonly onlyReads?: true;
   /**
    * The node may delay its response: for the `acks` within `timeoutMs`, for jobs or other news within `waitMs`, or for

@@ -17,7 +17,7 @@ export interface JobSystem {
 type Rate = readonly [number, number];
 
 const job = { order: 17, text: 'm'.repeat(200) };
-/** Between lone jobs, in milliseconds: the last one is settled by then. */
+/** Between unbatched jobs, in milliseconds: the last one is settled by then. */
 const lonePauseMs = 40;
 const loneConcurrency = 20;
 

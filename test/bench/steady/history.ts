@@ -65,7 +65,7 @@ async function writeHistory(setting: Setting, operations: number, keptEvery: num
   return { bytes, requests: await syncRequests(running, 'kept/inbox') };
 }
 
-/** Of a thousand operations, 10 erase a message, 100 set or end a key, and 100 are jobs. */
+/** Of a thousand operations, 10 erase a message, 100 set or delete a key, and 100 are jobs. */
 async function operate(client: Grapevine, number: number): Promise<void> {
   if (number % 100 === 1) await client.erase((await client.publish('events', body)).id);
   else if (number % 20 === 2) await client.publish('carts', body, { key: `cart-${number}` });

@@ -78,7 +78,7 @@ export async function outgrowDisk(sizes: Sizes, report: (line: string) => void):
     const [ofNodes, ofServers] = [nodes, s3 === undefined ? servers : [s3]].map((all) =>
       seconds(all.flatMap(({ pid }) => pid ?? [])),
     );
-    return `processor time so far: nodes ${ofNodes}, archive ${ofServers}, this program ${seconds([process.pid])}`;
+    return `CPU time so far: nodes ${ofNodes}, archive ${ofServers}, this program ${seconds([process.pid])}`;
   };
 
   const disks = new Disks(

@@ -77,7 +77,7 @@ test('results are kept for jobs and groups that ask for them', async (t) => {
   assert.equal(await published('{"value": "kept"}'), 'kept');
 });
 
-test('a job fails with its reason, also if its result is too large or is no JSON', async (t) => {
+test('a job fails with its reason, even if its result is too large or is no JSON', async (t) => {
   const group = newGroup();
   const returned = { large: 'é'.repeat(40_000), bigint: 1n, function: work };
   work(t, group, ({ body }) => returned[body] ?? Promise.reject(new JobRejected('no paper')));

@@ -3,7 +3,7 @@ import type { OperationName } from '@grapevine/shared/contracts/operations.ts';
 import type { Api, Values } from '../ways/way.ts';
 import type { Outcome, Rights } from './rights.ts';
 
-/** The shares of an end user that a call can use: stored bytes, bytes of responses, and open subscriptions. */
+/** The quotas of an end user that a call can use: stored bytes, bytes of responses, and open subscriptions. */
 export type Charge = 'stored' | 'read' | 'subscription';
 
 /** One thing that callers ask for, with the model's rule for it. */

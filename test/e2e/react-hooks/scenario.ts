@@ -124,7 +124,7 @@ class Scenario {
     await delay(this.#random.below(60));
   }
 
-  /** Erases one of the last stored messages, which can also be an old version or the end of a key. */
+  /** Erases one of the last stored messages, which can also be an old version or the deletion of a key. */
   async #erase(topic: string, place: number): Promise<void> {
     const { operator } = this.#cluster;
     const { messages } = await operator.messages(topic, { last: 4 });

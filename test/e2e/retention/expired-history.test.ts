@@ -1,4 +1,4 @@
-/** Readers that were away until the end of a key had expired. */
+/** Readers that were away until the deletion of a key had expired. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { createClient } from '@connectrpc/connect';
@@ -27,7 +27,7 @@ before(async () => {
   await client.publish('carts', '', { key: 'ended' });
   await Promise.all(Array.from({ length: 36 }, () => client.publish('carts', 'x'.repeat(60_000))));
   await client.publish('carts', 'one chair', { key: 'new' });
-  await until(async () => (await client.count('carts')).count === 35, 'the end of the key has expired');
+  await until(async () => (await client.count('carts')).count === 35, 'the deletion of the key has expired');
   Object.assign(away, { cluster, client, state, since });
 });
 

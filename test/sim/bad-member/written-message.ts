@@ -46,7 +46,7 @@ export function replacementsOf(message: WrittenMessage, rules: RetentionRules, w
   return message.replacements.filter(({ securedMs }) => securedMs !== undefined);
 }
 
-/** The age counts from the message's own date, also if a wrong clock has set that. */
+/** The age counts from the message's own date, even if a wrong clock has set that. */
 function isOld({ topic, hlc }: WrittenMessage, rules: RetentionRules, wallMs: number): boolean {
   return wallMs - hlcMs(hlc) >= (rules.of(topic)?.maxAgeSeconds ?? Number.POSITIVE_INFINITY) * 1_000;
 }

@@ -67,7 +67,7 @@ export const badMemberSituations = {
   'erased message restored': 'a backup brought back a message that was erased on request',
   'body only in the archive': 'a node showed a message whose body had left its disk',
   'expired body left the archive': 'the body of an expired message was in the archive, and was gone in the end',
-  'key ended': 'a message with an empty body ended a key',
+  'key ended': 'a message with an empty body deleted a key',
   'message erased': situations['message erased'],
   'entries pruned': situations['entries pruned'],
   'gap taken': situations['gap taken'],

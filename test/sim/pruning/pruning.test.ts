@@ -176,7 +176,7 @@ test('a backup is reconciled also while the record of an erasure is erased, but 
   assert.equal(shows(c, id), false);
 });
 
-test('a backup is reconciled also if fast clocks have made the nodes give up an erasure early', async () => {
+test('a backup is reconciled even if fast clocks have made the nodes give up an erasure early', async () => {
   const scenario = await Scenario.start({ pruneAfterSeconds: 100, eraseAfterSeconds: 0 });
   const [a, b, c] = scenario.nodes;
   const id = await scenario.publish(a, topics.kept);

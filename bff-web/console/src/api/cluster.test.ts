@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { lagOf } from './cluster.ts';
 
-test('the lag of a node counts only what it lacks, also if the other node lacks something too', () => {
+test('the lag of a node counts only what it lacks, even if the other node lacks something too', () => {
   const lags = (lackedByA, lackedByB, state) => {
     const nodes = [
       { name: 'a', messages: 50 + lackedByB },

@@ -128,7 +128,7 @@ function Followed({ topic, page, since, onLost }: FollowedProps) {
     return () => clearInterval(timer);
   }, []);
   useEffect(() => {
-    // Also if the connection is back by then.
+    // Even if the connection is back by then.
     if (connection === 'lost') setTimeout(onLost, reloadMs);
   }, [connection]);
   return (

@@ -18,7 +18,7 @@ const remedies: readonly (readonly [code: string, words: RegExp, remedy: string]
   ['RATE_LIMITED', /this address/, 'Raise gateway.rateLimit.address: all of this load comes from one address.'],
   ['RATE_LIMITED', /this API key/, 'Use an API key with a higher --rate.'],
   ['RATE_LIMITED', /this route/, "Raise the route's `rate`."],
-  ['RATE_LIMITED', /endUsers\./, 'Send as more users (--users, --user-tokens), or raise that share of each end user.'],
+  ['RATE_LIMITED', /endUsers\./, 'Send as more users (--users, --user-tokens), or raise that quota of each end user.'],
   ['RATE_LIMITED', /(?:)/, 'Lower the load, or raise that limit; docs/reference/limits.md has its option.'],
   ['OVERLOADED', /(?:)/, 'Lower the load, or add instances. If the machines have time left, raise gateway.load.'],
   ['QUEUE_FULL', /(?:)/, 'Start more workers for that group, or raise its maxDepth.'],

@@ -56,6 +56,6 @@ export interface LoadReport {
   readonly faults: readonly Fault[];
   readonly checks: readonly Check[];
   readonly thresholds: readonly Threshold[];
-  /** False also if a check could not run, unless it is optional. */
+  /** False even if a check could not run, unless it is optional. */
   readonly passed: boolean;
 }

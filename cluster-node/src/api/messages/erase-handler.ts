@@ -97,7 +97,7 @@ async function planForKey(
 
 /**
  * Throws `FORBIDDEN` if another author has written a version of the key, or `author` has no room to erase all of them.
- * Messages that end the key have no text, so those of others may stay.
+ * Messages that delete the key have no text, so those of others may stay.
  */
 async function requireSoleAuthor(views: Views, key: KeyOfTopic, author: string): Promise<void> {
   let count = 0;

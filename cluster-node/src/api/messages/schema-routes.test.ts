@@ -88,7 +88,7 @@ test('an empty body with a key needs no schema, because it ends what the key nam
   assert.equal(codeOf(await publish({ body: '' })), 'SCHEMA_MISMATCH');
 });
 
-test('warns of unknown keywords, also if the schema is the current one', async () => {
+test('warns of unknown keywords, even if the schema is the current one', async () => {
   await using node = await startWith({});
   for (let i = 0; i < 2; i++) {
     const { body } = await node.post('/v1/schemas', { pattern: 'a', schema: { requird: ['b'] } });

@@ -21,7 +21,7 @@ export function countUnreadMessages(
   reader: string,
   until?: Vector,
 ): MessageCount {
-  // Logs are read one after another, so the end of a key can come before or after any of its versions.
+  // Logs are read one after another, so the deletion of a key can come before or after any of its versions.
   const unread = new Map<string, TopicPlace>();
   const ended = new Map<string, TopicPlace>();
   let position = since;

@@ -149,7 +149,7 @@ export class Scrubber implements Stoppable {
       } catch (error) {
         if (this.#isStopped) return;
         this.#parts.logger.error({ err: error }, 'the scrub failed and will retry');
-        // Also if something is urgent, because that may be what has failed.
+        // Even if something is urgent, because that may be what has failed.
         await this.#sleep(retryMs.first);
       }
     }

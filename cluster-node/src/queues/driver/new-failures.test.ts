@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { GroupState } from '../core/groups/group-state.ts';
 import { newFailuresIn } from './new-failures.ts';
 
-test('a failed attempt counts once, also if a checkpoint or a postponement repeats it', () => {
+test('a failed attempt counts once, even if a checkpoint or a postponement repeats it', () => {
   const group = 'prints';
   const state = new GroupState(group);
   const write = (records, deadLetters = []) => {

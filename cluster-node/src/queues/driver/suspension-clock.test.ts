@@ -25,5 +25,5 @@ test('a clock for leases counts a suspension at once, and rarely reads the uptim
   assert.ok(Math.abs(clock.monotonicMs() - pausedMs - 3_000) <= 10);
   suspendedMs += 3_000;
   system.advance(50);
-  assert.ok(Math.abs(clock.monotonicMs() - pausedMs - 6_050) <= 10, 'also if the wall clock was set back meanwhile');
+  assert.ok(Math.abs(clock.monotonicMs() - pausedMs - 6_050) <= 10, 'even if the wall clock was set back meanwhile');
 });

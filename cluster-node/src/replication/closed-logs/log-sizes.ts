@@ -9,7 +9,7 @@ export class LogSizes {
   readonly #closedLogs: ClosedLogs;
   readonly #all = new Map<string, number>();
   #summary = new Map<string, number>();
-  /** The closing in `#summary`. Undefined also if the summary must be made again. */
+  /** The closing in `#summary`. Undefined even if the summary must be made again. */
   #closing: NewestClosing | undefined;
 
   constructor(closedLogs: ClosedLogs) {

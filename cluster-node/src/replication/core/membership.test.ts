@@ -274,7 +274,7 @@ describe('membership: forgetting a member that an operator names', () => {
     return membership;
   };
 
-  it('removes a dead or left member on every node, also if that node has a newer heartbeat of it', () => {
+  it('removes a dead or left member on every node, even if that node has a newer heartbeat of it', () => {
     for (const state of ['dead', 'left'] as const) {
       const first = forgetting(state, [3]);
       assert.deepEqual(namesIn(first), ['node-1', 'node-3']);

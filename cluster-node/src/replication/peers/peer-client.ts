@@ -137,7 +137,7 @@ export class PeerClient {
     return body && { ...body, vector: decodeToken(body.vector) };
   }
 
-  /** A peer tells its time in the header `Date`, also if it rejects the request because the two clocks differ. */
+  /** A peer tells its time in the header `Date`, even if it rejects the request because the two clocks differ. */
   async rollCall(): Promise<RollCallResponse> {
     const response = await this.#request(encodeRequest('pruningState', {}), ['cluster:read']);
     const state = operations.pruningState.response.safeParse(await this.#bodyOf(response)).data;

@@ -180,7 +180,7 @@ export class Archiver implements Stoppable {
   }
 
   /**
-   * Gives each kind of work one turn, also if another one fails, and then rejects with the first failure. Returns
+   * Gives each kind of work one turn, even if another one fails, and then rejects with the first failure. Returns
    * whether more may be left to do.
    */
   async step(): Promise<boolean> {

@@ -8,7 +8,7 @@ export const callMs = 8_000;
 
 /**
  * Runs the requests of one call to the archive. Rejects with `ARCHIVE_UNAVAILABLE` if they fail, at the time limit, and
- * when `closed` is aborted, also if `run` ignores its signal.
+ * when `closed` is aborted, even if `run` ignores its signal.
  */
 export async function callArchive<Result>(
   closed: AbortSignal,

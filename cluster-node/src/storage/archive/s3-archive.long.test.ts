@@ -199,7 +199,7 @@ describe('the check', () => {
   test('refuses a bucket that does not exist', () =>
     assert.rejects(open({ bucket: 'missing' }).check(), { code: 'CONFIG_INVALID', message: /does not exist. Create/ }));
 
-  test('names a missing permission, also if the object of an earlier check exists', async () => {
+  test('names a missing permission, even if the object of an earlier check exists', async () => {
     await open({ prefix: 'denied/' }).check();
     const lacks = { put: ({ method }) => method === 'PUT', list: ({ url }) => !url.includes('checks/test') };
     for (const isDenied of Object.values(lacks)) {

@@ -63,8 +63,8 @@ export class Comparison {
   }
 
   /**
-   * Whether this node has no need to look for leftovers. Without pruning, it never has: erasures and ends of keys then
-   * stay for ever, so an entry that it has missed cannot be one of them.
+   * Whether this node has no need to look for leftovers. Without pruning, it never has: erasures and deletions of keys
+   * then stay for ever, so an entry that it has missed cannot be one of them.
    */
   get isReconciled(): boolean {
     const { store, replica, pruneAfterSeconds } = this.#parts;

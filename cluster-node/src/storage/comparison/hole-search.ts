@@ -35,7 +35,7 @@ export class HoleSearch {
     this.#rollCall = parts.members.newRollCall();
   }
 
-  /** Call it again after a pause until no hole is unchecked, also if it throws. */
+  /** Call it again after a pause until no hole is unchecked, even if it throws. */
   async round(tally: Tally, stop: AbortSignal): Promise<void> {
     const { store, members } = this.#parts;
     const standings = await this.#rollCall.take();

@@ -25,8 +25,8 @@ const segmentsPerStep = 16;
 
 /**
  * Finds the messages that this node keeps although a majority has erased them. A node needs that after it has missed
- * entries that are gone everywhere. If such an entry was an erasure or the end of a key, the node would otherwise show
- * the affected messages for ever.
+ * entries that are gone everywhere. If such an entry was an erasure or the deletion of a key, the node would otherwise
+ * show the affected messages for ever.
  *
  * The first round compares all logs, and each further one what was undecided.
  */
@@ -47,7 +47,7 @@ export class LeftoverSearch {
     return this.#hasEndedRound && !hasNewMisses(this.#parts.store.flushed);
   }
 
-  /** Call it again after a pause until the node is reconciled, also if it throws. */
+  /** Call it again after a pause until the node is reconciled, even if it throws. */
   async round(tally: Tally, stop: AbortSignal): Promise<void> {
     const { store, members } = this.#parts;
     if (!(await this.#isWorthwhile(tally))) return;

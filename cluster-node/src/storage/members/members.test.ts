@@ -8,7 +8,7 @@ import { RetentionRules } from '../retention/rules.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { Members } from './members.ts';
 
-test('holes are checked when the time goes back, also if a member is listed before it tells its time', async () => {
+test('holes are checked when the time goes back, even if a member is listed before it tells its time', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   await log.maintain(takeHoles);
   const clock = new ManualClock();

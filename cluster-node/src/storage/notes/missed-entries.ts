@@ -1,6 +1,6 @@
 /**
  * Notes that this node has received entries only as erased or pruned. If they are old enough, they may have been
- * erasures or ends of keys, and this node may still show what those removed.
+ * erasures or deletions of keys, and this node may still show what those removed.
  *
  * ```
  * "pruning missed"     →  the time of the oldest such entry in milliseconds, u48; 0 for a gap or a repair

@@ -13,7 +13,7 @@ import type { Slice } from './slice.ts';
  * Erases messages that a newer one with the same key has replaced, in topics that keep only the newest. Starts at the
  * record `from` of the topics' states and returns the one to continue from, or undefined at the end.
  *
- * A message that ends its key stays like any other newest one. Otherwise a node that was away would return with an
+ * A message that deletes its key stays like any other newest one. Otherwise a node that was away would return with an
  * older message of the key, and could not learn that the key has ended. With pruning, `endedKeys` erases it when every
  * member has it.
  */

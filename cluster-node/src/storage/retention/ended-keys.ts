@@ -7,9 +7,9 @@ import type { Slice } from './slice.ts';
 import type { Sweep } from './sweeper.ts';
 
 /**
- * Erases the messages that end a key, in topics that keep only the newest, once nothing else is left of the key. Their
- * grace period begins at the age at which replaced messages go. Until then a retry has to find its idempotency key, and
- * other nodes still have older messages of the key.
+ * Erases the messages that delete a key, in topics that keep only the newest, once nothing else is left of the key.
+ * Their grace period begins at the age at which replaced messages go. Until then a retry has to find its idempotency
+ * key, and other nodes still have older messages of the key.
  */
 export function endedKeys(rules: RetentionRules, grace: GracePeriod): Sweep<Uint8Array> {
   /** Adds what is due, up to a topic with another kind of rule. Returns where to continue. */
@@ -29,7 +29,7 @@ export function endedKeys(rules: RetentionRules, grace: GracePeriod): Sweep<Uint
   }
 
   return {
-    name: 'ends of keys',
+    name: 'deletions of keys',
     everyMs: 300_000,
     step(slice, from, nowMs) {
       if (slice.hasQuarantine) return undefined;
@@ -46,7 +46,7 @@ function addUnlessNeeded(slice: Slice, due: DueEntries, { key, message }: KeyedR
   const [older] = slice.batch.range('meta', olderOf(key));
   if (older !== undefined || slice.isNeeded(key.topic, message)) return;
   const entry = slice.entryAt(message);
-  // The stored entry has to confirm that it ends the key. Otherwise one wrong bit in the view would erase a current
+  // The stored entry has to confirm that it deletes the key. Otherwise one wrong bit in the view would erase a current
   // value.
   if (entry?.body?.length !== 0) return;
   // Without the message, its duplicate would be shown.

@@ -97,7 +97,7 @@ export function isLarge(segment: Segment): boolean {
   return segment.records.length === 1 && entryLength(segment, segment.firstSeq) > maxSharedRecordBytes;
 }
 
-/** Whether it is the object of one large message, also if this node has erased that. */
+/** Whether it is the object of one large message, even if this node has erased that. */
 export function isOfLargeMessage({ name, segments: [first] }: ArchivedObject): boolean {
   return first !== undefined && name === largeName(first);
 }

@@ -80,7 +80,7 @@ export async function wipePages(
   try {
     await fillFreePages(file, inTurn, stop);
   } finally {
-    // Also if the disk had no room to go on: the fillers would keep all free pages from other writes.
+    // Even if the disk had no room to go on: the fillers would keep all free pages from other writes.
     await deleteFillers(file, step);
   }
 }

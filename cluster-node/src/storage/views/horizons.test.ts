@@ -48,7 +48,7 @@ async function openStore() {
   return { log, origin, add, expire, missed, records };
 }
 
-test('a state lacks nothing without a replaced message, but it does without the end of a key', async () => {
+test('a state lacks nothing without a replaced message, but it does without the deletion of a key', async () => {
   const { add, expire, missed } = await openStore();
   const [first, second] = [await add(value), await add(end), await add({})];
   await expire(first);
@@ -58,7 +58,7 @@ test('a state lacks nothing without a replaced message, but it does without the 
   assert.deepEqual([missed(2), missed(0, 'news'), missed(0, 'rooms/*')], [[], [], []]);
 });
 
-test('an erasure on request counts when its record goes, and at once for the end of a key', async () => {
+test('an erasure on request counts when its record goes, and at once for the deletion of a key', async () => {
   const { add, expire, missed } = await openStore();
   const erase = ({ leafHashes }) => add(erasureRecord('ann', [{ id: toHex(leafHashes), topic: value.topic }]));
   const record = await erase(await add(value));

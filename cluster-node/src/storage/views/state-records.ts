@@ -4,7 +4,7 @@
  * ```
  * 1 · topic · 0 · key 16                             → hlc u64 · origin 16 · rest   the newest message of a key
  * 2 · topic · 0 · hlc u64 · origin 16 · seq u48      → rest
- *     the state: the newest messages that do not end their key
+ *     the state: the newest messages that do not delete their key
  * 3 · topic · 0 · key 16 · hlc u64 · origin 16 · seq u48 → rest
  *     messages of a key that are older than its newest one
  *
@@ -26,7 +26,7 @@ import type { PostedMessage, TopicPlace } from './postings.ts';
 
 /** A message with a key. */
 export interface KeyedMessage extends PostedMessage {
-  /** Whether its body is empty, which ends the key. */
+  /** Whether its body is empty, which deletes the key. */
   readonly endsKey: boolean;
 }
 

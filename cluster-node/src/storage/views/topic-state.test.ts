@@ -45,7 +45,7 @@ test('the state has the newest message of each key, in topic order, and no other
   assert.deepEqual(stateOf(store, { topic: 'other' }), ['z=1']);
 });
 
-test('an empty body ends a key until it is published again', async () => {
+test('an empty body deletes a key until it is published again', async () => {
   const origin = new OriginLog('a');
   const store = await storeWith(origin.segment([{ key: 'x', body: '1' }]), origin.segment([{ key: 'x', body: '' }]));
   assert.deepEqual(stateOf(store), []);

@@ -92,7 +92,7 @@ export function forgetInState(batch: Batch, topic: string, isLost: (message: Key
   for (const { key, message } of lost) removeKeyed(batch, key, message);
 }
 
-/** The newest message of a key, also if it ends the key. */
+/** The newest message of a key, even if it deletes the key. */
 export function readNewest(reader: KeyValueReader, key: KeyOfTopic): KeyedMessage | undefined {
   const value = reader.get('meta', newestKey(key));
   return value === undefined ? undefined : decodeNewest(value);

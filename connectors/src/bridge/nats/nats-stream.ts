@@ -78,7 +78,7 @@ export class NatsStream {
 }
 
 /**
- * Returns a name for a stream that another one never has, also if it was deleted and created again. It can change
+ * Returns a name for a stream that another one never has, even if it was deleted and created again. It can change
  * although the stream stays: servers report another time of creation after an edit and a restart.
  */
 export function placeOf({ config, created }: StreamInfo): string {

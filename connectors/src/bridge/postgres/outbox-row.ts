@@ -27,7 +27,7 @@ export interface OutboxRow extends RowName {
     /** A string with their JSON if they are not an object. */
     readonly headers: Readonly<Record<string, string>> | string | null;
   } | null;
-  /** NULL is published as an empty body, which ends its key. */
+  /** NULL is published as an empty body, which deletes its key. */
   readonly body: Uint8Array | null;
 }
 

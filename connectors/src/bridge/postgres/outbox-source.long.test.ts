@@ -309,7 +309,7 @@ test('an instance that is behind skips what another one has published', async ()
   assert.equal(body.toString(), 'two');
 });
 
-test('a position of release 0.3.0 is continued, also if its row was updated since', async () => {
+test('a position of release 0.3.0 is continued, even if its row was updated since', async () => {
   for (const change of ['SELECT 1', `UPDATE outbox SET headers = '{}'`]) {
     const { config, table, add } = await addOutbox(server, admin);
     await admin.query(`ALTER TABLE ${table} ALTER body SET NOT NULL`);

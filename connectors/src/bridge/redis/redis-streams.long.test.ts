@@ -72,7 +72,7 @@ test('a message that two nodes have stored, because its client repeated the publ
   assert.equal((await read('retried', 'all')).length, 1);
 });
 
-test('a message with the idempotency key of an erased one is added, once, also if the clock of Redis is behind', async () => {
+test('a message with the idempotency key of an erased one is added, once, even if the clock of Redis is behind', async () => {
   const target = await openTarget('corrected');
   await target.store(jobOf('wrong', { idempotencyKey: 'order-17' }), ['a']);
   const corrected = jobOf('right', { idempotencyKey: 'order-17', createdAt: new Date(Date.now() + 3_600_000) });

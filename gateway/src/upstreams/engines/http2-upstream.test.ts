@@ -38,7 +38,7 @@ test('a connection is replaced before it has used up the ids of its streams', as
   assert.ok(session.closed);
 });
 
-test('an idle connection is closed, also if an earlier request on it was quiet for long', async (t) => {
+test('an idle connection is closed, even if an earlier request on it was quiet for long', async (t) => {
   const { send, streams } = await start(t);
   const quiet = send();
   const [stream] = streams;

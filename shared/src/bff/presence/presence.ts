@@ -22,7 +22,7 @@ import { type Signal, type WatchedTopic, WatchedTopics, type Watcher } from './w
 /** Milliseconds for which `checkIn` counts. */
 export const checkInMs = 30_000;
 /**
- * A claim that a member has left outlasts the earlier ones at other BFFs, also if one of these dies before it removes
+ * A claim that a member has left outlasts the earlier ones at other BFFs, even if one of these dies before it removes
  * its own.
  */
 const checkOutMs = checkInMs + listLifeMs;
@@ -202,7 +202,7 @@ export class Presence {
     });
   }
 
-  /** Keeps `watcher` among `watchers` until the reader ends. Throws `RATE_LIMITED` above an end user's share. */
+  /** Keeps `watcher` among `watchers` until the reader ends. Throws `RATE_LIMITED` above an end user's quota. */
   #readerOf<Item>(caller: Caller, watchers: Watchers, watcher: Watcher, take: () => Item | undefined): Reader<Item> {
     const release = this.#shares?.subscribeAs(caller.identity);
     watchers.add(watcher);

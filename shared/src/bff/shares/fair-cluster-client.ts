@@ -11,7 +11,7 @@ const overheadBytes = 512;
 type Options = ConstructorParameters<typeof ClusterClient>[0] & { readonly shares: Shares };
 
 /**
- * The client of a BFF: it keeps each end user within their shares. All APIs publish and read through it, so a batch, a
+ * The client of a BFF: it keeps each end user within their quotas. All APIs publish and read through it, so a batch, a
  * stream or an alias counts for what it does. Its feeds get `shares` with the other options.
  */
 export class FairClusterClient extends ClusterClient {

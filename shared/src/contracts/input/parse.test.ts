@@ -57,7 +57,7 @@ test('an error message for a query parameter does so too, but does not repeat lo
   for (const [input, message] of refused) assert.throws(() => parseInput(query, input, 'query'), { message });
 });
 
-test('an object in place of another value is refused, also if it cannot be compared or printed', () => {
+test('an object in place of another value is refused, even if it cannot be compared or printed', () => {
   const schema = z.object({ text: z.string().min(1).max(9), list: z.array(z.int()).max(9), flag: z.literal(true) });
   const nested = (open, close) => JSON.parse(`${open.repeat(20_000)}1${close.repeat(20_000)}`);
   const objects = [

@@ -51,7 +51,7 @@ export function splitCursor(cursor: string): { readonly position: string; readon
 
 /**
  * Returns the position and the watermarks with which to request the next page. All messages after that position are
- * unread, also if the watermarks are detached. Throws `INVALID_CURSOR` for invalid watermarks.
+ * unread, even if the watermarks are detached. Throws `INVALID_CURSOR` for invalid watermarks.
  */
 export function readingPlace(cursor: string): { readonly position: string; readonly watermarks: string } {
   const parts = splitCursor(cursor);

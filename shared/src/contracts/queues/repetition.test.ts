@@ -48,7 +48,7 @@ test('a range with an impossible end or step is refused', () => {
   }
 });
 
-test('the search for a run takes few steps, also if the time is far away or never comes', () => {
+test('the search for a run takes few steps, even if the time is far away or never comes', () => {
   const { UTC } = Date;
   const never = Number.POSITIVE_INFINITY;
   try {

@@ -105,7 +105,7 @@ async function compareLogs(
   return { logs, held, findings };
 }
 
-/** A node that has signed must keep signing, also if the given keys were exported before that. */
+/** A node that has signed must keep signing, even if the given keys were exported before that. */
 function pinnedKeys({ keys: remembered = [] }: AuditState, { keys }: AuditOptions): readonly PinnedKey[] {
   if (keys === undefined) return remembered;
   const signers = new Set(remembered.filter(({ unsigned }) => unsigned !== true).map(({ origin }) => origin));

@@ -10,7 +10,7 @@ import type { World } from '../../world.ts';
 /** Few enough that most messages with a key replace another one. */
 const keys = 3;
 
-/** A client publishes messages in one topic. With a key and without a body, they end the key. */
+/** A client publishes messages in one topic. With a key and without a body, they delete the key. */
 export const write = actKind({
   kind: 'write',
   weight: 1,

@@ -24,7 +24,7 @@ export function TopicState({ topic, filter, pages, pageSize }: TopicStateProps) 
       <Problem problem={problem} />
       <p class="note">
         The newest message of each key, last changed first. Messages without a key are no part of the state, and an
-        empty body ends a key.
+        empty body deletes a key.
       </p>
       {data === undefined && problem === undefined && <p class="note">Loading…</p>}
       {data !== undefined && messages.length === 0 && (

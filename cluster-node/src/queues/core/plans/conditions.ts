@@ -42,7 +42,7 @@ export interface Decided {
 
 /** The visible messages on this node's disk. */
 export interface KeyReader {
-  /** The newest message of a key, also if it ends the key. */
+  /** The newest message of a key, even if it deletes the key. */
   newest(topic: string, key: string): StoredMessage | undefined | 'damaged';
   /** The message that owns an idempotency key. */
   first(author: string, idempotencyKey: string): StoredMessage | undefined | 'damaged';

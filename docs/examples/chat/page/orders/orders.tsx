@@ -9,7 +9,7 @@ import './orders.css';
 export function Orders({ user }: { user: User }) {
   const grapevine = useGrapevine();
   const orders = useMessages<PlacedOrder>(ordersTopic(user.id), { pageSize: 10 });
-  // One write places the order. The worker adds it to the list, also if this page is closed at once.
+  // One write places the order. The worker adds it to the list, even if this page is closed at once.
   const [error, place, isPlacing] = useActionState<Error | undefined, FormData>(async (_error, form) => {
     const order = { product: form.get('product'), quantity: Number(form.get('quantity')) } as Order;
     try {

@@ -20,7 +20,7 @@ interface EventSize {
 const sizes = new WeakMap<FeedEvent, EventSize>();
 
 /**
- * Returns what a delivery counts for an end user's share: what is sent of it. But events that were read at a node for
+ * Returns what a delivery counts for an end user's quota: what is sent of it. But events that were read at a node for
  * the user `reader` count at least in full, once for all subscriptions of that user that share the read. Otherwise
  * selecting only ids would let a user read any amount there.
  */

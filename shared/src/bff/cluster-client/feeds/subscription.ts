@@ -21,7 +21,7 @@ export interface ErasureEvent extends FeedEvent, ErasedMessage {
   readonly until: string;
 }
 
-/** What a subscriber sends to its client, if that is not each message once. It counts for an end user's share. */
+/** What a subscriber sends to its client, if that is not each message once. It counts for an end user's quota. */
 export interface SentParts {
   /** How often the body and the headers of a message are sent. Default: once. */
   readonly bodies?: number;

@@ -32,7 +32,7 @@ export class OwnWrites {
   }
 
   /**
-   * Call this when a write has ended, also if it failed: nodes may have accepted it nevertheless. Omit `topics` if they
+   * Call this when a write has ended, even if it failed: nodes may have accepted it nevertheless. Omit `topics` if they
    * are not known; the write then counts for every topic.
    */
   add(end: WriteEnd, topics?: Iterable<string>): void {
