@@ -6,6 +6,7 @@ import { checkConfig, loadConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { decodeJwt } from 'jose';
+import { type Document, parseDocument } from 'yaml';
 import { z } from 'zod';
 import { runCommand } from './command.fixture.ts';
 
@@ -24,6 +25,13 @@ async function init(out: string, ...flags: readonly string[]): Promise<Readonly<
 
 function configOf(out: string, host: string): Config {
   return loadConfig({ file: `${out}/${host}/grapevine.yaml`, environment: {} });
+}
+
+async function editConfig(out: string, host: string, edit: (document: Document) => void): Promise<void> {
+  const file = `${out}/${host}/grapevine.yaml`;
+  const document = parseDocument(await readFile(file, 'utf8'));
+  edit(document);
+  await writeFile(file, document.toString());
 }
 
 const separate = ['--nodes', 'a.test,b.test,c.test', '--bffs', 'd.test,e.test', '--gateways', 'f.test,10.0.0.7'];
@@ -120,6 +128,16 @@ test('further BFFs, and nodes that replace others, reach the configurations of t
   assert.deepEqual(gateway.upstreams['web'], ['https://d.test:8081', 'https://e.test:8081', 'https://n.test:8081']);
   assert.equal(log.level, 'warn');
   assert.match(await readFile(`${out}/f.test/grapevine.yaml`, 'utf8'), /# quiet/);
+});
+
+test('a gateway also gets further BFFs if their upstream has options', async () => {
+  await using folder = await temporaryFolder();
+  await init(folder.path, '--nodes', 'a.test');
+  const web = { instances: ['https://a.test:8081'], sticky: 'principal' };
+  await editConfig(folder.path, 'a.test', (document) => document.setIn(['gateway', 'upstreams', 'web'], web));
+  await init(folder.path, '--bffs', 'b.test');
+  const instances = [...web.instances, 'https://b.test:8081'];
+  assert.deepEqual(configOf(folder.path, 'a.test').gateway.upstreams['web'], { ...web, instances });
 });
 
 test('new API keys reach the gateways', async () => {

@@ -169,7 +169,8 @@ export class HostConfig {
     for (const [name, urls] of Object.entries({ web, mobile, service })) {
       const path = [...upstreams, name];
       if (urls.length === 0) continue;
-      if (this.#document.hasIn(path)) this.#setList(path, urls);
+      const instances = [...path, 'instances'];
+      if (this.#document.hasIn(path)) this.#setList(this.#document.hasIn(instances) ? instances : path, urls);
       else if (cell !== undefined || name === 'service') this.#set(path, urls);
     }
   }
