@@ -140,6 +140,14 @@ test('a gateway also gets further BFFs if their upstream has options', async () 
   assert.deepEqual(configOf(folder.path, 'a.test').gateway.upstreams['web'], { ...web, instances });
 });
 
+test('no two nodes get the same name', async () => {
+  await using folder = await temporaryFolder();
+  const long = 'x'.repeat(63);
+  const hosts = ['db.test', 'db', 'a_1', 'a-1', `${long}.a`, `${long}.b`, `${long}.c`];
+  await init(folder.path, '--nodes', hosts.join(), '--bffs', 'db');
+  assert.equal(new Set(hosts.map((host) => configOf(folder.path, host).node.name)).size, hosts.length);
+});
+
 test('new API keys reach the gateways', async () => {
   await using folder = await temporaryFolder();
   await init(folder.path, ...separate);

@@ -183,11 +183,16 @@ function addHosts(configs: HostConfig[], { nodes = [], cell, ...others }: Hosts,
   }
 }
 
-/** The first label of a host name if no other node has it, else the whole name or address, with dashes. */
+/**
+ * The first label of a host name if no other node has it, else the whole name or address, with dashes. If that is taken
+ * too, it gets a number.
+ */
 function nodeNameOf(host: string, taken: ReadonlySet<string>): string {
   const [label = host] = isIP(host) === 0 ? host.split('.') : [host];
-  const [short, long] = [label, host].map((text) => text.replaceAll(/[^a-z0-9]/g, '-').slice(0, 63));
-  return short === undefined || taken.has(short) ? (long ?? host) : short;
+  const nameOf = (text: string, end = ''): string => text.replaceAll(/[^a-z0-9]/g, '-').slice(0, 63 - end.length) + end;
+  let name = taken.has(nameOf(label)) ? nameOf(host) : nameOf(label);
+  for (let number = 2; taken.has(name); number++) name = nameOf(host, `-${number}`);
+  return name;
 }
 
 function addressesOf(configs: readonly HostConfig[]): Addresses {
