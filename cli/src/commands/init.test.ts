@@ -148,6 +148,18 @@ test('no two nodes get the same name', async () => {
   assert.equal(new Set(hosts.map((host) => configOf(folder.path, host).node.name)).size, hosts.length);
 });
 
+test('the URLs of services whose TLS was turned off begin with http', async () => {
+  await using folder = await temporaryFolder();
+  await init(folder.path, '--nodes', 'a.test');
+  await editConfig(folder.path, 'a.test', (document) => {
+    for (const section of ['gateway', 'node']) document.deleteIn([section, 'tls']);
+    for (const section of ['bffWeb', 'bffMobile', 'bffService']) document.deleteIn([section, 'nodeTls']);
+  });
+  await init(folder.path);
+  assert.match(await readFile(`${folder.path}/operator.env`, 'utf8'), /GRAPEVINE_URL='http:\/\/a\.test:8443'/);
+  assert.deepEqual(configOf(folder.path, 'a.test').bffWeb.seeds, ['http://a.test:7101']);
+});
+
 test('new API keys reach the gateways', async () => {
   await using folder = await temporaryFolder();
   await init(folder.path, ...separate);

@@ -2,7 +2,6 @@ import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
-import type { Config } from '@grapevine/shared/config/schema.ts';
 import { decodeText } from '@grapevine/shared/files/decode-text.ts';
 import { ignoreInGit } from '@grapevine/shared/files/ignore-in-git.ts';
 import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
@@ -91,7 +90,7 @@ export async function writeDeployment(options: DeploymentOptions): Promise<Deplo
     hosts.push({ host: config.host, cell: config.cell, roles: config.roles, written });
   }
   const [gateway] = gateways;
-  return { hosts, gateway: gateway && urlOf(gateway, 'https', gateway.config.gateway.port) };
+  return { hosts, gateway: gateway && urlOf(gateway, gateway.config.gateway) };
 }
 
 /** Returns the secrets that a host needs: their paths in the folder `secrets`, by their names at the host. */
@@ -200,10 +199,10 @@ function addressesOf(configs: readonly HostConfig[]): Addresses {
   const [nodes, bffs] = [having('node'), having('bff')];
   return {
     gossip: nodes.map(({ host, config }) => `${bracketed(host)}:${config.node.udpPort}`),
-    nodes: nodes.map((node) => urlOf(node, 'https', node.config.node.httpPort)),
-    web: bffs.map((bff) => bffUrl(bff, bff.config.bffWeb)),
-    mobile: bffs.map((bff) => bffUrl(bff, bff.config.bffMobile)),
-    service: bffs.filter(({ hasServiceBff }) => hasServiceBff).map((bff) => bffUrl(bff, bff.config.bffService)),
+    nodes: nodes.map((node) => urlOf(node, { port: node.config.node.httpPort, tls: node.config.node.tls })),
+    web: bffs.map((bff) => urlOf(bff, bff.config.bffWeb)),
+    mobile: bffs.map((bff) => urlOf(bff, bff.config.bffMobile)),
+    service: bffs.filter(({ hasServiceBff }) => hasServiceBff).map((bff) => urlOf(bff, bff.config.bffService)),
   };
 }
 
@@ -224,12 +223,8 @@ function requireComplete(cell: string | undefined, { nodes, web }: Addresses, ha
   }
 }
 
-function bffUrl(host: HostConfig, { port, tls }: Config['bffWeb' | 'bffMobile' | 'bffService']): string {
-  return urlOf(host, tls === undefined ? 'http' : 'https', port);
-}
-
-function urlOf({ host }: HostConfig, scheme: string, port: number): string {
-  return `${scheme}://${bracketed(host)}:${port}`;
+function urlOf({ host }: HostConfig, { port, tls }: { readonly port: number; readonly tls?: unknown }): string {
+  return `${tls === undefined ? 'http' : 'https'}://${bracketed(host)}:${port}`;
 }
 
 function bracketed(host: string): string {
