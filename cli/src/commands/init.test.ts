@@ -160,6 +160,18 @@ test('the URLs of services whose TLS was turned off begin with http', async () =
   assert.deepEqual(configOf(folder.path, 'a.test').bffWeb.seeds, ['http://a.test:7101']);
 });
 
+test('a list that is updated keeps its anchor and its comment', async () => {
+  await using folder = await temporaryFolder();
+  await init(folder.path, '--nodes', 'a.test');
+  await editConfig(folder.path, 'a.test', (document) => {
+    const seeds = Object.assign(document.getIn(['bffWeb', 'seeds']), { commentBefore: ' all nodes' });
+    document.setIn(['bffMobile', 'seeds'], document.createAlias(seeds, 'nodes'));
+  });
+  await init(folder.path, '--nodes', 'b.test');
+  assert.deepEqual(configOf(folder.path, 'a.test').bffMobile.seeds, ['https://a.test:7101', 'https://b.test:7101']);
+  assert.match(await readFile(`${folder.path}/a.test/grapevine.yaml`, 'utf8'), /# all nodes/);
+});
+
 test('new API keys reach the gateways', async () => {
   await using folder = await temporaryFolder();
   await init(folder.path, ...separate);

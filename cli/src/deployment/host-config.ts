@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { parseYaml } from '@grapevine/shared/files/parse-yaml.ts';
-import { Document, isMap, isSeq } from 'yaml';
+import { Document, isMap, isSeq, type YAMLSeq } from 'yaml';
 
 /** What a host runs. A host can have several roles. */
 export const roles = ['node', 'bff', 'gateway'] as const;
@@ -202,20 +202,24 @@ export class HostConfig {
   }
 
   #setSeeds(path: readonly string[], all: readonly string[]): void {
-    const current = this.#listAt(path) ?? [];
+    const current = this.#listAt(path)?.items.map(String) ?? [];
     const isEnough = current.length >= Math.min(enoughSeeds, all.length) && current.every((one) => all.includes(one));
     if (!isEnough) this.#setList(path, all);
   }
 
+  /** Changes only the items, because the list may have comments, or an anchor that other options refer to. */
   #setList(path: readonly string[], all: readonly string[]): void {
-    const current = this.#listAt(path);
-    if (current === undefined || (current.length === all.length && current.every((one) => all.includes(one)))) return;
-    this.#set(path, all);
+    const list = this.#listAt(path);
+    if (list === undefined) return;
+    const current = list.items.map(String);
+    if (current.length === all.length && current.every((one) => all.includes(one))) return;
+    list.items = all.map((one) => list.items[current.indexOf(one)] ?? this.#document.createNode(one));
+    this.#text = undefined;
   }
 
-  #listAt(path: readonly string[]): readonly string[] | undefined {
+  #listAt(path: readonly string[]): YAMLSeq | undefined {
     const found = this.#document.getIn(path);
-    return isSeq(found) ? found.items.map(String) : undefined;
+    return isSeq(found) ? found : undefined;
   }
 
   #set(path: readonly string[], value: unknown): void {
