@@ -3,10 +3,12 @@ import { readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { afterEach, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { freeBasePort } from '@grapevine/test/fixtures/free-base-port.ts';
 import { isAlive } from '@grapevine/test/fixtures/is-alive.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import { decodeJwt } from 'jose';
 import { type ClusterFile, readClusterFile } from '../files/cluster-file.ts';
 import { childProcesses } from './child.ts';
 import { type ClusterObserver, type LocalClusterOptions, runLocalCluster } from './local-cluster.ts';
@@ -25,7 +27,7 @@ afterEach(() => {
 async function start(
   dataDir: string,
   environment: Record<string, string> = {},
-  { program = process.execPath, startIdleMs = 60_000, configFile = undefined } = {},
+  { program = process.execPath, startIdleMs = 60_000, configFile = undefined, ...others } = {},
 ) {
   const ready = Promise.withResolvers<ClusterFile>();
   const events: PartEvent[] = [];
@@ -51,6 +53,7 @@ async function start(
     startIdleMs,
     environment: { ...env, ...environment },
     host: { pid, ppid, execPath, argv, env, kill, cwd, chdir, on, off },
+    ...others,
   };
   const ended = runLocalCluster(options, observer, stop.signal);
   ended.catch(ready.reject);
@@ -112,6 +115,23 @@ test('the first route in the file starts the bridge, which stops before the gate
   cluster.stop();
   await cluster.ended;
   assert.match(await readFile(journal, 'utf8'), /^bridge SIGTERM\ngateway SIGTERM\n/);
+});
+
+test('the tokens in cluster.json stay valid for as long as the cluster runs', async () => {
+  await using folder = await temporaryFolder();
+  const clock = new ManualClock(Date.now());
+  const cluster = await start(folder.path, {}, { clock });
+  await cluster.ready;
+  for (let round = 0; round < 2; round++) {
+    clock.advance(31 * 86_400_000);
+    const isValid = (token: string) => decodeJwt(token).exp * 1_000 > clock.wallMs();
+    await until('they are renewed', async () =>
+      Object.values((await readClusterFile(folder.path)).tokens).every(isValid),
+    );
+  }
+  cluster.stop();
+  await cluster.ended;
+  assert.equal(await readClusterFile(folder.path), undefined);
 });
 
 test('a second cluster cannot use the data folder of a running one', async () => {

@@ -2,24 +2,21 @@ import { constants } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
-import { type GrantedScope, scopes } from '@grapevine/shared/contracts/scopes.ts';
 import { ignoreInGit } from '@grapevine/shared/files/ignore-in-git.ts';
 import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
 import { WatchedFiles } from '@grapevine/shared/files/watched-files.ts';
 import { directFetch } from '@grapevine/shared/http/direct-fetch.ts';
 import { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
-import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { type Clock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { CommandError } from '../command-error.ts';
 import { type HostProcess, isAlive } from '../context.ts';
 import { type ClusterFile, type ClusterTokens, removeClusterFile, writeClusterFile } from '../files/cluster-file.ts';
-import { writePrivateFile } from '../files/private-file.ts';
-import { signToken } from '../tokens/sign-token.ts';
-import { readTokenKey } from '../tokens/token-keys.ts';
+import { makeTokens, renewTokens, writeClientTokens } from './cluster-tokens.ts';
 import { lockDataDir } from './instance-lock.ts';
 import type { CreatePart, PartEvent } from './part.ts';
-import { type ClusterPlan, clientTokenFile, planCluster, secretsDir } from './plan.ts';
+import { type ClusterPlan, planCluster, secretsDir } from './plan.ts';
 import { requireFreePorts } from './ports.ts';
 import { readProcessStat } from './process-stat.ts';
 import { recordProcesses, remainingProcesses, removeProcessRecord } from './run-record.ts';
@@ -43,6 +40,8 @@ export interface LocalClusterOptions {
   /** A start fails after this long without progress, in milliseconds. */
   readonly startIdleMs: number;
   readonly host: HostProcess;
+  /** For the tokens. Default: the system's. */
+  readonly clock?: Clock;
 }
 
 /** Receives the events of a local cluster. */
@@ -58,13 +57,6 @@ export interface ClusterObserver {
 
 /** The services log changes of their certificates and their configuration themselves. */
 const silent = createLogger({ name: 'up', level: 'silent' });
-/**
- * Long enough that users do not need new tokens in the middle of their work. The tokens are stored only on this
- * machine.
- */
-const tokenTtlSeconds = 30 * 24 * 3600;
-/** Ten years: `grapevine webhooks` and `grapevine bridge` may run for as long as the cluster. */
-const serviceTtlSeconds = 10 * 365 * 24 * 3600;
 /**
  * In milliseconds. Children notice when their supervisor was killed, and stop within 9 s unless the machine is
  * overloaded.
@@ -115,7 +107,9 @@ async function supervise(
   observer: ClusterObserver,
   stop: AbortSignal,
 ): Promise<void> {
-  const tokens = await makeTokens(options);
+  const signing = { clock: systemClock, ...options };
+  let tokens = await makeTokens(signing);
+  await writeClientTokens(signing);
   if (stop.aborted) return;
   const { node, gateway, bffWeb, bffMobile, bffService } = options.config;
   const files = node.tls ?? gateway.upstreamTls ?? bffWeb.tls ?? bffMobile.tls ?? bffService.tls;
@@ -157,6 +151,12 @@ async function supervise(
     if (!stop.aborted) {
       isReady = true;
       await record.update();
+      opened.use(
+        renewTokens(signing, (renewed) => {
+          tokens = renewed;
+          return record.update();
+        }),
+      );
       observer.ready(content());
       // The file may have changed during the start.
       startMissing(file?.value ?? options.config);
@@ -186,19 +186,22 @@ class ClusterRecord {
   readonly #dataDir: string;
   readonly #content: () => ClusterFile;
   #last: Promise<void> = Promise.resolve();
+  #isRemoved = false;
 
   constructor(dataDir: string, content: () => ClusterFile) {
     this.#dataDir = dataDir;
     this.#content = content;
   }
 
-  update(): Promise<void> {
+  async update(): Promise<void> {
+    if (this.#isRemoved) return;
     const written = this.#last.then(() => writeClusterFile(this.#dataDir, this.#content()));
     this.#last = written.catch(() => {});
     return written;
   }
 
   async remove(): Promise<void> {
+    this.#isRemoved = true;
     await this.#last;
     await removeClusterFile(this.#dataDir);
   }
@@ -207,23 +210,6 @@ class ClusterRecord {
 function describeCluster(plan: ClusterPlan, tokens: ClusterTokens, processes: ClusterFile['processes']): ClusterFile {
   const { gateway, admin } = plan;
   return { gateway, admin, console: `${gateway}/console/#token=${tokens.operator}`, tokens, processes };
-}
-
-async function makeTokens({ dataDir, config }: LocalClusterOptions): Promise<ClusterTokens> {
-  const key = await readTokenKey(secretsDir(dataDir), 'EdDSA');
-  const { issuer, audience } = config.gateway.auth;
-  const tokenFor = (subject: string, granted: readonly GrantedScope[], ttlSeconds = tokenTtlSeconds): Promise<string> =>
-    signToken({ subject, scopes: granted, ttlSeconds, issuer, audience }, 'EdDSA', key, systemClock, systemRandom);
-  const [web, mobile, operator, webhooks, bridge] = await Promise.all([
-    tokenFor('web', ['messages:read', 'messages:write']),
-    tokenFor('mobile', ['messages:read', 'messages:write']),
-    tokenFor('operator', scopes),
-    tokenFor('webhooks', ['messages:read', 'queues:work:webhooks/*'], serviceTtlSeconds),
-    tokenFor('bridge', ['messages:read', 'messages:write', 'queues:work:bridge/*'], serviceTtlSeconds),
-  ]);
-  await writePrivateFile(clientTokenFile(dataDir, 'webhooks'), `${webhooks}\n`);
-  await writePrivateFile(clientTokenFile(dataDir, 'bridge'), `${bridge}\n`);
-  return { web, mobile, operator };
 }
 
 /**
