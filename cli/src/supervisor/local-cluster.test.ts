@@ -134,6 +134,21 @@ test('the tokens in cluster.json stay valid for as long as the cluster runs', as
   assert.equal(await readClusterFile(folder.path), undefined);
 });
 
+test('the gateway gets the time to stop that its drainMs needs', async () => {
+  await using folder = await temporaryFolder();
+  const deadlines = new Map<string, number>();
+  const createPart = ({ plan, stopDeadlineMs }) => {
+    deadlines.set(plan.name, stopDeadlineMs);
+    return { plan, start: async () => {}, stop: async () => {} };
+  };
+  const config = loadConfig({ environment: { GRAPEVINE_GATEWAY__DRAIN_MS: '30000' } });
+  const cluster = await start(folder.path, {}, { createPart, config });
+  await cluster.ready;
+  cluster.stop();
+  await cluster.ended;
+  assert.deepEqual([deadlines.get('gateway'), deadlines.get('node-1')], [35_000, 1_000]);
+});
+
 test('a second cluster cannot use the data folder of a running one', async () => {
   await using folder = await temporaryFolder();
   const first = await start(folder.path);

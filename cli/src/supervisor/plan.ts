@@ -28,6 +28,8 @@ export interface ProcessPlan {
   readonly udp?: string;
   /** URL that returns 200 once the process is ready. */
   readonly readiness: string;
+  /** Time that its configuration asks for a graceful shutdown, in milliseconds. */
+  readonly stopMs?: number;
 }
 
 export interface ClusterPlan {
@@ -51,6 +53,9 @@ export interface PlanOptions {
 export const maxNodes = 32;
 /** The gateway's default port. All other ports have a fixed distance to it. */
 export const defaultBasePort = 8_080;
+
+/** Time that the gateway needs to stop after its open requests have ended, in milliseconds. */
+const afterDrainMs = 5_000;
 
 const adminOffset = 1_000;
 const webOffset = 1;
@@ -123,6 +128,7 @@ export function planCluster({ nodes, basePort, dataDir, config }: PlanOptions): 
     ],
     http: urlOf(config.gateway.host, basePort, config.gateway.tls === undefined ? 'http' : 'https'),
     readiness: `${admin}/readyz`,
+    stopMs: config.gateway.drainMs + afterDrainMs,
   };
   const planClient = (name: ClientServiceName, parts: object, offset: number): ProcessPlan[] =>
     Object.keys(parts).length === 0 ? [] : [planClientService(name, config, basePort + offset, dataDir, gateway.http)];

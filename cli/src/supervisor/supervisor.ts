@@ -120,7 +120,7 @@ export class Supervisor {
       plan,
       environment: { ...environment, ...plan.environment },
       logFile: `${logDir}/${plan.name}.log`,
-      stopDeadlineMs,
+      stopDeadlineMs: Math.max(stopDeadlineMs, plan.stopMs ?? 0),
       clock,
       fetch,
       onEvent,
