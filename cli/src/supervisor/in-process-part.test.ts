@@ -19,7 +19,7 @@ const server = await listen(
 );
 resources.defer(() => server.stop());
 
-function partOf(startService: () => Promise<StartedService>) {
+function partOf(startService: () => Promise<StartedService>, stopDeadlineMs = 50) {
   const events: PartEvent[] = [];
   const name = 'node-1';
   const part = new InProcessPart({
@@ -33,7 +33,7 @@ function partOf(startService: () => Promise<StartedService>) {
     },
     environment: {},
     logFile: `${folder}/${name}.log`,
-    stopDeadlineMs: 50,
+    stopDeadlineMs,
     clock: systemClock,
     fetch,
     onEvent: (event) => events.push(event),
@@ -65,6 +65,23 @@ test('a service that asks for a restart is stopped and started again', async () 
   await part.stop();
   assert.deepEqual(calls, ['start', 'stop', 'start', 'stop']);
   assert.equal(part.pid, undefined);
+});
+
+test('a stop waits for a service that is already stopping for its restart', async () => {
+  const restart = Promise.withResolvers<string>();
+  const stopping = Promise.withResolvers<void>();
+  let hasStopped = false;
+  const stop = async () => {
+    stopping.resolve();
+    await new Promise(setImmediate);
+    hasStopped = true;
+  };
+  const { part } = partOf(async () => ({ parts: [{ name: 'log', stop }], ports: {}, ended: restart.promise }), 60_000);
+  await part.start();
+  restart.resolve('the clock was set back');
+  await stopping.promise;
+  await part.stop();
+  assert.ok(hasStopped);
 });
 
 test('a service that does not stop in time does not hold up the others', async () => {

@@ -26,6 +26,8 @@ export class InProcessPart implements Part {
   readonly #stopping = new AbortController();
   #service: StartedService | undefined;
   #launched: Promise<void> = Promise.resolve();
+  /** The last stop for a restart. */
+  #stopped: Promise<void> = Promise.resolve();
   #startedMs = 0;
   #delayMs = 0;
   #wasReady = false;
@@ -77,7 +79,7 @@ export class InProcessPart implements Part {
     this.#stopping.abort();
     // A service can only be stopped once it has started.
     await this.#launched.catch(() => {});
-    await this.#stopService('the cluster stops');
+    await Promise.all([this.#stopped, this.#stopService('the cluster stops')]);
   }
 
   async #launch(): Promise<void> {
@@ -114,7 +116,8 @@ export class InProcessPart implements Part {
   async #restart(reason: string): Promise<void> {
     const { plan, clock, onEvent, ownPid } = this.#options;
     if (this.#stopping.signal.aborted) return;
-    await this.#stopService(reason);
+    this.#stopped = this.#stopService(reason);
+    await this.#stopped;
     this.#delayMs = nextDelay(defaultRestartPolicy, this.#delayMs, clock.monotonicMs() - this.#startedMs);
     onEvent({
       type: 'exited',
