@@ -54,3 +54,22 @@ test('a wrong option ends with 64, and in `npm run load` with 2', async () => {
     assert.equal((await runCommand(['load', ...args], { env: { npm_lifecycle_event: 'load' } })).code, 2);
   }
 });
+
+test('a token that may only compare roots measures no convergence, instead of a failed one', async () => {
+  const cluster = { nodes: [{ name: 'a', root: 'a' }], consistency: { verdict: 'equal' } };
+  const items = [];
+  await using gateway = await fakeGateway(({ method, path, body }, response) => {
+    if (path === '/web/graphql' && body.query.startsWith('mutation')) sendProblem(response, 403, 'FORBIDDEN', 'No.');
+    else if (path === '/web/graphql') sendJson(response, 200, { data: { cluster } });
+    else if (method === 'GET') sendJson(response, 200, { items, next: null });
+    else sendJson(response, 201, { id: `${items.push(body)}` });
+  });
+  await using out = await temporaryFolder();
+  const [profile, tokens] = [join(out.path, 'profile.yaml'), join(out.path, 'tokens.txt')];
+  await writeFile(profile, 'mix: { mobile publish: 1 }\ntopics: [{ name: news }]');
+  await writeFile(tokens, 'ada');
+  const flags = [...gateway.target, '--user-tokens', tokens, '--profile', profile, '--out', out.path];
+  const { code, stdout } = await runCommand(['load', ...flags, '--rate=1', '--duration=1s']);
+  assert.equal(code, 0, stdout);
+  assert.doesNotMatch(stdout, /not confirmed/);
+});

@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Api } from '@grapevine/client/transport/api.ts';
 import { z } from 'zod';
 import type { Traffic } from '../traffic.ts';
+import { codeOf } from './check.ts';
 
 /** One message and the time that it took to reach every node. */
 export interface Convergence {
@@ -38,30 +39,30 @@ export interface ConvergenceOptions {
 /**
  * Publishes a message at intervals until `signal` aborts. Each must be acknowledged by every node. Returns how long
  * that took. A node acknowledges what it has on disk with its next pull, so this is an upper bound of the time until
- * readers find it there.
+ * readers find it there. A token that may not publish them measures nothing.
  */
 export async function watchConvergence(options: ConvergenceOptions, signal: AbortSignal): Promise<Convergence[]> {
   const { api, traffic, nodes, seconds, now } = options;
   const topic = `${traffic.prefix}/probe`;
   const gapMs = Math.max(shortestGapMs, (seconds * 1_000) / maxMessages);
-  const publish = async (): Promise<Convergence> => {
+  const publish = async (): Promise<Convergence[]> => {
     const at = now();
     const startedMs = performance.now();
     const { idempotencyKey, body } = traffic.message(0);
     try {
       const input = { topic, body, idempotencyKey, acks: nodes, timeoutMs: waitMs };
       const { heldBy } = publishedSchema.parse(await api.graphql(mutation, { input }, once)).publish;
-      return { at, ms: heldBy >= nodes ? performance.now() - startedMs : null };
-    } catch {
+      return [{ at, ms: heldBy >= nodes ? performance.now() - startedMs : null }];
+    } catch (error) {
       // The load itself counts failures.
-      return { at, ms: null };
+      return codeOf(error) === 'FORBIDDEN' ? [] : [{ at, ms: null }];
     }
   };
   // Does not wait for a message before the next one: while a node is down, all published messages wait for it.
-  const under: Promise<Convergence>[] = [];
+  const under: Promise<Convergence[]>[] = [];
   while (!signal.aborted) {
     under.push(publish());
     await delay(gapMs, undefined, { signal }).catch(() => {});
   }
-  return Promise.all(under);
+  return (await Promise.all(under)).flat();
 }
