@@ -71,9 +71,11 @@ class Counters implements Activity {
     return sendFirst(this.#context.target.url, new Map(first));
   }
 
-  async check(): Promise<Check[]> {
+  async check(deadlineMs = settleMs): Promise<Check[]> {
     const name = 'every counter equals its successful increases';
     const pool = new Pool(this.#context.target.url, poolOptions(counterCount));
+    // Behind a hanging target, requests would time out one after another. The last round gets the same time again.
+    const timer = setTimeout(() => void pool.destroy(new Error('Timed out waiting for verdicts.')), 2 * deadlineMs);
     const values = new Map<Counter, number>();
     let obstacle = '';
     const tryAll = async (exchanges: readonly Exchange[]): Promise<boolean> => {
@@ -85,8 +87,9 @@ class Counters implements Activity {
       async () =>
         (await tryAll([...this.#open.keys()].map((attempt) => this.#exchangeOf(attempt)))) &&
         (await tryAll(this.#counters.map((counter) => readOf(counter, (value) => values.set(counter, value))))),
-      settleMs,
+      deadlineMs,
     );
+    clearTimeout(timer);
     await pool.destroy();
     if (!isRead)
       return [notChecked(name, `${this.#open.size} increases have no verdict, or a read failed: ${obstacle}`)];
