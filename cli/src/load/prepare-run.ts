@@ -100,7 +100,8 @@ export async function prepareRun(run: LoadRun, runId: string, resources: AsyncDi
   onEvent(`connecting ${subscribers} subscribers`);
   const listeners = users ?? (await sign(subscribers)) ?? [tokens.web];
   const tokenOf = async (user: number): Promise<string> => listeners[user % listeners.length] ?? '';
-  const audience = await Audience.gather({ url, subscribers, topics: traffic.topics, tokenOf, published }).catch(
+  const { topics, keyPrefix } = traffic;
+  const audience = await Audience.gather({ url, subscribers, topics, tokenOf, published, keyPrefix }).catch(
     (error: unknown) => {
       throw new CommandError(`cannot subscribe: ${reasonOf(error)}`);
     },

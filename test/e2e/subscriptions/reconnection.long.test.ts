@@ -25,7 +25,7 @@ test('10,000 clients come back after their BFF was killed and miss nothing, whil
   const published = new Published();
   const tokenOf = await userTokens(dataDir, 'room');
   const audience = resources.use(
-    await Audience.gather({ url: cluster.gateway, subscribers, topics, tokenOf, published }),
+    await Audience.gather({ url: cluster.gateway, subscribers, topics, tokenOf, published, keyPrefix: 'message-' }),
   );
   const allAreSubscribed = () =>
     until('all are subscribed', async () => (await subscriptionsOf(cluster)) === subscribers, comeBackMs);

@@ -24,3 +24,42 @@ test('the check of counters ends at its deadline if the target hangs', async () 
   assert.equal(passed, undefined);
   assert.match(found, /increases have no verdict.*NO_ANSWER/);
 });
+
+test('subscribers ignore what others publish to their topics', async (context) => {
+  const page = { messages: { edges: [], pageInfo: {}, consistencyToken: 'AQAA' } };
+  await using gateway = await fakeGateway((_request, response) => sendJson(response, 200, { data: page }));
+  const deliverTo = new Map<string, (id: string, body: string) => void>();
+  class Socket {
+    readyState = 1;
+    constructor() {
+      queueMicrotask(() => this.onopen());
+    }
+    send(text: string): void {
+      const { type, id, payload } = JSON.parse(text);
+      const reply = (message) => queueMicrotask(() => this.onmessage?.({ data: JSON.stringify(message) }));
+      if (type === 'connection_init') reply({ type: 'connection_ack' });
+      if (type !== 'subscribe') return;
+      const [topic] = payload.variables.topics;
+      deliverTo.set(topic, (messageId, body) => {
+        const message = { id: messageId, topic, body, contentType: 'text/plain', headers: {}, createdAt: new Date() };
+        reply({ id, type: 'next', payload: { data: { event: { message, consistencyToken: 'AQAA' } } } });
+      });
+    }
+    close(): void {}
+  }
+  const original = globalThis.WebSocket;
+  globalThis.WebSocket = Socket;
+  context.after(() => {
+    globalThis.WebSocket = original;
+  });
+  const published = new Published();
+  const options = { url: gateway.url, subscribers: 1, topics: ['news'], tokenOf: async () => 'token' };
+  using audience = await Audience.gather({ ...options, published, keyPrefix: 'run/' });
+  const deliver = await until('it has subscribed', () => deliverTo.get('news'));
+  published.acknowledge('news', 'run/1', '2');
+  deliver('1', 'Hello from someone else');
+  deliver('2', bodyOf('run/1'));
+  const { passed, found } = await audience.check();
+  assert.ok(passed, found);
+  assert.match(found, /^1 deliveries/);
+});

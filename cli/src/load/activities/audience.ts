@@ -14,6 +14,8 @@ export interface AudienceOptions {
   readonly tokenOf: (subscriber: number) => Promise<string>;
   /** Subscribers must get the messages that are added to it after they have begun. */
   readonly published: Published;
+  /** Other messages in the topics are not this run's. */
+  readonly keyPrefix: string;
 }
 
 /** A message as the subscribers got it. */
@@ -105,7 +107,7 @@ export class Audience implements Disposable {
   /** `seat` numbers the subscribers of one topic. */
   #record(seat: number, { id, topic, body, createdAt }: LiveMessage<unknown>): void {
     // Others may publish to the topics of a profile.
-    if (typeof body !== 'string') return;
+    if (typeof body !== 'string' || !body.startsWith(this.#options.keyPrefix)) return;
     this.#latencyMs.record(Math.max(1, Date.now() - createdAt.getTime()));
     const key = keyIn(body);
     if (!this.#deliveries.has(key) && this.#deliveries.size >= maxRecorded) return;
