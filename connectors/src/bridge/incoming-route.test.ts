@@ -113,6 +113,22 @@ test('a new route also copies what arrived after its first attempt to connect', 
   assert.ok(second instanceof Date && second.getTime() >= beforeMs);
 });
 
+test('a new route also copies what arrived while it waited for the gateway', async () => {
+  const cluster = new MemoryCluster();
+  const all = [messageOf(1, 'old')];
+  const messages = cluster.messages.bind(cluster);
+  cluster.messages = (...request) => {
+    all[1] = messageOf(2, 'new');
+    return messages(...request);
+  };
+  const openSource = async (at: Start) => sourceOf(all, at === 'new' ? { place, position: `${all.length}` } : at);
+  const route = cluster.startRoute(openSource, { start: 'new' });
+  routes.push(route);
+  await until('it is at the end', async () => (await route.report()).position === '2');
+  await route.stop();
+  assert.deepEqual(cluster.bodiesIn('copies'), ['new']);
+});
+
 /** Runs a route until it has passed all messages. */
 async function copyAll(cluster: MemoryCluster, all: readonly SourceMessage[], options = {}) {
   const { route } = start(cluster, all, options);

@@ -69,7 +69,7 @@ export class IncomingRoute implements Stoppable {
     this.#ports = ports;
     this.#intents = new CopyIntents(`bridge/${name}`);
     this.#receipts = { name: `bridge/${name}.receipts`, grapevine: ports.grapevine };
-    this.#start = startOf(config.start);
+    this.#start = startOf(config);
     this.#run = new RouteRun(name, ports, (run) => this.#copy(run));
   }
 
@@ -89,15 +89,18 @@ export class IncomingRoute implements Stoppable {
     const { signal } = run;
     const { signal: cancelled } = this.#cancelling;
     const { grapevine, openSource, evaluate, clock, metrics, logger } = this.#ports;
-    const start = this.#start;
-    // If this attempt fails, the next one copies what arrives in the meantime.
-    if (start === 'new') this.#start = new Date(clock.wallMs());
+    if (this.#start === 'new') {
+      // If the source is away, the next attempt copies what arrives in the meantime.
+      this.#start = new Date(clock.wallMs());
+      // Before the calls to the gateway, which can take long.
+      this.#start = await this.#findEnd();
+    }
     const cluster = await clusterName(grapevine, clock.wallMs());
     const topic = `bridge/${this.name}`;
     const saved = await SavedPosition.read(topic, grapevine, clock);
     const before = saved.resume(this.#progress);
     const hasLostCopied = await this.#hasLost(await this.#intents.readAfter(before, grapevine));
-    const source = await openSource(before ?? start, this.#receipts);
+    const source = await openSource(before ?? this.#start, this.#receipts);
     if (source.warning !== undefined) logger.warn(source.warning);
     // A source that waits for messages ends its wait when it is closed.
     const close = (): void => void source.close().catch(() => undefined);
@@ -151,6 +154,13 @@ export class IncomingRoute implements Stoppable {
     this.#ports.metrics.setDelay(this.name, delay?.seconds);
   }
 
+  /** Returns where the stream ends now. Unlike a time, that needs no clock, and no ids that are made from one. */
+  async #findEnd(): Promise<Copied> {
+    const source = await this.#ports.openSource('new', this.#receipts);
+    await source.close();
+    return { place: source.place, ...source.start };
+  }
+
   /** Whether the stream has lost this message, so that another one can get its position. */
   async #hasLost(message: Copied | undefined): Promise<boolean> {
     if (message === undefined) return false;
@@ -160,6 +170,6 @@ export class IncomingRoute implements Stoppable {
   }
 }
 
-function startOf(start: IncomingConfig['start'] = 'new'): Start {
+function startOf({ postgres, start = postgres === undefined ? 'new' : 'all' }: IncomingConfig): Start {
   return start === 'new' || start === 'all' ? start : new Date(start);
 }
