@@ -5,6 +5,7 @@ import type { ConfigSources } from './load.ts';
 import { describeMisplaced, type MissingFile, missingFiles } from './missing-files.ts';
 import { misspellings } from './misspellings.ts';
 import type { Config } from './schema.ts';
+import { sharedCopies } from './shared-copies.ts';
 
 /** Returns what is valid but probably a mistake. `options`: those that were written, without defaults. */
 export function configWarnings(config: Config, options: unknown, sources: ConfigSources): readonly string[] {
@@ -14,6 +15,7 @@ export function configWarnings(config: Config, options: unknown, sources: Config
     ...authWarnings(config.gateway),
     ...refusedEndpoints(config.webhooks),
     ...unstatedJobHeaders(config.bridge),
+    ...sharedCopies(config.bridge),
     ...missingFiles(options).map((file) => describeMissing(file, sources.file)),
     ...missingVoters(config.node),
     ...missingPruning(config.node),
