@@ -4,7 +4,7 @@ import { lastingPort } from '../fixtures/lasting-port.ts';
 const introduction = `# Metrics
 
 Every process serves \`GET /metrics\` in the Prometheus text format: nodes, BFFs, the webhooks service and the bridge at their HTTP ports, the gateway at its admin port, for all of
-its workers together. Each series carries \`service\` and \`instance\` (scrape with \`honor_labels\`, as [prometheus.yml](../deploy/prometheus.yml) does). Metrics of
+its workers together. Each series carries \`service\` and \`instance\` (scrape with \`honor_labels\`, as [prometheus.yml](../../deploy/prometheus.yml) does). Metrics of
 the runtime (\`nodejs_…\`, \`process_…\`) are there as well. Labels have few values: routes are patterns, never paths, and no label names a
 topic. Only \`grapevine_limited_principal_refusals\` names principals, for the console; prometheus.yml drops it.
 
