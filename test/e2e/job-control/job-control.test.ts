@@ -1,4 +1,4 @@
-/** Cancelling, postponing and single dead letters through the gateway, and the recipes of docs/jobs/tasks.md. */
+/** Cancelling, postponing and single dead letters through the gateway, and the recipes of docs/jobs/recipes.md. */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
@@ -167,7 +167,7 @@ test('single dead letters are repeated or discarded, each once, and the others s
 });
 
 test('the recipes of the guide print what it shows, with the scopes that it names', async () => {
-  const recipes = await recipesIn('docs/jobs/tasks.md');
+  const recipes = await recipesIn('docs/jobs/recipes.md');
   assert.equal(recipes.length, 3);
   for (const recipe of recipes) assert.equal(await runRecipe(cluster, recipe.code), recipe.output);
 });

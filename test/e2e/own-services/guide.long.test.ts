@@ -1,4 +1,4 @@
-/** docs/connect/own-services.md and its programs, run as they are printed, but on free ports. */
+/** docs/connect/own-services.md, docs/connect/compose.md and their programs, run as printed, but on free ports. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { readdir, readFile, symlink, writeFile } from 'node:fs/promises';
@@ -17,6 +17,7 @@ import { masked, snippetsOf } from '../readme/snippets.ts';
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 const page = await readFile(join(root, 'docs/connect/own-services.md'), 'utf8');
+const composePage = await readFile(join(root, 'docs/connect/compose.md'), 'utf8');
 const examples = join(root, 'docs/examples/own-services');
 /** Free ports, by the ports of the page. */
 const ports = { 3000: await lastingPort(), 4001: await lastingPort(), 4002: await lastingPort() };
@@ -74,12 +75,14 @@ async function statusOf(path: string, headers = {}): Promise<number> {
   return response.status;
 }
 
-test('the page shows the configuration of the example', async () => {
-  assert.ok(page.includes(await readFile(join(examples, 'grapevine.yaml'), 'utf8')));
+test('the pages show the configuration of the example', async () => {
+  const config = await readFile(join(examples, 'grapevine.yaml'), 'utf8');
+  assert.ok(page.includes(config));
+  assert.ok(config.includes(/```yaml\n(.*?)```/s.exec(composePage)[1]));
 });
 
-test('the commands print what the page shows', { timeout: 240_000 }, async () => {
-  const snippets = snippetsOf(page.replaceAll('http://127.0.0.1:8080', cluster.gateway));
+test('the commands print what the pages show', { timeout: 240_000 }, async () => {
+  const snippets = snippetsOf((page + composePage).replaceAll('http://127.0.0.1:8080', cluster.gateway));
   assert.ok(snippets.length >= 5);
   for (const { commands, output } of snippets) {
     const printed = await shell.run(commands);

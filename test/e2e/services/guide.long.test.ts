@@ -1,4 +1,4 @@
-/** The examples of docs/build/services.md and docs/jobs/queues.md, run as they are printed. */
+/** The examples of docs/build/services.md and of the pages in docs/jobs, run as they are printed. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -45,6 +45,12 @@ async function asWorker(group: string, text: string) {
   const scope = `queues:work:${group} messages:read:${group}`;
   assert.ok(text.includes(scope), scope);
   return { ...environment, TOKEN: await tokenOf(cluster.dataDir, 'worker', { scope }) };
+}
+
+/** Returns pages of docs/jobs as one text. */
+async function jobPages(...names: string[]): Promise<string> {
+  const pages = await Promise.all(names.map((name) => readFile(join(root, `docs/jobs/${name}.md`), 'utf8')));
+  return pages.join('\n');
 }
 
 /** The program in this language, as a file. */
@@ -114,7 +120,7 @@ test('the Python worker does its jobs, and stops cleanly', async () => {
 });
 
 test('the worker and the commands of the guide to work queues do what it says', async () => {
-  const guide = await readFile(join(root, 'docs/jobs/queues.md'), 'utf8');
+  const guide = await jobPages('queues', 'dead-letters', 'debugging', 'other-languages');
   const [, worker = assert.fail('no worker')] = /```js\n(.*?)```/s.exec(guide) ?? [];
   let printed = '';
   /** Starts a worker, and returns a function that stops it. */
@@ -151,19 +157,20 @@ test('the worker and the commands of the guide to work queues do what it says', 
   await until('the corrected worker has done the redriven job', () => printed.includes('paid lost order'), 90_000);
 });
 
-test('the settings and the cron job of the guide to work queues need only the scopes that it names', async () => {
-  const guide = await readFile(join(root, 'docs/jobs/queues.md'), 'utf8');
+test('the settings and the scheduled jobs of the guide to work queues need only the scopes that it names', async () => {
+  const guide = await jobPages('groups', 'order-and-limits', 'scheduling');
   const scopes = {
+    accounts: 'queues:work:accounts messages:read:accounts messages:write:accounts',
     bookings: 'queues:work:bookings messages:read:bookings',
     eu: 'queues:work:eu messages:read:invoices',
     mails: 'queues:work:mails messages:read:mails',
-    invoices: 'messages:write:invoices',
+    invoices: 'queues:work:invoices messages:read:invoices',
   };
-  const calls = [...guide.matchAll(/```js\n(await grapevine\.\w+\('(\w+)'.*)\n```/g)];
-  assert.equal(calls.length, 5);
-  for (const [, call, name] of calls) {
+  const calls = [...guide.matchAll(/```js\n(await grapevine\.(\w+)\('(\w+)'.*?)\n```/gs)];
+  assert.equal(calls.length, 11);
+  for (const [, call, method, name] of calls) {
     const program = `import { connect } from 'grapevine/client';
-      // Scopes: ${scopes[name]}
+      // Scopes: ${method === 'publish' ? `messages:write:${name}` : scopes[name]}
       const grapevine = connect({ url: process.env.GATEWAY, token: process.env.SERVICE });
       ${call}
       grapevine.close();`;
