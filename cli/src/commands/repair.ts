@@ -54,7 +54,7 @@ export function addRepair(program: Command, context: Context, setExitCode: SetEx
 Shows the planned repairs and asks for confirmation. The command checks logs and their trees; nodes check their topics and
 indexes themselves all the time.
 A forked log has two histories, and an operator decides which one stays. --adopt replaces the history on <node> with
-that of the other node, and keeps the old one in a separate folder. Its revocations and erasures stay in force. See docs/operate/recovery.md.
+that of the other node, and keeps the old one in a separate folder. Its revocations and erasures stay in force. See docs/operate/forks.md.
 Needs a token with the scope cluster:admin.
 Exit codes: ${exitCodes.ok} no damage left · ${exitCodes.failed} damaged, forked, not fully checked, or not confirmed · ${exitCodes.unreachable} node unreachable · ${exitCodes.usage} wrong usage, or no terminal to ask and no --yes
 Examples:
@@ -181,7 +181,7 @@ function describeFork({ origin, state, fork }: OriginRepair, node: string): stri
     `  grapevine repair NODE --adopt ${node}`,
     `To keep the one of ${peer}:`,
     `  grapevine repair ${node} --adopt ${peer}`,
-    `This moves the history of ${node} to a separate folder first. See docs/operate/recovery.md.`,
+    `This moves the history of ${node} to a separate folder first. See docs/operate/forks.md.`,
   ];
 }
 
@@ -197,7 +197,7 @@ function describeSetAside({ origin, setAside }: OriginRepair, node: string): str
     rewritten === null
       ? `${node} or the BFF is of an earlier release: check the revocations and erasures among them, and repeat those that are missing.`
       : `${node} has written the revocations and erasures among them again, so they stay in force (revocations: ${rewritten.revocations}, erasures: ${rewritten.erasures}).`,
-    'Repeat any changes of schemas and groups among them. See docs/operate/recovery.md.',
+    'Repeat any changes of schemas and groups among them. See docs/operate/forks.md.',
   ];
 }
 
