@@ -10,7 +10,7 @@ export function reportPage(measured: readonly Convergence[]): string {
 Measured by \`npm run sim -- --nodes ${measured.at(-1)?.nodes ?? 0} --report\`: whole clusters in one process, with the nodes' own gossip, on a simulated
 network without losses and with a latency of 0.2 to 1 ms. A round is one gossip interval (200 ms). Bytes include every datagram
 that a node sent in that time. The numbers are the same on every machine.
-[Architecture](../../ARCHITECTURE.md#concepts) explains the terms.
+The [glossary](glossary.md) explains the terms.
 
 ![Rounds and bytes against the number of nodes](convergence.svg)
 
