@@ -140,6 +140,20 @@ test('a node that hangs does not use up the time for comparing the others', asyn
   assert.equal(pairsOf(await report)[0], 'node-1 node-2 forked 0');
 });
 
+test('a node that hangs when it is asked for the members does not use up the time of the others', async (t) => {
+  await using under = await startClient();
+  const { client } = under;
+  const timeouts = [];
+  t.mock.method(AbortSignal, 'timeout', () => timeouts[timeouts.push(new AbortController()) - 1].signal);
+  const call = client.call.bind(client);
+  t.mock.method(client, 'call', async (...args) => {
+    const response = await call(...args);
+    for (const timeout of timeouts) timeout.abort(new DOMException('Too late.', 'TimeoutError'));
+    return response;
+  });
+  assert.equal((await consistencyReport(client, ada)).verdict, 'equal');
+});
+
 test('ignores members that have left', async () => {
   await using under = await startClient();
   node(under, 2).state = 'left';

@@ -103,8 +103,9 @@ export async function consistencyReport(
   caller: Caller,
   timeoutMs = defaultTimeoutMs,
 ): Promise<ConsistencyReport> {
-  const timed = withTimeout(caller, timeoutMs);
   const { members } = await cluster.call(caller, 'members', {});
+  // Starts only now, because the call for the members may have waited for a hung node.
+  const timed = withTimeout(caller, timeoutMs);
   // The responding node comes first in the list. Sorted by name, the report does not depend on which node responded.
   const counted = members
     .filter(({ state }) => state !== 'left')
