@@ -57,6 +57,14 @@ test('the configuration can name nested claims, claims with dots in their names,
   assert.equal(subjectIn({ sub: '7' }, config), undefined);
 });
 
+test('a claim without a value, or with a number that JSON has rounded, gets no grant', () => {
+  const read = ['messages:read'];
+  const config = schema.parse({ grants: { org: { undefined: read, null: read, '1234567890123456800': read } } });
+  for (const json of ['{}', '{"org":null}', '{"org":1234567890123456789}', '{"org":[1234567890123456789]}'])
+    assert.deepEqual(scopesIn(JSON.parse(json), config), [], json);
+  assert.deepEqual(scopesIn({ org: '1234567890123456800' }, config), read);
+});
+
 test('a subject is a string, normalized to NFC', () => {
   assert.equal(subjectIn({ sub: 'jose\u0301' }, own), 'jos\u00e9');
   for (const sub of ['', 5, ['ada'], null, undefined, 'x'.repeat(257)])

@@ -90,14 +90,19 @@ function grantsFor(claims: Claims, { everyone, grants, scopes, spaceSeparated }:
     // Any other text is one value: the group "Former Admins" must not get the grant of "Admins".
     const words = scopes.includes(name) || spaceSeparated.includes(name) ? wordsIn(value) : [];
     for (const one of Array.isArray(value) ? value : new Set([value, ...words])) {
-      // `String` throws for an object with a member called `toString`.
-      if (typeof one === 'object' && one !== null) continue;
-      const key = typeof one === 'string' ? one.normalize('NFC') : String(one);
-      if (!Object.hasOwn(scopesByValue, key)) continue;
+      const key = textOf(one);
+      if (key === undefined || !Object.hasOwn(scopesByValue, key)) continue;
       for (const scope of scopesByValue[key] ?? []) granted.add(scope);
     }
   }
   return [...granted];
+}
+
+/** Returns a value as the configuration names it. JSON rounds large numbers, so that two ids could become one. */
+function textOf(value: unknown): string | undefined {
+  if (typeof value === 'string') return value.normalize('NFC');
+  const isExact = typeof value === 'number' && Math.abs(value) <= Number.MAX_SAFE_INTEGER;
+  return isExact || typeof value === 'boolean' ? String(value) : undefined;
 }
 
 /** Words separated by spaces (RFC 8693 section 4.2), or a list of words, which some issuers use. */
