@@ -65,6 +65,10 @@ test('a claim without a value, or with a number that JSON has rounded, gets no g
   assert.deepEqual(scopesIn({ org: '1234567890123456800' }, config), read);
 });
 
+test('a subject has no NUL, which separates it from an idempotency key', () => {
+  assert.equal(subjectIn({ sub: 'ada\0x' }, own), undefined);
+});
+
 test('a subject is a string, normalized to NFC', () => {
   assert.equal(subjectIn({ sub: 'jose\u0301' }, own), 'jos\u00e9');
   for (const sub of ['', 5, ['ada'], null, undefined, 'x'.repeat(257)])

@@ -38,7 +38,7 @@ function principalOf(claims: Claims, issuer: Issuer): string {
   const subject = subjectIn(claims, issuer.claims);
   const longest = maxSubjectLength - qualified('', issuer).length;
   if (subject === undefined || subject.length > longest)
-    throw invalidToken(`its claim ${issuer.claims.subject} must be a string of 1 to ${longest} characters`);
+    throw invalidToken(`its claim ${issuer.claims.subject} must be a string of 1 to ${longest} characters without NUL`);
   const reason = reservedSubjectReason(subject, issuer.reservedNames);
   if (reason !== undefined) throw invalidToken(reason);
   return qualified(subject, issuer);
@@ -47,7 +47,8 @@ function principalOf(claims: Claims, issuer: Issuer): string {
 /** Returns the subject named by `claims`, normalized for comparison (NFC); undefined when there is none. */
 export function subjectIn(claims: Claims, { subject }: ClaimsConfig): string | undefined {
   const value = claimAt(claims, subject);
-  if (typeof value !== 'string') return undefined;
+  // Nodes join an author and an idempotency key with NUL, so two principals could share a key.
+  if (typeof value !== 'string' || value.includes('\0')) return undefined;
   const normal = value.normalize('NFC');
   return normal !== '' && normal.length <= maxSubjectLength ? normal : undefined;
 }
