@@ -1,7 +1,7 @@
 import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
 import {
   type ConsistencyVerdict,
-  consistencyReport,
+  quickReport,
   type ReportSource,
 } from '@grapevine/shared/bff/cluster-client/operators/consistency-report.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
@@ -90,9 +90,9 @@ export class Sampler implements Stoppable {
   async #verdict(): Promise<ConsistencyVerdict | null> {
     const { cluster, clock } = this.#options;
     const identity = { subject: 'bff-web', scopes: ['cluster:read'] } as const;
-    const caller = { identity, deadlineMs: clock.monotonicMs() + scrapeMs, signal: this.#ended.signal };
+    const caller = { identity, signal: this.#ended.signal };
     try {
-      return (await consistencyReport(cluster, caller)).verdict;
+      return (await quickReport(cluster, caller, scrapeMs, clock)).verdict;
     } catch {
       return null;
     }

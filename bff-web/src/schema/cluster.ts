@@ -1,7 +1,7 @@
-import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import {
   type ConsistencyReport,
   consistencyReport,
+  quickReport,
 } from '@grapevine/shared/bff/cluster-client/operators/consistency-report.ts';
 import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
@@ -18,32 +18,33 @@ import { ServiceType } from './service.ts';
 /** Cost of a request to every node for its heads. */
 const reportCost = 50;
 /**
- * Milliseconds between two checks for `clusterChanged`. Together with the timeout below, changes are reported within
- * two seconds.
+ * Milliseconds between two checks for `clusterChanged`. Together with the timeout below, changes are usually reported
+ * within two seconds.
  */
 const pollMs = 500;
 /**
- * Timeout of a check in milliseconds. A node that does not respond in time is reported as unreachable until the next
- * check.
+ * Timeout of each step of a check in milliseconds. A node that does not respond in time is reported as unreachable
+ * until the next check.
  */
 const nodeTimeoutMs = 1_000;
 
 /** The cluster within one GraphQL document: nodes and their consistency come from the same report. */
 class ClusterSnapshot {
   readonly #context: GraphContext;
-  readonly #caller: Caller;
+  readonly #timeoutMs: number | undefined;
   #report: Promise<ConsistencyReport> | undefined;
 
-  constructor(context: GraphContext, nodeTimeoutMs?: number) {
+  constructor(context: GraphContext, timeoutMs?: number) {
     this.#context = context;
-    this.#caller =
-      nodeTimeoutMs === undefined
-        ? context.caller
-        : { ...context.caller, deadlineMs: systemClock.monotonicMs() + nodeTimeoutMs };
+    this.#timeoutMs = timeoutMs;
   }
 
   report(): Promise<ConsistencyReport> {
-    this.#report ??= consistencyReport(this.#context.cluster, this.#caller);
+    const { cluster, caller } = this.#context;
+    this.#report ??=
+      this.#timeoutMs === undefined
+        ? consistencyReport(cluster, caller)
+        : quickReport(cluster, caller, this.#timeoutMs, systemClock);
     return this.#report;
   }
 }

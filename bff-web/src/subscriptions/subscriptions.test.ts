@@ -146,6 +146,21 @@ describe('subscriptions', () => {
     }
   });
 
+  test('clusterChanged compares the other nodes while one hangs', { timeout: 120_000 }, async (t) => {
+    const own = await startWeb(3);
+    t.after(() => own.stop());
+    const [ahead, behind, hung] = own.cluster.nodes;
+    const request = publishRequestSchema.parse({ messages: [{ topic: 'x', body: 'a' }] });
+    await ahead.publish('web', request);
+    behind.connected = false;
+    await ahead.publish('web', request);
+    hung.frozen = true;
+    const live = await subscribe('subscription { clusterChanged { consistency { pairs { state } } } }', own);
+    // On a busy machine, the first checks can time out at all nodes.
+    await until(async () => (await live.next()).clusterChanged.consistency.pairs[0].state === 'ahead');
+    live.leave();
+  });
+
   test('stopping closes the connections of subscriptions immediately instead of completing them', async () => {
     const own = await startWeb(1);
     const live = await subscribe('subscription { messageAdded(topic: "live") { consistencyToken } }', own);

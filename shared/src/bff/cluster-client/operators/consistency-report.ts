@@ -11,6 +11,7 @@ import type {
   MemberState,
 } from '../../../contracts/node-api.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
+import type { Clock } from '../../../ports/clock.ts';
 import type { Caller } from '../caller.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 
@@ -130,6 +131,19 @@ export async function consistencyReport(
     }
   }
   return { verdict: verdictOf(nodes, pairs), nodes, pairs };
+}
+
+/**
+ * Like `consistencyReport`, for regular checks. Its deadline also shortens the call for the members. A hung node can
+ * use up half of that time there, and `stepMs` for its heads; the rest is left for comparing the others.
+ */
+export function quickReport(
+  cluster: ReportSource,
+  caller: Caller,
+  stepMs: number,
+  clock: Pick<Clock, 'monotonicMs'>,
+): Promise<ConsistencyReport> {
+  return consistencyReport(cluster, { ...caller, deadlineMs: clock.monotonicMs() + 3 * stepMs }, stepMs);
 }
 
 /**
