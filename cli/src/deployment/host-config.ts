@@ -108,8 +108,8 @@ export class HostConfig {
   addRole(role: Role, nodeName: string): void {
     if (this.roles.includes(role)) return;
     const isShared = this.roles.length > 0;
-    if (role !== 'gateway') this.#set(['secrets', 'clusterKeyFile'], 'cluster.key');
-    if (role !== 'node') this.#set(['secrets', 'edgeKeyFile'], 'edge.key');
+    if (role !== 'gateway') this.#setIfAbsent(['secrets', 'clusterKeyFile'], 'cluster.key');
+    if (role !== 'node') this.#setIfAbsent(['secrets', 'edgeKeyFile'], 'edge.key');
     const host = listenHost(this.host);
     if (role === 'node') {
       this.#set(['node'], { name: nodeName, host, advertiseHost: this.host, dataDir: 'data', seeds: [], tls });
@@ -139,8 +139,7 @@ export class HostConfig {
 
   /** Sets the nodes that vote on the owners of work queues, if the host has a node without this setting. */
   setVoters(names: readonly string[]): void {
-    const path = ['node', 'queues', 'voters'];
-    if (this.#document.has('node') && !this.#document.hasIn(path)) this.#set(path, names);
+    if (this.#document.has('node')) this.#setIfAbsent(['node', 'queues', 'voters'], names);
   }
 
   /** Sets `pruneAfterSeconds` if the host has a new node. */
@@ -220,6 +219,10 @@ export class HostConfig {
   #listAt(path: readonly string[]): YAMLSeq | undefined {
     const found = this.#document.getIn(path);
     return isSeq(found) ? found : undefined;
+  }
+
+  #setIfAbsent(path: readonly string[], value: unknown): void {
+    if (!this.#document.hasIn(path)) this.#set(path, value);
   }
 
   #set(path: readonly string[], value: unknown): void {
