@@ -3,10 +3,11 @@ import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { publishRequestSchema } from '@grapevine/shared/contracts/messages/publish.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { Publisher } from './publisher.ts';
 
 /** A publisher whose replica stores everything at once. `steps` has the bodies that reached the replica together. */
-function startPublisher(byIdempotencyKey = () => undefined) {
+function startPublisher(byIdempotencyKey = () => undefined, schemas = undefined) {
   const steps: string[][] = [];
   let size = 0;
   const place = () => ({ id: `id-${size}`, seq: size++, hlc: '0'.repeat(16) });
@@ -20,6 +21,7 @@ function startPublisher(byIdempotencyKey = () => undefined) {
     origin: '0'.repeat(32),
     views: { byIdempotencyKey },
     maxBodyBytes: 10,
+    schemas,
     after: () => () => {},
     step: ({ type, orders, order }) => {
       if (type === 'await-holders') return settle(order);
@@ -94,4 +96,12 @@ test('a record that cannot be encoded fails by itself, and never reaches the rep
   await assert.rejects(publisher.append([record]), { code: 'INVALID_ARGUMENT' });
   await assert.rejects(publisher.writeRecord(record, { acks: 1, timeoutMs: 0 }), { code: 'INVALID_ARGUMENT' });
   assert.deepEqual(steps, []);
+});
+
+test('the refusal of a message keeps its time for a retry', async () => {
+  const requireMatch = () => {
+    throw new GrapevineError('UNAVAILABLE', 'A later release has written the schema.', { retryAfterSeconds: 1 });
+  };
+  const { publish } = startPublisher(undefined, { requireMatch, withStoredType: (message) => message });
+  await assert.rejects(publish('ann', { body: 'a' }), { retryAfterSeconds: 1, extensions: { message: 0 } });
 });

@@ -1,3 +1,4 @@
+import { definedOnly } from '@grapevine/shared/contracts/input/defined-only.ts';
 import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
 import type { PublishRequest, PublishResult } from '@grapevine/shared/contracts/messages/publish.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
@@ -243,7 +244,11 @@ export class Publisher {
       return draft;
     } catch (error) {
       if (!(error instanceof GrapevineError)) throw error;
-      throw new GrapevineError(error.code, error.message, { extensions: { ...error.extensions, message: index } });
+      const { code, retryAfterSeconds, extensions } = error;
+      throw new GrapevineError(code, error.message, {
+        ...definedOnly({ retryAfterSeconds }),
+        extensions: { ...extensions, message: index },
+      });
     }
   }
 
