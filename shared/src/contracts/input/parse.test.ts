@@ -79,3 +79,12 @@ test('a defect of a schema is not reported as invalid input', () => {
   const schema = z.array(z.object({ length: z.int() })).transform((items) => items[1].length);
   assert.throws(() => parseInput(schema, [{ length: 1 }], 'input'), TypeError);
 });
+
+test('an error message measures a value as its limit does', () => {
+  const refused = [
+    [z.number().lt(5), 5, 'expected less than 5, found 5'],
+    [z.string().max(2), '🍇🍇🍇', 'expected at most 2 characters, found 3'],
+  ];
+  for (const [schema, input, message] of refused)
+    assert.throws(() => parseInput(schema, input, 'input'), { message: `input: ${message}.` });
+});

@@ -25,10 +25,14 @@ export function issueMessage(issue: RawIssue): string | undefined {
   switch (issue.code) {
     case 'invalid_type':
       return `expected ${typeNames[issue.expected] ?? issue.expected}, found ${typeOf(issue.input)}`;
-    case 'too_small':
-      return `expected at least ${countOf(issue.minimum, issue.origin)}, found ${measureOf(issue.input)}`;
-    case 'too_big':
-      return `expected at most ${countOf(issue.maximum, issue.origin)}, found ${measureOf(issue.input)}`;
+    case 'too_small': {
+      const bound = issue.inclusive === false ? 'more than' : 'at least';
+      return `expected ${bound} ${countOf(issue.minimum, issue.origin)}, found ${measureOf(issue.input)}`;
+    }
+    case 'too_big': {
+      const bound = issue.inclusive === false ? 'less than' : 'at most';
+      return `expected ${bound} ${countOf(issue.maximum, issue.origin)}, found ${measureOf(issue.input)}`;
+    }
     case 'invalid_value':
       return `expected ${issue.values.map((value) => JSON.stringify(value)).join(' or ')}, found ${shown(issue.input)}`;
     case 'unrecognized_keys':
@@ -73,6 +77,8 @@ function shown(input: unknown): string {
   return typeof input === 'string' ? JSON.stringify(input) : typeOf(input);
 }
 
+/** zod measures strings in code points. */
 function measureOf(input: unknown): string {
-  return typeof input === 'string' || Array.isArray(input) ? String(input.length) : typeOf(input);
+  if (typeof input === 'string') return String(input.replace(/[\ud800-\udbff][\udc00-\udfff]/g, ' ').length);
+  return Array.isArray(input) ? String(input.length) : typeOf(input);
 }
