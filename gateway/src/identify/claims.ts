@@ -38,7 +38,7 @@ function principalOf(claims: Claims, issuer: Issuer): string {
   const subject = subjectIn(claims, issuer.claims);
   const longest = maxSubjectLength - qualified('', issuer).length;
   if (subject === undefined || subject.length > longest)
-    throw invalidToken(`its claim ${issuer.claims.subject} must be a string of 1 to ${longest} characters`);
+    throw invalidToken(`its claim ${issuer.claims.subject} must be a string of 1 to ${longest} characters without NUL`);
   const reason = reservedSubjectReason(subject, issuer.reservedNames);
   if (reason !== undefined) throw invalidToken(reason);
   return qualified(subject, issuer);
@@ -47,7 +47,8 @@ function principalOf(claims: Claims, issuer: Issuer): string {
 /** Returns the subject named by `claims`, normalized for comparison (NFC); undefined when there is none. */
 export function subjectIn(claims: Claims, { subject }: ClaimsConfig): string | undefined {
   const value = claimAt(claims, subject);
-  if (typeof value !== 'string') return undefined;
+  // Nodes join an author and an idempotency key with NUL, so two principals could share a key.
+  if (typeof value !== 'string' || value.includes('\0')) return undefined;
   const normal = value.normalize('NFC');
   return normal !== '' && normal.length <= maxSubjectLength ? normal : undefined;
 }
@@ -90,14 +91,19 @@ function grantsFor(claims: Claims, { everyone, grants, scopes, spaceSeparated }:
     // Any other text is one value: the group "Former Admins" must not get the grant of "Admins".
     const words = scopes.includes(name) || spaceSeparated.includes(name) ? wordsIn(value) : [];
     for (const one of Array.isArray(value) ? value : new Set([value, ...words])) {
-      // `String` throws for an object with a member called `toString`.
-      if (typeof one === 'object' && one !== null) continue;
-      const key = typeof one === 'string' ? one.normalize('NFC') : String(one);
-      if (!Object.hasOwn(scopesByValue, key)) continue;
+      const key = textOf(one);
+      if (key === undefined || !Object.hasOwn(scopesByValue, key)) continue;
       for (const scope of scopesByValue[key] ?? []) granted.add(scope);
     }
   }
   return [...granted];
+}
+
+/** Returns a value as the configuration names it. JSON rounds large numbers, so that two ids could become one. */
+function textOf(value: unknown): string | undefined {
+  if (typeof value === 'string') return value.normalize('NFC');
+  const isExact = typeof value === 'number' && Math.abs(value) <= Number.MAX_SAFE_INTEGER;
+  return isExact || typeof value === 'boolean' ? String(value) : undefined;
 }
 
 /** Words separated by spaces (RFC 8693 section 4.2), or a list of words, which some issuers use. */
