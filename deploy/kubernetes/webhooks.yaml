@@ -1,4 +1,4 @@
-# Sends messages to the endpoints in grapevine.yaml. Instances share the work. Optional: docs/operate/deployment.md has the commands.
+# Sends messages to the endpoints in grapevine.yaml. Instances share the work. Optional: docs/operate/connectors.md has the commands.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -4,13 +4,13 @@ import type { ProxyProcess } from '../../bench/proxies/contenders.ts';
 import { startNginx } from '../../bench/proxies/nginx.ts';
 import { root } from '../../runner/test-files.ts';
 
-/** Starts nginx with the configuration in docs/operate/deployment.md, in front of `gateway`. */
+/** Starts nginx with the configuration in docs/operate/reverse-proxy.md, in front of `gateway`. */
 export async function startDocumentedNginx(
   folder: string,
   { certFile, keyFile }: { readonly certFile: string; readonly keyFile: string },
   gateway: string,
 ): Promise<ProxyProcess> {
-  const page = await readFile(join(root, 'docs/operate/deployment.md'), 'utf8');
+  const page = await readFile(join(root, 'docs/operate/reverse-proxy.md'), 'utf8');
   const [, documented = ''] = /```nginx\n(.*?)```/s.exec(page) ?? [];
   return startNginx('nginx', folder, (port) => [
     documented

@@ -1,8 +1,8 @@
 /**
- * Runs the commands of docs/operate/several-machines.md on machines that are network namespaces, while a client
- * publishes and reads. `--upgrade-from FOLDER` starts the services of another checkout, which has its packages
- * installed, upgrades them to this one and back. `--all` runs all sections of the page, `--keep FOLDER` keeps the files
- * and logs of all machines.
+ * Runs the commands of docs/operate/several-machines.md and of the pages that continue it, on machines that are network
+ * namespaces, while a client publishes and reads. `--upgrade-from FOLDER` starts the services of another checkout,
+ * which has its packages installed, upgrades them to this one and back. `--all` runs all sections of the pages,
+ * `--keep FOLDER` keeps the files and logs of all machines.
  */
 import assert from 'node:assert/strict';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
@@ -41,12 +41,25 @@ const packageName = `grapevine-${manifest.version}.tgz`;
 /** Time until all nodes have the same messages, on a busy machine. */
 const agreeMs = 120_000;
 
+const pages = ['several-machines', 'nodes', 'replace-node', 'restart'].map((name) => `docs/operate/${name}.md`);
+/** All sections of these pages that have commands. Each begins with the hosts that the one before has left. */
+const titles = [
+  'Write the configuration',
+  'Copy it and start',
+  'Check',
+  'Adding a node',
+  'Another node on a new host',
+  'Removing a node',
+  'Restart',
+  'Upgrade',
+];
+
 /**
  * What happens before the reader comes to a section. A machine that was switched off counts as dead after some seconds.
  */
 const events: Readonly<Record<string, string>> = {
-  'Add a host': 'power_off c.example',
-  'Replace a node that died': "until (grapevine status || true) | grep -q '^c .*dead'; do sleep 1; done",
+  'Adding a node': 'power_off c.example',
+  'Another node on a new host': "until (grapevine status || true) | grep -q '^c .*dead'; do sleep 1; done",
 };
 /** Sections during which clients must not notice anything. */
 const unnoticed: ReadonlySet<string> = new Set(['Restart', 'Upgrade']);
@@ -69,8 +82,9 @@ async function runGuide(): Promise<void> {
   await shell.run(`source "$PROGRAMS"; grapevine() { ${root}/bin/grapevine.js "$@"; }`);
   const earlier = values['upgrade-from'] === undefined ? undefined : resolve(values['upgrade-from']);
   await install(shell, desk, packageOf(earlier ?? root));
-  const page = await readFile(join(root, 'docs/operate/several-machines.md'), 'utf8');
-  const sections = sectionsOf(page);
+  const texts = await Promise.all(pages.map((page) => readFile(join(root, page), 'utf8')));
+  const sections = new Map(texts.flatMap((text) => [...sectionsOf(text)]));
+  assert.deepEqual([...sections.keys()].toSorted(), titles.toSorted());
   const clients: SteadyClient[] = [];
   const run = async (title: string, commands = sections.get(title) ?? ''): Promise<void> => {
     await shell.run(events[title] ?? '');
@@ -84,7 +98,7 @@ async function runGuide(): Promise<void> {
   };
   if (earlier === undefined) {
     // An upgrade includes the commands for a restart.
-    for (const title of sections.keys()) if (values.all || title !== 'Restart') await run(title);
+    for (const title of titles) if (values.all || title !== 'Restart') await run(title);
     await checkNodes(desk, ['a', 'b', 'i'], clients);
   } else {
     await run('Write the configuration');
