@@ -6,7 +6,7 @@ import { checkConfig, loadConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { decodeJwt } from 'jose';
-import { parseDocument } from 'yaml';
+import { type Document, parseDocument } from 'yaml';
 import { z } from 'zod';
 import { operatorFileOf } from '../deployment/cells.ts';
 import { runCommand } from './command.fixture.ts';
@@ -26,6 +26,13 @@ async function init(out: string, ...flags: readonly string[]): Promise<Readonly<
 
 function configOf(out: string, host: string): Config {
   return loadConfig({ file: `${out}/${host}/grapevine.yaml`, environment: {} });
+}
+
+async function editConfig(out: string, host: string, edit: (document: Document) => void): Promise<void> {
+  const file = `${out}/${host}/grapevine.yaml`;
+  const document = parseDocument(await readFile(file, 'utf8'));
+  edit(document);
+  await writeFile(file, document.toString());
 }
 
 const separate = ['--nodes', 'a.test,b.test,c.test', '--bffs', 'd.test,e.test', '--gateways', 'f.test,10.0.0.7'];
@@ -122,6 +129,48 @@ test('further BFFs, and nodes that replace others, reach the configurations of t
   assert.deepEqual(gateway.upstreams['web'], ['https://d.test:8081', 'https://e.test:8081', 'https://n.test:8081']);
   assert.equal(log.level, 'warn');
   assert.match(await readFile(`${out}/f.test/grapevine.yaml`, 'utf8'), /# quiet/);
+});
+
+test('a gateway also gets further BFFs if their upstream has options', async () => {
+  await using folder = await temporaryFolder();
+  await init(folder.path, '--nodes', 'a.test');
+  const web = { instances: ['https://a.test:8081'], sticky: 'principal' };
+  await editConfig(folder.path, 'a.test', (document) => document.setIn(['gateway', 'upstreams', 'web'], web));
+  await init(folder.path, '--bffs', 'b.test');
+  const instances = [...web.instances, 'https://b.test:8081'];
+  assert.deepEqual(configOf(folder.path, 'a.test').gateway.upstreams['web'], { ...web, instances });
+});
+
+test('no two nodes get the same name', async () => {
+  await using folder = await temporaryFolder();
+  const long = 'x'.repeat(63);
+  const hosts = ['db.test', 'db', 'a_1', 'a-1', `${long}.a`, `${long}.b`, `${long}.c`];
+  await init(folder.path, '--nodes', hosts.join(), '--bffs', 'db');
+  assert.equal(new Set(hosts.map((host) => configOf(folder.path, host).node.name)).size, hosts.length);
+});
+
+test('the URLs of services whose TLS was turned off begin with http', async () => {
+  await using folder = await temporaryFolder();
+  await init(folder.path, '--nodes', 'a.test');
+  await editConfig(folder.path, 'a.test', (document) => {
+    for (const section of ['gateway', 'node']) document.deleteIn([section, 'tls']);
+    for (const section of ['bffWeb', 'bffMobile', 'bffService']) document.deleteIn([section, 'nodeTls']);
+  });
+  await init(folder.path);
+  assert.match(await readFile(`${folder.path}/operator.env`, 'utf8'), /GRAPEVINE_URL='http:\/\/a\.test:8443'/);
+  assert.deepEqual(configOf(folder.path, 'a.test').bffWeb.seeds, ['http://a.test:7101']);
+});
+
+test('a list that is updated keeps its anchor and its comment', async () => {
+  await using folder = await temporaryFolder();
+  await init(folder.path, '--nodes', 'a.test');
+  await editConfig(folder.path, 'a.test', (document) => {
+    const seeds = Object.assign(document.getIn(['bffWeb', 'seeds']), { commentBefore: ' all nodes' });
+    document.setIn(['bffMobile', 'seeds'], document.createAlias(seeds, 'nodes'));
+  });
+  await init(folder.path, '--nodes', 'b.test');
+  assert.deepEqual(configOf(folder.path, 'a.test').bffMobile.seeds, ['https://a.test:7101', 'https://b.test:7101']);
+  assert.match(await readFile(`${folder.path}/a.test/grapevine.yaml`, 'utf8'), /# all nodes/);
 });
 
 test('new API keys reach the gateways', async () => {
