@@ -7,11 +7,11 @@ import { fakeGateway, sendJson } from './commands/command.fixture.ts';
 
 /** Runs a command in a process with this standard output. */
 async function run(args, stdout) {
-  let errors = '';
-  const stderr = Object.assign(new EventEmitter(), { write: (text) => void (errors += text) });
+  const written = [];
+  const stderr = Object.assign(new EventEmitter(), { write: (text) => void written.push(text) });
   const argv = ['node', 'grapevine', ...args];
   const host = Object.assign(new EventEmitter(), { argv, env: {}, cwd: () => process.cwd(), stdout, stderr });
-  return { code: await runCommandLine(host, { root: process.cwd() }), errors };
+  return { code: await runCommandLine(host, { root: process.cwd() }), errors: written.join('') };
 }
 
 test('a command fails if its output is lost, but not if its reader has left', async () => {
@@ -27,8 +27,8 @@ test('a command fails if its output is lost, but not if its reader has left', as
 test('a terminal that reports no width shows tables', async () => {
   const items = [{ pattern: 'orders/*', version: 1, author: 'ada', at: 'noon' }];
   await using gateway = await fakeGateway((_request, response) => sendJson(response, 200, { items }));
-  let shown = '';
-  const terminal = { isTTY: true, columns: 0, hasColors: () => false, write: (text) => void (shown += text) };
+  const shown = [];
+  const terminal = { isTTY: true, columns: 0, hasColors: () => false, write: (text) => void shown.push(text) };
   await run(['schema', 'list', ...gateway.target], Object.assign(new EventEmitter(), terminal));
-  assert.match(shown, /orders\/\* +1 +ada +noon/);
+  assert.match(shown.join(''), /orders\/\* +1 +ada +noon/);
 });

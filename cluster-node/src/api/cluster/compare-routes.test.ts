@@ -5,6 +5,7 @@ import { type Comparison, comparisonSchema } from '@grapevine/shared/contracts/n
 import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { codeOf, TestNode } from '@grapevine/test/fixtures/node-http.ts';
+import { maxOrigins } from '../../storage/store/ordinals.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 
 async function startPair(): Promise<{ a: TestNode; b: TestNode; stop: () => Promise<void> }> {
@@ -114,7 +115,7 @@ test('an invalid or endless response is rejected', async (t) => {
   for (const [body, status] of [
     ['<html>', 502],
     ['{}', 502],
-    [' '.repeat(1024 * 1024 + 1), 503],
+    [' '.repeat(maxOrigins * 512 + 1), 503],
   ] as const) {
     await answeringWith(body, async (http) => {
       a.service.others = [{ ...b.service.member(), http }];
