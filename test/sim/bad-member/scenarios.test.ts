@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { decodeEntry } from '@grapevine/shared/log/entry.ts';
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
-import { decodeSegment, encodeSegment } from '../../../cluster-node/src/replication/wire/segment.ts';
+import { withoutBody } from '../../../cluster-node/src/replication/wire/archived-record.ts';
+import { decodeSegment, encodeBodiless, encodeSegment } from '../../../cluster-node/src/replication/wire/segment.ts';
 import { actKindOf } from '../acts/all-acts.ts';
 import { Scenario, shapeOf, shows, topics } from '../pruning/scenario.ts';
 
@@ -201,6 +203,20 @@ test('a node does not give up a message because a damaged copy looks expired', a
   const damaged = Buffer.from(a.disk.segments(c.signer.origin)[0]);
   damaged.write(topics.expiring, damaged.indexOf(topics.kept));
   for (const { disk } of [a, b]) disk.log.segmentsFrom = () => [new Uint8Array(damaged)];
+  await setRules(scenario, c, {});
+  await scenario.run(5_000);
+  delete b.disk.log.segmentsFrom;
+  await scenario.run(5_000);
+  assert.ok(shows(c, id));
+});
+
+test('a node does not give up a message because a member cannot read its body from the archive', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const id = await eraseByMistake(scenario);
+  const segment = decodeSegment(a.disk.segments(c.signer.origin)[0]);
+  const records = segment.records.map(({ bytes }) => withoutBody(bytes, decodeEntry(bytes), Uint8Array.fromHex(id)));
+  for (const { disk } of [a, b]) disk.log.segmentsFrom = () => [encodeBodiless({ ...segment, records })];
   await setRules(scenario, c, {});
   await scenario.run(5_000);
   delete b.disk.log.segmentsFrom;

@@ -74,8 +74,8 @@ interface Offer {
 function fateOf(parts: FillParts, batch: Batch, { entry, copy, own }: Offer): keyof FilledHoles | undefined {
   const { origin, seq } = entry;
   const record = copy.records[seq - copy.firstSeq];
-  // The archive has lost the body of any other record, and no hash covers its remaining fields.
-  if (record?.kind !== 'entry') return 'unwanted';
+  // The peer cannot read the body of any other record from the archive. Another witness may have it, or this one later.
+  if (record?.kind !== 'entry') return undefined;
   const id = parts.checks.hash.leaf(record.bytes);
   // This comes first, because a damaged copy can look expired.
   if (!isGap(own) && !equalBytes(id, treeOf(batch, origin).node(0, seq))) return undefined;
