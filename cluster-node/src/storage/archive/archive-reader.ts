@@ -75,6 +75,7 @@ export class ArchiveReader implements Bodies {
   #reads = 0;
   /** Since when the archive owes a response; undefined if it has responded to all fetches. */
   #owesSinceMs: number | undefined;
+  #failedAtMs = Number.NEGATIVE_INFINITY;
   #loggedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: ArchiveReaderParts) {
@@ -292,13 +293,16 @@ export class ArchiveReader implements Bodies {
   }
 
   async #get(name: string): Promise<Segments> {
-    this.#owesSinceMs ??= this.#parts.clock.monotonicMs();
-    const { archive, broken } = this.#parts;
+    const { archive, broken, clock } = this.#parts;
+    // After a pause in the reads, an earlier failure says nothing about the archive.
+    if (this.#running === 1 && clock.monotonicMs() - this.#failedAtMs >= callMs) this.#owesSinceMs = undefined;
+    this.#owesSinceMs ??= clock.monotonicMs();
     const found = await archive.get(name).catch((error: unknown) => {
+      this.#failedAtMs = clock.monotonicMs();
       broken.suspect(name, false);
       throw error;
     });
-    this.#owesSinceMs = this.#running > 1 ? this.#parts.clock.monotonicMs() : undefined;
+    this.#owesSinceMs = this.#running > 1 ? clock.monotonicMs() : undefined;
     if (found === undefined) {
       broken.suspect(name, true);
       throw archiveFailure(`it has no object ${name}`);

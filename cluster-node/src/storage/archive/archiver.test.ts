@@ -83,6 +83,24 @@ describe('archiving', () => {
     assert.deepEqual(codes, new Array(21).fill('ARCHIVE_UNAVAILABLE'));
   });
 
+  test('lets many reads wait again when the last failure of the archive is long ago', async () => {
+    const node = await openNode();
+    const { clock, log, reader, archive, run } = node;
+    await fill(node);
+    await run();
+    const failures = async () => {
+      const reads = Array.from({ length: 20 }, () => reader.complete(page(log).slice(0, 1)));
+      return (await Promise.allSettled(reads)).flatMap(({ reason }) => reason?.message ?? []);
+    };
+    archive.isDown = true;
+    await failures();
+    clock.advance(1_000);
+    assert.equal((await failures()).filter((message) => message.includes('does not respond')).length, 4);
+    archive.isDown = false;
+    clock.advance(60_000);
+    assert.deepEqual(await failures(), []);
+  });
+
   test('fetches more objects at once if they are small', async (t) => {
     const node = await openNode();
     const { log, own, reader, archive, run } = node;
