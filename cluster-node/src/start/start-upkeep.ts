@@ -65,6 +65,7 @@ export function startUpkeep(
     broken,
     copies: node.integrity.copies,
     erasedEverywhere: (origin, seqs) => members.erasedEverywhere(origin, seqs),
+    overtakenFrom: (origin) => node.replica.overtaken.get(origin)?.firstSeq,
     usedBytes: store.usedBytes,
     ownOrigin: node.origin,
     options: config.archive,

@@ -7,6 +7,8 @@ import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { noWork } from '../retention/unfinished-work.ts';
 import { seqKey, tileKey } from '../store/keys.ts';
+import { segmentAt } from '../store/stored-log.ts';
+import { pruneSegments } from '../views/stored-gaps.ts';
 import { archiveFailure } from './archive-failure.ts';
 import { Archiver } from './archiver.ts';
 import { archivingNode } from './archiving-node.fixture.ts';
@@ -325,3 +327,18 @@ test('a slow search gets past the blocks whose bodies have to stay, and returns 
   await run(10 * 60_000);
   assert.deepEqual(archived(), [true, true]);
 });
+
+for (const whose of ['its own', 'another']) {
+  test(`a node that was away does not store again what the others have pruned from ${whose} log`, async () => {
+    const writer = whose === 'another' ? { ownOrigin: '0'.repeat(32) } : {};
+    const { log, own, archive, run, expire } = await openNode({ ...writer, overtakenFrom: () => 256 });
+    const block = (body) => own.segment(new Array(256).fill({ body: body.repeat(20) }));
+    await log.commit([block('kept '), block('gone ')]);
+    await run();
+    // As `pruneOvertakenEnd` does. Nothing is left from which the node could tell the name of the object.
+    await expire(...Array.from({ length: 256 }, (_, i) => 256 + i));
+    await log.maintain((batch) => pruneSegments(batch, checks, [segmentAt(batch, own.id, 256)]));
+    for (let pass = 0; pass < 3; pass++) await run(3_600_000);
+    assert.deepEqual([archive.has('kept'), archive.has('gone')], [true, false]);
+  });
+}

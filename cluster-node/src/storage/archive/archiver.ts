@@ -43,6 +43,8 @@ export interface ArchiverParts extends ObjectUpdaterParts {
   /** The copies that other nodes have of a segment. */
   readonly copies: CopySource;
   readonly erasedEverywhere: ErasedEverywhere;
+  /** Where the gap begins that has overtaken this node's copy of a log; undefined if there is none. */
+  readonly overtakenFrom?: (origin: string) => number | undefined;
 }
 
 /** Time between passes in milliseconds. One that finds nothing to do takes a tenth of a millisecond. */
@@ -67,7 +69,7 @@ const orphansRetryMs = 60_000;
 const shownMs = 500;
 /**
  * Bytes of segments that are stored at the same time, and as many that are removed. While one object is on its way, the
- * node prepares the next. A single block can have more: up to 16 MiB.
+ * node prepares the next. A single block can have more: up to 16 MiB, and its large messages.
  */
 const batchBytes = 8 * 1024 * 1024;
 /** Blocks in a batch, if their messages are short. */
@@ -326,7 +328,11 @@ export class Archiver implements Stoppable {
     this.counts.uploadedBytes += bytes;
   }
 
+  /** Undefined if the block cannot be stored now. */
   #objectsOf(origin: string, start: number): ArchivedObject[] | undefined {
+    // The other members have erased such a block from the archive. This node is about to prune it, and could not find
+    // its objects afterwards.
+    if (start + blockEntries > (this.#parts.overtakenFrom?.(origin) ?? Number.POSITIVE_INFINITY)) return undefined;
     const objects = this.#updater.local(() => objectsOf(this.#parts.store.flushed, origin, start));
     return objects === 'damaged' ? undefined : objects;
   }
