@@ -8,7 +8,9 @@ import { errorHeaders } from '../../../contracts/problem.ts';
 import { leaseCallHeader } from '../../../contracts/queues/queue-api.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import { sendProblem } from '../../../http/problem-handler.ts';
+import { ManualClock } from '../../../ports/clock.ts';
 import { ada, clientFor, startScriptedNode } from '../cluster-client.fixture.ts';
+import { QueueCalls } from './queue-calls.ts';
 
 test('workers that wait for jobs delay neither each other nor a settlement, and share their checks of the node', async (t) => {
   const workers = 200;
@@ -169,4 +171,17 @@ test('a new node that names an owner of release 0.4.0 causes no search for what 
   t.after(() => client.stop());
   const summary = client.call(ada, 'summarizeDeadLetters', { group: 'jobs.dead' });
   await assert.rejects(summary, { code: 'NOT_FOUND', message: /needs release 0\.5\.0/ });
+});
+
+test('a call with a short deadline follows the hint to the owner', async () => {
+  const calls = {
+    clock: new ManualClock(),
+    requestTimeoutMs: 10_000,
+    async call(_caller, _name, _request, { node }) {
+      if (node === 'node-1') return { node, status: 200, body: {} };
+      throw new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner: 'node-1' } });
+    },
+  };
+  const hurried = { ...ada, deadlineMs: calls.clock.monotonicMs() + 200 };
+  assert.deepEqual(await new QueueCalls(calls).callOwner(hurried, 'removeGroup', { group: 'jobs' }), {});
 });

@@ -149,14 +149,15 @@ export class QueueCalls {
       } catch (error) {
         const next = ownerIn(error);
         const isGone = owner !== undefined && next === undefined && isUnreachable(error);
-        const isLate = clock.monotonicMs() + searchMs >= deadlineMs || caller.signal?.aborted === true;
         if (next === undefined && !isGone) throw error;
         this.#owners.set(group, next);
-        if (isLate) throw next === undefined ? error : stillChanging(group);
         if (owner !== undefined) asked.add(owner);
         // The other nodes name the last owner until they notice that it has stopped. Nodes that disagree name each
         // other.
-        if (next === undefined || asked.has(next)) await pause(searchMs, caller.signal);
+        const pauseMs = next === undefined || asked.has(next) ? searchMs : 0;
+        const isLate = clock.monotonicMs() + pauseMs >= deadlineMs || caller.signal?.aborted === true;
+        if (isLate) throw next === undefined ? error : stillChanging(group);
+        if (pauseMs > 0) await pause(pauseMs, caller.signal);
       }
     }
     throw new GrapevineError('NOT_FOUND', `This needs release ${addedIn} on the node that owns the group ${group}.`);
