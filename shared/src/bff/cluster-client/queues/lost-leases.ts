@@ -18,13 +18,18 @@ const maxGroups = 1_000;
 /** Tells the owner of a group to take back the jobs of these calls. */
 export type Abandon = (caller: Caller, group: string, calls: readonly string[]) => Promise<unknown>;
 
+interface LostCall {
+  readonly identity: Caller['identity'];
+  readonly call: string;
+}
+
 /**
  * Reports calls for jobs that got no response. The node may have served them, or may still do so, and their jobs would
  * reach no worker.
  */
 export class LostLeases {
   readonly #abandon: Abandon;
-  readonly #reports = new Map<string, { readonly calls: string[]; readonly done: Promise<void> }>();
+  readonly #reports = new Map<string, { readonly calls: Set<LostCall>; readonly done: Promise<void> }>();
 
   constructor(abandon: Abandon) {
     this.#abandon = abandon;
@@ -34,26 +39,33 @@ export class LostLeases {
   report({ identity }: Caller, group: string, call: string): Promise<void> {
     const running = this.#reports.get(group);
     if (running !== undefined) {
-      if (running.calls.length < maxWaiting) running.calls.push(call);
+      if (running.calls.size < maxWaiting) running.calls.add({ identity, call });
       return running.done;
     }
     if (this.#reports.size >= maxGroups) return Promise.resolve();
-    const calls = [call];
-    const done = this.#send({ identity }, group, calls);
+    const calls = new Set([{ identity, call }]);
+    const done = this.#send(group, calls);
     this.#reports.set(group, { calls, done });
     return done;
   }
 
-  async #send(caller: Caller, group: string, calls: string[]): Promise<void> {
-    for (let failures = 0; calls.length > 0 && failures < maxAttempts; ) {
+  /** Reports all calls in the name of the first one's caller. A refusal drops only the calls of that principal. */
+  async #send(group: string, calls: Set<LostCall>): Promise<void> {
+    let failures = 0;
+    for (let [first] = calls; first !== undefined && failures < maxAttempts; [first] = calls) {
+      const { identity } = first;
       const some = [...calls];
+      const ids = some.map(({ call }) => call);
       try {
-        await this.#abandon(caller, group, some);
-        calls.splice(0, some.length);
+        await this.#abandon({ identity }, group, ids);
+        for (const one of some) calls.delete(one);
       } catch (error) {
-        if (!(error instanceof GrapevineError) || error.status < 500) break;
-        failures++;
-        await pause(retryMs, undefined, { ref: false });
+        if (error instanceof GrapevineError && error.status >= 500) {
+          failures++;
+          await pause(retryMs, undefined, { ref: false });
+        } else {
+          for (const one of calls) if (one.identity.subject === identity.subject) calls.delete(one);
+        }
       }
     }
     this.#reports.delete(group);
