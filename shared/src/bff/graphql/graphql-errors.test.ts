@@ -4,7 +4,7 @@ import { type ExecutionResult, GraphQLError } from 'graphql';
 import type { ErrorCode } from '../../errors/catalogue.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 import type { ResultType } from './accepted-types.ts';
-import { presentErrors, presentResult } from './graphql-errors.ts';
+import { graphQLErrorOf, presentErrors, presentResult } from './graphql-errors.ts';
 
 const report = (_code: ErrorCode, cause?: unknown): void => assert.equal(cause, undefined);
 
@@ -77,4 +77,11 @@ test('a client that has disconnected is no error of the server', () => {
   const reported: unknown[] = [];
   presentErrors({ data: null, errors: [error] }, (code) => reported.push(code));
   assert.deepEqual(reported, []);
+});
+
+test('a refusal outside a resolver keeps the seconds to wait', () => {
+  const refusal = graphQLErrorOf(new GrapevineError('RATE_LIMITED', 'x', { retryAfterSeconds: 7 }));
+  const { errors } = presentResult({ errors: [refusal] }, response, report);
+  assert.equal(errors?.[0]?.extensions['retryAfter'], 7);
+  assert.deepEqual(errors?.[0]?.extensions.http, { status: 429, headers: { 'retry-after': '7' } });
 });

@@ -101,9 +101,11 @@ function presentError(error: GraphQLError, report: ReportError): GraphQLError {
     return graphQLErrorOf(toGrapevineError(cause ?? error), error);
   }
   report(code);
+  // A refusal outside a resolver has passed `graphQLErrorOf` already.
+  const { retryAfter } = error.extensions;
   return new GraphQLError(brief(error.message), {
     ...placeOf(error),
-    extensions: { code, retryable: catalogue[code].retryable },
+    extensions: { code, retryable: catalogue[code].retryable, ...(retryAfter === undefined ? {} : { retryAfter }) },
   });
 }
 
