@@ -53,5 +53,5 @@ function measure(event: FeedEvent | MessageEvent): EventSize {
 }
 
 function lengthOf(value: unknown): number {
-  return JSON.stringify(value).length;
+  return Buffer.byteLength(JSON.stringify(value));
 }

@@ -38,9 +38,9 @@ function start(t) {
     await run();
     return tabs;
   };
-  const publish = async (count, size = 100_000) => {
+  const publish = async (count, size = 100_000, character = 'x') => {
     for (let i = 0; i < count; i++) {
-      cluster.publish({ topic: 'a', body: 'x'.repeat(size) });
+      cluster.publish({ topic: 'a', body: character.repeat(size) });
       await run();
     }
   };
@@ -104,4 +104,11 @@ test('the reads of an end user take turns, and those of a service do not', async
   assert.deepEqual([(await started('bob')).length, (await started('exporter')).length], [2, 4]);
   (await started('bob'))[0].end();
   assert.equal((await started('bob')).length, 3);
+});
+
+test('a delivery counts with its bytes, not its characters', async (t) => {
+  const { subscribe, publish } = start(t);
+  const tabs = await subscribe(1);
+  await publish(2, 85_000, '€');
+  assert.deepEqual(outcomesOf(tabs), ['1 RATE_LIMITED']);
 });

@@ -20,3 +20,13 @@ test('a job is reported as unknown although another one of the same watch keeps 
   }
   assert.equal(misses, 3);
 });
+
+test('the state of a job counts with its bytes, not its characters', async () => {
+  let counted = 0;
+  const responseBytes = { take: async () => {}, add: async (_principal, bytes) => (counted += bytes) };
+  const result = JSON.stringify('€'.repeat(1_000));
+  const callOwner = async () => ({ jobs: [{ id: 'a', state: 'done', attempts: 1, result }] });
+  const bob = { identity: { subject: 'bob', scopes: ['messages:post'] } };
+  await new JobWatches({ callOwner }, new ManualClock(), 'bff', { responseBytes }).read(bob, 'jobs', 'a');
+  assert.ok(counted > 3_000, `${counted} bytes`);
+});

@@ -162,7 +162,7 @@ export class JobWatches {
       const share = isEndUser(identity) ? this.#shares?.responseBytes : undefined;
       await share?.take(identity.subject, 0);
       const { jobs } = await this.#calls.callOwner(caller, 'readJobs', { group, ids });
-      await share?.add(identity.subject, JSON.stringify(jobs).length);
+      await share?.add(identity.subject, Buffer.byteLength(JSON.stringify(jobs)));
       return jobs;
     };
     return new Promise((resolve, reject) =>
