@@ -58,6 +58,11 @@ test('a result counts as a whole if it is above 256 KiB', async (t) => {
   // A new period may begin between two reads. The messages of all these reads together are within the share.
   const later = [await read(8), await read(8), await read(8), await read(8)];
   assert.ok(later.includes('RATE_LIMITED'));
+
+  // A page that is larger than the whole quota is not refused because of its own read.
+  for (let i = 0; i < 4; i++) await small.graph(publish, { topic: 'b', body });
+  const page = await small.graph('{ messages(topic: "b") { edges { node { body } } } }', {}, userOf('ada'));
+  assert.equal(page.errors[0]?.extensions.code, undefined);
 });
 
 test('the paths of errors count for the size of a response', async (t) => {

@@ -37,8 +37,9 @@ export function useResponseSize(maxBytes: number, shares: Shares): Plugin<Transp
         }
         if (!isEndUser(caller.identity) || !size.exceeds(countedBytes)) return undefined;
         if (isMutation()) return shares.responseBytes.add(caller.identity.subject, size.bytes);
+        // The reads of this operation have counted about as much, which must not be the reason to refuse it.
         return shares.responseBytes
-          .take(caller.identity.subject, size.bytes)
+          .take(caller.identity.subject, size.bytes, size.bytes)
           .catch((error: unknown) => setResult(refusal(toGrapevineError(error))));
       },
     }),

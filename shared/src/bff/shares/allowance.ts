@@ -32,11 +32,11 @@ export class Allowance {
 
   /**
    * Counts `amount`. If nothing was left, throws `RATE_LIMITED` and counts nothing. The last use may exceed what is
-   * left, so that no use is too large for ever.
+   * left, so that no use is too large for ever. `counted` is what the same use may have added already.
    */
-  async take(principal: string, amount: number): Promise<void> {
+  async take(principal: string, amount: number, counted = 0): Promise<void> {
     const { consumedPoints, msBeforeNext } = await this.#count(principal, amount);
-    if (consumedPoints - amount < this.#terms.amount) return;
+    if (consumedPoints - amount - counted < this.#terms.amount) return;
     await this.giveBack(principal, amount);
     const { limit, what } = this.#terms;
     this.#onRefused(principal, limit);
