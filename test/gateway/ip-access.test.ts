@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { describe, test } from 'node:test';
 import { clientAddress } from '@grapevine/gateway/limit/client-address.ts';
 import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
@@ -116,4 +117,21 @@ describe('through the gateway', () => {
     await until('it was logged', () => gateway.logs.some(({ address }) => address === '198.51.100.1'));
     await gateway.stop();
   });
+});
+
+test('a denied client that resets its connection right after the request is refused', async (t) => {
+  const gateway = await startRunningGateway({ ipAccess: { deny: ['127.0.0.2'] } });
+  t.after(() => gateway.stop());
+  const authorization = `Bearer ${await gateway.token()}`;
+  // Caches the token and connects to the upstream, so that the next request would be forwarded at once.
+  await (await gateway.fetch('/web/x', { headers: { authorization } })).text();
+  const lines = `Host: a\r\nX-Request-Id: reset\r\nAuthorization: ${authorization}\r\n`;
+  const client = `
+    const socket = require('node:net').connect({ host: '127.0.0.1', port: ${gateway.port}, localAddress: '127.0.0.2' });
+    socket.write(process.argv[1], () => socket.resetAndDestroy());`;
+  // Blocks the gateway. When it accepts the connection, the system still has the request, but no longer the address.
+  execFileSync(process.execPath, ['-e', client, `DELETE /web/x HTTP/1.1\r\n${lines}\r\n`]);
+  await until('the request is logged', () => gateway.logs.some(({ requestId }) => requestId === 'reset'));
+  await (await gateway.fetch('/web/x')).text();
+  assert.equal(gateway.web.started(), 2);
 });

@@ -20,7 +20,9 @@ export function ipAccess(access: GatewayConfig['ipAccess']): Step {
       context.address = clientAddress(peer, headers['x-forwarded-for']?.toString(), trusted);
       if (headers['x-forwarded-proto']?.toString().toLowerCase() === 'https') context.scheme = 'https';
     }
-    if (deny.contains(context.address) || (!allow.isEmpty && !allow.contains(context.address))) {
+    // After a reset, the system still delivers the request, but no longer says who has sent it.
+    const isDenied = !deny.isEmpty && (socket.remoteAddress === undefined || deny.contains(context.address));
+    if (isDenied || (!allow.isEmpty && !allow.contains(context.address))) {
       throw new GrapevineError('ADDRESS_REFUSED', 'Requests from this address are not allowed.');
     }
     next();
