@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { connect } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { type RawResponse, sendRaw, statuses } from '@grapevine/gateway/testing/raw-connection.ts';
@@ -261,6 +262,24 @@ test('pipelined requests are handled in order', async () => {
   }
   assert.deepEqual(statuses((await responses).text), [200, 200, 200]);
 });
+
+for (const when of ['before', 'after']) {
+  test(`a request that is sent ${when} the last response of its connection is not handled`, async () => {
+    // With the token cached, a request is admitted as soon as it is handled.
+    await send('GET /web/x HTTP/1.1', authorized + close);
+    const begun = gateway.web.started();
+    const head = 'POST /web/x HTTP/1.1\r\nHost: a b\r\nContent-Length: 5\r\n\r\n';
+    const rest = `helloDELETE /web/x HTTP/1.1\r\n${authorized}\r\n`;
+    const socket = connect(gateway.port, '127.0.0.1').on('error', () => {});
+    const closed = new Promise((resolve) => socket.once('close', resolve));
+    socket.write(when === 'before' ? head + rest : head);
+    assert.deepEqual(statuses(String(await once(socket, 'data'))), [400]);
+    if (when === 'after') socket.write(rest);
+    await closed;
+    await send('GET /web/x HTTP/1.1', authorized + close);
+    assert.equal(gateway.web.started() - begun, 1);
+  });
+}
 
 test('a connection on which more than 1,000 pipelined requests wait is closed', async () => {
   const held: (() => void)[] = [];

@@ -32,13 +32,17 @@ export class Pipelining {
     const queue = previous?.queue ?? { waiting: 0 };
     const current = { request, response, started: previous === undefined || previous.response.closed, queue };
     this.#latest.set(socket, current);
-    if (current.started) return next();
+    if (previous === undefined) return next();
+    const start = (): void => {
+      // No request may be handled after the last response of its connection (RFC 9112 section 9.6).
+      if (socket.writable && previous.response.shouldKeepAlive) next();
+    };
+    if (current.started) return start();
     if (++queue.waiting > maxWaiting) return void socket.destroy();
-    previous?.response.once('close', () => {
+    previous.response.once('close', () => {
       queue.waiting--;
       current.started = true;
-      // If the connection has closed meanwhile, there is no client for the response.
-      if (!socket.destroyed) next();
+      start();
     });
   };
 
