@@ -1,7 +1,7 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Claims } from '../request/caller.ts';
-import { claimAt } from './claims.ts';
+import { claimAt, textOf } from './claims.ts';
 
 /** Characters of an unknown value that an error repeats. */
 const shownLength = 64;
@@ -59,9 +59,12 @@ export class CellAssignment {
       if (this.#default !== undefined) return this.#default;
       throw new GrapevineError('UNKNOWN_CELL', `${source} is missing, and this gateway has no default cell.`);
     }
-    const isSingle = typeof value === 'string' || typeof value === 'number';
-    const cell = isSingle ? this.#byValue.get(String(value).normalize('NFC')) : undefined;
+    const text = typeof value === 'boolean' ? undefined : textOf(value);
+    const cell = text === undefined ? undefined : this.#byValue.get(text);
     if (cell !== undefined) return cell;
+    if (text === undefined && typeof value === 'number') {
+      throw new GrapevineError('UNKNOWN_CELL', `${source} is a number that JSON rounds; send it as a string.`);
+    }
     const found = JSON.stringify(value).slice(0, shownLength);
     throw new GrapevineError('UNKNOWN_CELL', `${source} is ${found}, which stands for no cell of this gateway.`);
   }

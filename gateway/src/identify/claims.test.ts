@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { claims as schema } from '@grapevine/shared/config/claims-schema.ts';
+import { CellAssignment } from './cell-assignment.ts';
 import { scopesIn, subjectIn } from './claims.ts';
+import { unmetClaim } from './required-claims.ts';
 
 const own = schema.parse(undefined);
 
@@ -63,6 +65,20 @@ test('a claim without a value, or with a number that JSON has rounded, gets no g
   for (const json of ['{}', '{"org":null}', '{"org":1234567890123456789}', '{"org":[1234567890123456789]}'])
     assert.deepEqual(scopesIn(JSON.parse(json), config), [], json);
   assert.deepEqual(scopesIn({ org: '1234567890123456800' }, config), read);
+});
+
+test('a number that JSON has rounded is not the required value, and stands for no cell', () => {
+  const id = '1234567890123456800';
+  const other = JSON.parse('{"org":1234567890123456789}');
+  const cell = { claimValues: [id, '7'], issuers: [] };
+  const cells = CellAssignment.of({ cellClaim: 'org', cells: { acme: cell } } as never);
+  for (const org of [id, 7]) {
+    assert.equal(unmetClaim({ org }, { org: [id, '7'] }), undefined);
+    assert.equal(cells?.ofClaims({ org }, undefined), 'acme');
+  }
+  assert.equal(unmetClaim(other, { org: '*' }), undefined);
+  assert.equal(unmetClaim(other, { org: id }), 'org');
+  assert.throws(() => cells?.ofClaims(other, undefined), { code: 'UNKNOWN_CELL', message: /as a string/ });
 });
 
 test('a subject has no NUL, which separates it from an idempotency key', () => {

@@ -100,7 +100,7 @@ function grantsFor(claims: Claims, { everyone, grants, scopes, spaceSeparated }:
 }
 
 /** Returns a value as the configuration names it. JSON rounds large numbers, so that two ids could become one. */
-function textOf(value: unknown): string | undefined {
+export function textOf(value: unknown): string | undefined {
   if (typeof value === 'string') return value.normalize('NFC');
   const isExact = typeof value === 'number' && Math.abs(value) <= Number.MAX_SAFE_INTEGER;
   return isExact || typeof value === 'boolean' ? String(value) : undefined;

@@ -1,6 +1,6 @@
 import type { RequiredClaims } from '@grapevine/shared/config/claims-schema.ts';
 import type { Claims } from '../request/caller.ts';
-import { claimAt } from './claims.ts';
+import { claimAt, textOf } from './claims.ts';
 
 const anyValue = '*';
 
@@ -12,8 +12,7 @@ export function unmetClaim(claims: Claims, required: RequiredClaims): string | u
   return Object.entries(required).find(([name, values]) => {
     const allowed = [values].flat().map(String);
     const found = [claimAt(claims, name)].flat().filter((one) => ['string', 'number', 'boolean'].includes(typeof one));
-    return !found.some((one) =>
-      allowed.includes(anyValue) ? one !== '' : allowed.includes(String(one).normalize('NFC')),
-    );
+    if (allowed.includes(anyValue)) return found.every((one) => one === '');
+    return !found.map(textOf).some((text) => text !== undefined && allowed.includes(text));
   })?.[0];
 }
