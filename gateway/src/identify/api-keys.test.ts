@@ -107,6 +107,7 @@ test('comparisons take constant time, also for unknown ids', (t) => {
 const refusals: [name: string, text: string, reason: RegExp][] = [
   ['text that is not JSON', '{', /JSON/],
   ['a key in clear', textOf({ ...entry, key }), /keys\.0: .*"key"/],
+  ['a subject with NUL', textOf({ ...entry, subject: 'ada\0x' }), /subject contains NUL/],
   ['a hash of another length', textOf({ ...entry, sha256: 'abc' }), /keys\.0\.sha256: expected 64/],
   ['a scope that does not exist', textOf({ ...entry, scopes: ['all'] }), /keys\.0\.scopes\.0/],
   ['less at once than per second', textOf({ ...entry, rate: { perSecond: 5, burst: 4 } }), /keys\.0\.rate\.burst/],

@@ -24,6 +24,8 @@ export function parseApiKeys(text: string, path: string, issuerNames: readonly s
   const { keys: entries } = readCredentials(apiKeyFileSchema, text, what, path);
   for (const { id, sha256, subject, scopes, ownScopes, cell, rate, expires } of entries) {
     if (keys.has(id)) throw unusableCredentials(what, path, `two keys have the id ${id}`);
+    // As in tokens: nodes join an author and an idempotency key with NUL.
+    if (subject.includes('\0')) throw unusableCredentials(what, path, `key ${id}: its subject contains NUL`);
     const reason = reservedSubjectReason(subject, issuerNames);
     if (reason !== undefined) throw unusableCredentials(what, path, `key ${id}: ${reason}`);
     keys.set(id, {
