@@ -27,9 +27,7 @@ export interface Manifest {
   readonly runs: readonly SortedRun[];
 }
 
-/** Each level has fewer than a dozen runs, and 2^32 runs make 16 levels. */
-const maxRuns = 12 * 16;
-const maxBytes = 4 + 17 * maxRuns;
+const runBytes = 4 + 1 + 4 + 4 + 4;
 
 /**
  * The manifest that was read last, by index. Every message with an idempotency key reads one, and they rarely change.
@@ -59,7 +57,8 @@ function decodeManifest(bytes: Uint8Array, index: number): Manifest {
 }
 
 export function writeManifest(batch: Batch, index: number, { nextId, runs }: Manifest): void {
-  const writer = new ByteWriter(maxBytes);
+  // A level has fewer than a dozen runs, but they pile up while a damaged chunk blocks their merge.
+  const writer = new ByteWriter(4 + runBytes * runs.length);
   writer.u32(nextId);
   for (const { id, level, into, first, end } of runs) {
     writer.u32(id);

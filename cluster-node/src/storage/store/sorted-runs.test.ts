@@ -3,10 +3,12 @@ import { hash } from 'node:crypto';
 import { describe, test } from 'node:test';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { Batch } from './batch.ts';
-import { everything } from './keys.ts';
+import { chunkKey, everything } from './keys.ts';
 import { MemoryKeyValue } from './memory-key-value.fixture.ts';
 import { Memtable } from './memtable.ts';
 import { type Place, placeOf, recordBytes } from './place-record.ts';
+import { repairIndexRun } from './repair-index-run.ts';
+import { readManifest } from './run-manifest.ts';
 import { findInRuns } from './run-search.ts';
 import { addRun, mergeRuns } from './sorted-runs.ts';
 
@@ -107,6 +109,21 @@ describe('sorted runs', () => {
       const records = new Set(findInRuns(data, index, same).map(toHex));
       assert.equal(records.size, (run + 1) * 600);
     }
+  });
+
+  test('accept new runs for as long as a damaged chunk blocks merging, and catch up after its repair', () => {
+    const batch = new Batch(new MemoryKeyValue());
+    const flush = (seq: number): void => {
+      addRun(batch, index, runOf([{ hash: hashOf(seq), place: { ordinal: 1, seq } }]));
+      mergeRuns(batch, index, 254);
+    };
+    flush(0);
+    batch.delete('runs', chunkKey(index, 1, 0));
+    for (let seq = 1; seq < 200; seq++) flush(seq);
+    repairIndexRun(batch, index, 1, 0, 1);
+    for (let seq = 200; seq < 300; seq++) flush(seq);
+    assert.ok(readManifest(batch, index).runs.length <= 12);
+    for (let seq = 1; seq < 300; seq++) assert.equal(findInRuns(batch, index, hashOf(seq)).length, 1);
   });
 
   test('of different indexes are separate', async () => {

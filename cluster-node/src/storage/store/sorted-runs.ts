@@ -118,9 +118,10 @@ export function continueFullMerge(
  */
 function startMerge(manifest: Manifest, level: number): Manifest {
   const ofLevel = manifest.runs.filter((run) => run.level === level);
+  if (ofLevel.some(({ into }) => into !== 0)) return manifest;
   // Do not merge a run that is still growing: its last record shows how far its own merge has come.
-  const grown = ofLevel.filter((run) => run.into === 0 && !manifest.runs.some(({ into }) => into === run.id));
-  if (grown.length < fanOut || ofLevel.some(({ into }) => into !== 0)) return manifest;
+  const grown = ofLevel.filter((run) => !manifest.runs.some(({ into }) => into === run.id));
+  if (grown.length < fanOut) return manifest;
   const inputs = new Set(grown.slice(0, fanOut));
   const output = { id: manifest.nextId, level: level + 1, into: 0, first: 0, end: 0 };
   const runs = manifest.runs.map((run) => (inputs.has(run) ? { ...run, into: output.id } : run));
