@@ -66,6 +66,8 @@ export class IndexedLogStore implements LogStore {
     this.views = new StoredViews(data, this.#indexes, this.#segments, this.erasures, this.closedLogs, heads);
     this.#writes = new WriteQueue(data, {
       projected: (batch) => {
+        // An empty batch counts as flushed even while the database is closed, when the reads below would throw.
+        if (batch.isEmpty) return () => undefined;
         const { flushes } = this.#indexes;
         const headsFlushed = heads.changing(batch);
         return () => {

@@ -56,6 +56,18 @@ describe('a log store with pending writes', () => {
     await log.commit([second]);
   });
 
+  test('rejects maintenance while its database is closed after a failed write', async (t) => {
+    const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
+    const segment = new OriginLog('a').segment([{}]);
+    t.mock.method(disk, 'write', () => Promise.reject(new Error('full')));
+    await assert.rejects(log.commit([segment]), /full/);
+    for (const read of ['get', 'range'] as const) t.mock.method(disk, read, () => assert.fail('closed'));
+    const maintained = log.maintain((batch) => batch.get('topics', Uint8Array.of(1)));
+    await assert.rejects(maintained, /closed/);
+    t.mock.restoreAll();
+    await log.commit([segment]);
+  });
+
   test('has all flushed data after a crash and accepts new commits', async () => {
     const origin = new OriginLog('a');
     let store = await MemoryLogStore.open(nodeTreeHash);
