@@ -7,6 +7,8 @@ import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { noWork } from '../retention/unfinished-work.ts';
 import { seqKey, tileKey } from '../store/keys.ts';
+import { segmentAt } from '../store/stored-log.ts';
+import { pruneSegments } from '../views/stored-gaps.ts';
 import { archiveFailure } from './archive-failure.ts';
 import { Archiver } from './archiver.ts';
 import { archivingNode } from './archiving-node.fixture.ts';
@@ -81,6 +83,24 @@ describe('archiving', () => {
     t.mock.timers.tick(8_000);
     await new Promise(setImmediate);
     assert.deepEqual(codes, new Array(21).fill('ARCHIVE_UNAVAILABLE'));
+  });
+
+  test('lets many reads wait again when the last failure of the archive is long ago', async () => {
+    const node = await openNode();
+    const { clock, log, reader, archive, run } = node;
+    await fill(node);
+    await run();
+    const failures = async () => {
+      const reads = Array.from({ length: 20 }, () => reader.complete(page(log).slice(0, 1)));
+      return (await Promise.allSettled(reads)).flatMap(({ reason }) => reason?.message ?? []);
+    };
+    archive.isDown = true;
+    await failures();
+    clock.advance(1_000);
+    assert.equal((await failures()).filter((message) => message.includes('does not respond')).length, 4);
+    archive.isDown = false;
+    clock.advance(60_000);
+    assert.deepEqual(await failures(), []);
   });
 
   test('fetches more objects at once if they are small', async (t) => {
@@ -307,3 +327,18 @@ test('a slow search gets past the blocks whose bodies have to stay, and returns 
   await run(10 * 60_000);
   assert.deepEqual(archived(), [true, true]);
 });
+
+for (const whose of ['its own', 'another']) {
+  test(`a node that was away does not store again what the others have pruned from ${whose} log`, async () => {
+    const writer = whose === 'another' ? { ownOrigin: '0'.repeat(32) } : {};
+    const { log, own, archive, run, expire } = await openNode({ ...writer, overtakenFrom: () => 256 });
+    const block = (body) => own.segment(new Array(256).fill({ body: body.repeat(20) }));
+    await log.commit([block('kept '), block('gone ')]);
+    await run();
+    // As `pruneOvertakenEnd` does. Nothing is left from which the node could tell the name of the object.
+    await expire(...Array.from({ length: 256 }, (_, i) => 256 + i));
+    await log.maintain((batch) => pruneSegments(batch, checks, [segmentAt(batch, own.id, 256)]));
+    for (let pass = 0; pass < 3; pass++) await run(3_600_000);
+    assert.deepEqual([archive.has('kept'), archive.has('gone')], [true, false]);
+  });
+}
