@@ -40,12 +40,17 @@ export default defineConfig({
     sidebar: sidebar(),
     outline: [2, 3],
   },
-  // The pages are outside this folder, where Vite would not find Vue.
-  vite: { resolve: { alias: [{ find: /^vue(?=\/|$)/, replacement: join(root, 'site/node_modules/vue') }] } },
+  vite: { plugins: [{ name: 'find-vue', enforce: 'pre', resolveId: findVue }] },
   buildEnd({ outDir }) {
     for (const file of linkedFiles) cpSync(join(root, file), join(outDir, file), { recursive: true });
   },
 });
+
+/** The pages are outside this folder, where Vite would not find Vue. The code that renders them runs in this folder. */
+function findVue(id, _importer, { ssr }) {
+  if (!/^vue(\/|$)/.test(id)) return undefined;
+  return ssr ? { id, external: true } : this.resolve(id, import.meta.filename);
+}
 
 /** The sections of `docs/README.md`, each with the first link of every item. */
 function sidebar() {
