@@ -40,7 +40,7 @@ function withCode(error, ...rest) {
 
 const yoga = createYoga({
   graphqlEndpoint: '/shop/graphql',
-  healthCheckEndpoint: '/healthz',
+  healthCheckEndpoint: '/readyz',
   schema: createSchema({ typeDefs, resolvers }),
   context: async ({ request }) => ({ grapevine: await clientFor(request), names: new DataLoader(namesOf) }),
   maskedErrors: { maskError: withCode },
