@@ -109,7 +109,8 @@ test('builds the console when its sources have changed, but not for changed test
   const run = await projectWith(folder.path, { npm: program(runtime, `test "$1" = --version || { ${vite}; }`) });
   const sources = join(folder.path, 'bff-web/console/src');
   await mkdir(sources, { recursive: true });
-  for (const used of ['shared/src', 'client/src', 'docs/reference']) await mkdir(join(folder.path, used), { recursive: true });
+  for (const used of ['shared/src', 'client/src', 'docs/reference'])
+    await mkdir(join(folder.path, used), { recursive: true });
   await writeFile(join(folder.path, 'docs/reference/runbooks.md'), 'a runbook');
   const builds = async (): Promise<number> => {
     const { code, output } = run('setup.js');
