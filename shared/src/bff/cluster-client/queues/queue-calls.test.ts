@@ -83,9 +83,12 @@ test('after an owner has used up the time of a call, the next call may go to any
   await using node = await startScriptedNode((request, response) => {
     if (request.url === '/healthz') response.end('{}');
     else if (++calls === 1) sendProblem(request, response, notOwner);
+    else if (calls === 2) response.end('{"jobs":[]}');
   });
   const client = clientFor([node.url]);
   t.after(() => client.stop());
+  // The client learns the owner without a short deadline, which a busy machine could miss.
+  await client.call(ada, 'lease', { group: 'jobs' });
   const lease = () => client.call({ ...ada, deadlineMs: performance.now() + 1_000 }, 'lease', { group: 'jobs' });
   await assert.rejects(lease(), { message: /from the node node-0/ });
   await assert.rejects(lease(), ({ message }) => !message.includes('node-0'));
