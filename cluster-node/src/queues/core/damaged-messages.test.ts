@@ -37,6 +37,15 @@ describe('a damaged message', () => {
     assert.deepEqual(lease(), [[0, 1]]);
   });
 
+  it('is delivered once after its repair, although a request for it alone could not read it', () => {
+    const { node, lease, place } = nodeWith({});
+    const [job] = node.request({ type: 'lease-job', ticket: node.nextTicket(), group: 'jobs', place }).deliveries;
+    node.settle(job, { kind: 'unreadable' });
+    node.disk.damaged.clear();
+    node.wait(5_000);
+    assert.deepEqual(lease(), [[0, 1]]);
+  });
+
   it('is settled if it turns out to be erased', () => {
     const { node, lease, place } = nodeWith({});
     assert.deepEqual(lease(), []);

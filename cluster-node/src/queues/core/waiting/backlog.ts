@@ -84,6 +84,8 @@ export class Backlog {
     const position = this.#findOnDisk(damaged.position);
     if (position === undefined) return undefined;
     if (position.isDamaged === true) return damaged;
+    // The schedule can have it twice, and must not deliver the repaired message once more.
+    damaged.state = 'gone';
     this.#delete(damaged);
     const repaired = messageAt(position, laneOf(position, this.#lanes));
     this.#add(repaired);
