@@ -112,6 +112,50 @@ describe('a damaged message of an ordered group', () => {
   });
 });
 
+describe('a damaged message in a backlog that does not fit into memory', () => {
+  const many = (message) => Array.from({ length: 3_100 }, () => message);
+
+  /** Completes jobs until none is due, or `most` are done. Returns their indexes. */
+  function work(node, first, most = Number.POSITIVE_INFINITY) {
+    const done = [];
+    while (done.length < most) {
+      const jobs = node.leaseAll('jobs');
+      if (jobs.length === 0) break;
+      const settlements = jobs.map((receipt) => ({ receipt, outcome: { kind: 'done' } }));
+      node.request({ type: 'settle', ticket: node.nextTicket(), group: 'jobs', settlements });
+      done.push(...jobs.map(({ seq }) => seq - first));
+    }
+    return done;
+  }
+
+  for (const job of [{ priority: 0 }, { priority: 2 }, { deliverAtMs: 1 }]) {
+    it(`is delivered after its repair, if it has ${JSON.stringify(job)}`, () => {
+      const { node, place } = nodeWith(...many({}), job, ...many({}).slice(2_000));
+      node.disk.damaged.clear();
+      node.disk.damaged.add(3_100);
+      node.define({ isPaused: true });
+      node.leaseAll('jobs');
+      node.disk.damaged.clear();
+      node.wait(5_000);
+      node.define({ isPaused: false });
+      assert.equal(work(node, place.seq).filter((index) => index === 3_100).length, 1);
+    });
+  }
+
+  it('keeps its place among the messages of a busy key', () => {
+    const { node, place } = nodeWith(...many({ key: 'ada' }));
+    node.disk.damaged.clear();
+    node.define({ isOrdered: true, isPaused: true });
+    node.leaseAll('jobs');
+    node.define({ isPaused: false });
+    node.disk.damaged.add(1_030);
+    const before = work(node, place.seq, 1_040);
+    node.disk.damaged.clear();
+    node.wait(5_000);
+    assert.deepEqual([before.at(-1), work(node, place.seq, 2)], [1_029, [1_030, 1_031]]);
+  });
+});
+
 it('a message that cannot be read for its worker comes again later, as the same attempt', () => {
   const { node, lease } = nodeWith({});
   node.disk.damaged.clear();

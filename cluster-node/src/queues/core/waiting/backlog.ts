@@ -201,15 +201,19 @@ export class Backlog {
     }
     const names = lanes.map(({ lane }) => lane);
     for (const position of positions) {
-      if (names.includes(laneOf(position, this.#lanes)) && !this.#overflow.has(position.key))
-        this.#take(position, loaded);
+      // A damaged message may belong to any of these lanes, and they do not come back to it.
+      const lane = position.isDamaged === true ? names[0] : laneOf(position, this.#lanes);
+      if (lane !== undefined && names.includes(lane) && !this.#overflow.has(position.key))
+        this.#take(position, lane, loaded);
     }
   }
 
-  /** Reads messages of a key that did not fit into memory. */
+  /** Reads messages of a key that did not fit into memory, and the damaged ones, which may have that key. */
   #readMore({ key, after }: KeyProgress, loaded: Message[]): void {
     const { positions, reached } = this.#readAfter(after);
-    const found = positions.filter((position) => position.key === key && this.#take(position, loaded));
+    const found = positions.filter(
+      (position) => (position.key === key || position.isDamaged === true) && this.#take(position, 'all', loaded),
+    );
     if (found.length === 0) this.#overflow.reached(key, positions.length < readSize ? undefined : reached);
   }
 
@@ -231,9 +235,9 @@ export class Backlog {
   }
 
   /** Returns whether the message is new and not settled. */
-  #take(position: MessagePosition, loaded: Message[]): boolean {
+  #take(position: MessagePosition, lane: Lane, loaded: Message[]): boolean {
     if (this.#messages.has(position) || this.#state.isSettled(position)) return false;
-    const message = messageAt(position, laneOf(position, this.#lanes));
+    const message = messageAt(position, lane);
     this.#add(message);
     loaded.push(message);
     return true;
