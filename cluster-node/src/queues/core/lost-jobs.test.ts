@@ -137,3 +137,15 @@ it('the jobs of a bridge that was killed return after ten seconds', () => {
   node.wait(12_000);
   assert.deepEqual([leaseMs, node.lease(1, group).length], [10_000, 1]);
 });
+
+it('a failed job that is erased while its group has no workers does not stay among the retrying ones', () => {
+  const node = new SingleNode();
+  node.publish({}, {});
+  const [failed, later] = node.lease(2);
+  node.settle(failed, { kind: 'retry', reason: 'no paper' });
+  node.settle(later);
+  node.wait(61_000);
+  node.disk.eraseAt(failed);
+  node.step({ type: 'erased', messages: [{ topic: 'jobs', origin: failed.origin, seq: failed.seq }] });
+  assert.deepEqual([attempts(node), node.queues.state('jobs').retrying], [[], 0]);
+});

@@ -27,6 +27,7 @@ import { slotOf } from './ownership/slots.ts';
 import { Checkpoints } from './records/checkpoints.ts';
 import type { KnownRecords } from './records/known-records.ts';
 import type { Claim, GroupRecord, Place, QueueRecord, Token } from './records/records.ts';
+import { settlementOf } from './records/settlement.ts';
 import { writeKindOf } from './records/write-kind.ts';
 
 /** What the slots of a node share. */
@@ -103,9 +104,15 @@ export class OwnedSlot {
     if (!this.#changes.isBlocked(group)) this.#use(group).waiting.load(now);
   }
 
-  /** A message that the group has not settled was erased. */
+  /**
+   * A message that the group has not settled was erased. If it is not in memory, no read will find it any more, so it
+   * is settled here if it has failed. Its failure would otherwise be counted, and repeated in checkpoints, for ever.
+   */
   erased(group: string, place: Place, now: Now): void {
-    if (!this.#changes.isBlocked(group)) this.#queues.get(group)?.waiting.erased(place, now);
+    if (this.#changes.isBlocked(group)) return;
+    const [queue, state] = [this.#queues.get(group), this.#ports.known.groups.find(group)];
+    if (queue?.backlog.get(place) !== undefined) queue.waiting.erased(place, now);
+    else if (state?.failure(place) !== undefined) this.#write(state, [settlementOf(state, [place])], [], () => {});
   }
 
   /** There may be new messages that the group can deliver. */

@@ -2,6 +2,7 @@ import type { Now } from '../../../replication/core/ports.ts';
 import { PlaceMap } from '../collections/place-map.ts';
 import type { Confirmed } from '../ownership/confirmations.ts';
 import { compareTokens, type GroupRecord, type Place } from '../records/records.ts';
+import { settlementOf } from '../records/settlement.ts';
 import type { WaitingReason } from '../waiting/waiting-reason.ts';
 import { type Ending, type JobResult, type ResultPorts, resultOf } from './job-result.ts';
 
@@ -91,7 +92,8 @@ export class JobStates {
   ): void {
     const restated: JobResult[] = [];
     const states = jobs.map((job) => this.#stateOf(ports, job, now, restated));
-    if (restated.length > 0) ports.write([...restated, settlementOf(ports, restated)]);
+    // The first settlement may have reached as few voters as the first result. The next owner would run the job again.
+    if (restated.length > 0) ports.write([...restated, settlementOf(ports.state, restated)]);
     const readers = jobs.map((job) => this.#unconfirmed.get(job)).findLast((write) => write !== undefined);
     if (readers === undefined) respond(states);
     else {
@@ -134,13 +136,4 @@ export class JobStates {
     this.#awaitedSinceMs.set(job, sinceMs);
     return monotonicMs < sinceMs + arrivalMs ? recording : unrecorded;
   }
-}
-
-/**
- * Returns a new settlement for jobs whose results are written again. The original settlement may have reached as few
- * voters as the original result, and the next owner would then run the job again.
- */
-function settlementOf({ state: { group, replay } }: JobStatePorts, jobs: readonly Place[]): GroupRecord {
-  const settled = jobs.map(({ origin, seq }) => ({ origin, ranges: [[seq, seq + 1] as const] }));
-  return { kind: 'settle', group, replay, settled };
 }
