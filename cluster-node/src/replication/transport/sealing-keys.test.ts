@@ -47,3 +47,17 @@ test('datagrams are sealed and opened during a change of keys, and refused with 
   assert.ok(isOpened(new Sealer({ key: ofB, sender: peer, bootEpoch: 2 }).seal(message)));
   assert.equal(opener.open(peerWithB?.seal(message) ?? message), 'stale-epoch');
 });
+
+test('a change of keys while the first ones are derived is followed', async (t) => {
+  await using folder = await temporaryFolder();
+  const path = join(folder.path, 'cluster.key');
+  await writeFile(path, `${a}\n`);
+  const { log } = recordingLog();
+  const file = await KeyFile.open({ path, rotateAfterMs: 0, clock: systemClock, logger: log });
+  t.after(() => file.stop());
+  const sealing = sealWithKeys({ keys: file, origin, bootEpoch: 1, logger: log });
+  const changed = { sealing: b, opening: [b] };
+  t.mock.getter(file, 'activeKeys', () => changed);
+  const { sealer } = await sealing;
+  assert.equal(sealer.seal(Uint8Array.of(1)).subarray(1, 5).toHex(), (await clusterKeyOf(b)).id);
+});

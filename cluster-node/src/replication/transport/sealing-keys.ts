@@ -21,14 +21,18 @@ type DerivedKeys = ReadonlyMap<string, ClusterKey>;
  */
 export async function sealWithKeys(options: SealingOptions): Promise<{ sealer: Sealer; opener: Opener }> {
   const { keys: file, origin, bootEpoch, logger } = options;
-  let derived = await derive(file.activeKeys, new Map());
-  const ring = ringOf(file.activeKeys, derived);
+  let derived: DerivedKeys = new Map();
+  /** Starts again if the keys change while they are derived. */
+  const currentRing = async (): Promise<KeyRing> => {
+    const { activeKeys } = file;
+    derived = await derive(activeKeys, derived);
+    return file.activeKeys === activeKeys ? ringOf(activeKeys, derived) : currentRing();
+  };
+  const ring = await currentRing();
   const sealer = new Sealer({ key: ring.sealing, sender: origin, bootEpoch });
   const opener = new Opener(ring, origin);
   const follow = async (): Promise<void> => {
-    const { activeKeys } = file;
-    derived = await derive(activeKeys, derived);
-    const { sealing, opening } = ringOf(activeKeys, derived);
+    const { sealing, opening } = await currentRing();
     opener.use({ sealing, opening });
     sealer.use(sealing);
     logger.info({ sealing: sealing.id, opening: opening.map(({ id }) => id) }, 'the keys of the cluster changed');
