@@ -99,3 +99,17 @@ it('throws instead of advertising entries that are on their way to disk', async 
   replica.flushed.apply(commit.segments);
   assert.throws(() => replica.step({ type: 'wake' }, at(3_000)), /only flushed entries/);
 });
+
+it('does not write after the timeout if any message has reported more of its own log', async () => {
+  for (const type of ['nudge', 'pull-response'] as const) {
+    const peer = record(2);
+    const node = await TestReplica.start({ index: 1, seeds: [peer.udp] });
+    const sizes = [{ origin: node.signer.origin, size: 3 }];
+    const response = { requestId: 0, index: 0, count: 1, more: false, vector: [], pieces: [], members: [peer] };
+    await node.step({ type: 'message', sender: peer.origin, message: { type: 'pull-response', ...response } });
+    const message = type === 'nudge' ? { type, heads: sizes } : { type, ...response, vector: sizes };
+    await node.step({ type: 'message', sender: peer.origin, message });
+    await node.pass(3_000);
+    assert.equal(node.replica.mayWrite, false, type);
+  }
+});

@@ -202,7 +202,7 @@ export class Gossip {
     this.knowledge.note(sender, peer.bootEpoch, sizes, this.#ports.flushed.vector);
     const ownSize = sizeOfOwnLog(message, sender);
     if (ownSize !== undefined) this.stableClocks.note(sender, peer.bootEpoch, ownSize, sizes);
-    if (message.type === 'pull-request') this.#noteRequest(message);
+    this.#guard.claim(sizes.find(({ origin }) => origin === this.membership.self.origin)?.size ?? 0);
     if (message.type === 'push') {
       this.#pushed.set(sender, { size: ownSize ?? 0, isAwaited: message.isAwaited });
       return this.#puller.receivePush(message, sender);
@@ -330,12 +330,6 @@ export class Gossip {
     const own = this.membership.self.origin;
     const size = vector.find(({ origin }) => origin === own)?.size ?? 0;
     this.#guard.responded(sender, requestId, size);
-  }
-
-  #noteRequest({ range, vector }: PullRequest): void {
-    const own = this.membership.self.origin;
-    if (own < range.from || own > range.to) return;
-    this.#guard.claim(vector.find(({ origin }) => origin === own)?.size ?? 0);
   }
 
   #doRound(nowMs: number): void {
