@@ -32,6 +32,8 @@ export class CommitPipeline {
   #stagedBytes = 0;
   #inFlight: PendingCommit[] = [];
   #nextCommitId = 1;
+  /** From a failure until `resume`: the commits that were dropped and have no result yet. */
+  #dropped: Set<number> | undefined;
 
   constructor(writer: Writer) {
     this.#writer = writer;
@@ -69,11 +71,11 @@ export class CommitPipeline {
   }
 
   /**
-   * Returns the next commit. Returns undefined if there is nothing to commit or enough commits are in progress.
-   * Segments of this node's own log are included only if it `mayWrite`.
+   * Returns the next commit. Returns undefined if there is nothing to commit, enough commits are in progress, or one
+   * has failed. Segments of this node's own log are included only if it `mayWrite`.
    */
   next(wallMs: number, mayWrite: boolean): { commitId: number; segments: readonly CheckedSegment[] } | undefined {
-    if (this.#inFlight.length >= maxInFlight || this.#mayGrow()) return undefined;
+    if (this.isHalted || this.#inFlight.length >= maxInFlight || this.#mayGrow()) return undefined;
     if (this.#staged.length === 0 && this.#writer.queueBytes === 0) return undefined;
     const foreign = this.#takeStaged();
     const { segments: own, placed } = mayWrite ? this.#writer.write(wallMs, maxCommitBytes) : nothingWritten;
@@ -96,15 +98,36 @@ export class CommitPipeline {
 
   /**
    * Drops all commits after one has failed, because later ones build on it. Returns the tickets of the lost publishes,
-   * none of which has been acknowledged.
+   * none of which has been acknowledged. No commits follow until `resume`, because a dropped one can still succeed.
    */
   failed(): number[] {
     const placed = this.#inFlight.flatMap(({ placed }) => placed);
     const lost = [...placed.map(({ ticket }) => ticket), ...this.#writer.drain()];
-    this.#staged = [];
-    this.#stagedBytes = 0;
+    this.#dropped = new Set(this.#inFlight.map(({ commitId }) => commitId));
     this.#inFlight = [];
     return lost;
+  }
+
+  /** Records that a commit has a result, in case it was dropped. */
+  ended(commitId: number): void {
+    this.#dropped?.delete(commitId);
+  }
+
+  /** True from `failed` until `resume`. */
+  get isHalted(): boolean {
+    return this.#dropped !== undefined;
+  }
+
+  /** Whether it is halted, and all dropped commits have ended. */
+  get mayResume(): boolean {
+    return this.#dropped?.size === 0;
+  }
+
+  /** Allows commits again. Drops the staged segments, because they may build on commits that have failed. */
+  resume(): void {
+    this.#dropped = undefined;
+    this.#staged = [];
+    this.#stagedBytes = 0;
   }
 
   /** Whether a commit is in progress. Commits that were dropped after a failure are not. */

@@ -43,7 +43,7 @@ export type ReplicaEvent =
   | { readonly type: 'own-request'; readonly requestId: number }
   | { readonly type: 'publish'; readonly orders: readonly PublishOrder[] }
   | { readonly type: 'await-holders'; readonly order: HoldersOrder }
-  /** The result of a `commit` effect. Results arrive in the order of the effects. */
+  /** The result of a `commit` effect. Successes arrive in the order of the effects; a failure can overtake them. */
   | { readonly type: 'committed'; readonly commitId: number }
   | { readonly type: 'commit-failed'; readonly commitId: number; readonly reason: string }
   /** The store accepts writes again. */

@@ -11,6 +11,7 @@ import { checkSegmentContent, decodeReceived, type Gap, isGap, leavesOf, type Se
 import type { ErasureGuard } from './erasure-guard.ts';
 import { withLeaves, withSegment } from './grow-tree.ts';
 import type { LogReader } from './ports.ts';
+import { unlessClosed } from './unless-closed.ts';
 
 /** The result of adding a received segment. */
 export type Extension =
@@ -123,7 +124,9 @@ export class LogTips {
 
   /** Returns why a gap that starts before the end of its log cannot be appended, or undefined if it can. */
   #obstacleTo(gap: Gap): Extension | undefined {
-    const [bytes] = this.#log.segmentsFrom(gap.origin, gap.firstSeq, 1);
+    const stored = unlessClosed(() => this.#log.segmentsFrom(gap.origin, gap.firstSeq, 1));
+    if (stored === undefined) return { kind: 'early' };
+    const [bytes] = stored;
     const own = bytes && decodeReceived(bytes);
     if (isGap(own) && own.head.size === this.size(gap.origin)) {
       return joinGaps(this.#hash, own, gap) === undefined ? { kind: 'refused', reason: 'bad-root' } : undefined;

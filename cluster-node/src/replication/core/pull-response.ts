@@ -11,6 +11,7 @@ import {
 import type { MemberDigest, OriginSize, Piece, PullRequest, PullResponse } from '../wire/messages.ts';
 import { segmentFirstSeq, segmentHeadSize } from '../wire/segment.ts';
 import type { LogReader } from './ports.ts';
+import { unlessClosed } from './unless-closed.ts';
 
 /** The data from which a response is made. */
 export interface ResponseSource {
@@ -85,7 +86,7 @@ function select(
     if (budget <= 0) return { pieces, more: true };
     const have = request.partials.find((partial) => partial.origin === origin && partial.firstSeq === theirs);
     let reached = theirs;
-    for (const bytes of log.segmentsFrom(origin, theirs, budget)) {
+    for (const bytes of unlessClosed(() => log.segmentsFrom(origin, theirs, budget)) ?? []) {
       const parts: readonly Piece[] =
         bytes.length <= whole
           ? [{ kind: 'segment', bytes }]
@@ -97,7 +98,7 @@ function select(
       }
       reached = segmentHeadSize(bytes);
     }
-    // If no segment was found, it is damaged on this node. The other logs must not wait for it.
+    // If no segment was found, this node cannot read it. The other logs must not wait for it.
     if (reached > theirs && reached < mine) return { pieces, more: true };
   }
   return { pieces, more: false };

@@ -27,13 +27,13 @@ export class TestReplica {
   /** All its effects, in order. */
   readonly effects: ReplicaEffect[] = [];
   nowMs = 1_000;
-  readonly #store: MemoryLogStore;
+  readonly store: MemoryLogStore;
 
   private constructor({ index, seeds = [], changes, self }: TestReplicaOptions, store: MemoryLogStore) {
     const random = new SeededRandom(index);
     this.signer = signerFromKey(random.bytes(32));
     this.self = record(index, { origin: this.signer.origin, incarnation: 0, ...self });
-    this.#store = store;
+    this.store = store;
     this.replica = new Replica(
       {
         self: this.self,
@@ -72,7 +72,7 @@ export class TestReplica {
     const all = [...effects];
     for (const effect of effects) {
       if (effect.type !== 'commit') continue;
-      await this.#store.log.commit(effect.segments);
+      await this.store.log.commit(effect.segments);
       all.push(...(await this.step({ type: 'committed', commitId: effect.commitId })));
     }
     return all;

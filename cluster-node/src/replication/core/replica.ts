@@ -22,6 +22,7 @@ import { LogTips } from './log-tips.ts';
 import type { Membership } from './membership.ts';
 import type { CorePorts, LogReader, Now } from './ports.ts';
 import type { ReceivedSegments } from './puller.ts';
+import { unlessClosed } from './unless-closed.ts';
 import { Writer } from './writer.ts';
 
 export interface ReplicaOptions extends GossipOptions {
@@ -144,7 +145,8 @@ export class Replica {
     this.#hasSeenStoredHeads = true;
     this.#erasures.advance(now);
     this.#handle(event, now);
-    this.#isPaused = !this.#hasRoom || (this.#diskFailure !== undefined && now.monotonicMs < this.#diskFailure.untilMs);
+    if (this.#pipeline.mayResume) unlessClosed(() => this.#resumeFromStore());
+    this.#isPaused = !this.#hasRoom || this.#isFailing(now);
     this.#gossip.advance(now.monotonicMs);
     this.#retireIfFarAhead(now);
     this.#commit(now);
@@ -258,9 +260,11 @@ export class Replica {
         break;
       case 'committed':
         this.#committed(event.commitId, now.monotonicMs);
+        this.#pipeline.ended(event.commitId);
         break;
       case 'commit-failed':
         this.#commitFailed(event.commitId, event.reason, now);
+        this.#pipeline.ended(event.commitId);
         break;
       case 'foreign-version':
         this.#foreignVersion(event, now);
@@ -370,7 +374,7 @@ export class Replica {
       this.#reject([ticket], 'superseded', supersededBy(superseded));
     } else if (this.#retired !== undefined) {
       this.#reject([ticket], 'superseded', this.#retired);
-    } else if (this.#diskFailure !== undefined && now.monotonicMs < this.#diskFailure.untilMs) {
+    } else if (this.#diskFailure !== undefined && this.#isFailing(now)) {
       this.#reject([ticket], 'store-refuses', this.#diskFailure.reason);
     } else if (acks > 1 && this.#acks.isFull) {
       this.#reject([ticket], 'queue-full', tooManyWait);
@@ -401,9 +405,22 @@ export class Replica {
     const lost = this.#pipeline.failed();
     this.#diskFailure = { reason, untilMs: now.monotonicMs + storeRetryMs };
     this.#catchUp.abandon(now.monotonicMs);
-    this.#tips.rollBack();
     this.#gossip.reset();
     this.#reject(lost, 'store-failed', reason);
+  }
+
+  /** Whether a commit has failed recently, or it is still unknown what the store contains after that. */
+  #isFailing({ monotonicMs }: Now): boolean {
+    return this.#pipeline.isHalted || monotonicMs < (this.#diskFailure?.untilMs ?? Number.NEGATIVE_INFINITY);
+  }
+
+  /** Continues every log where it ends in the store. That includes commits that succeeded after they were dropped. */
+  #resumeFromStore(): void {
+    const grown = this.#log.heads().filter(({ origin, size }) => size > this.flushed.size(origin));
+    this.#tips.rollBack();
+    this.#pipeline.resume();
+    for (const head of grown) this.flushed.replace(head.origin, head);
+    if (grown.length > 0) this.#effects.push({ type: 'advanced' });
   }
 
   #logReplaced(origin: string): void {
