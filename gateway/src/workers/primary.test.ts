@@ -89,3 +89,17 @@ test('a starting worker that cannot use a newer configuration is stopped', async
   await untilSum(3_000);
   await until('only its replacement runs', () => living().length === 1, patientMs);
 });
+
+test('the primary writes the log lines of its workers, and only whole ones', async (t) => {
+  const { workers, lines } = await startWorkers(t, 2);
+  // A pipe takes only short lines in one piece.
+  const written = living().map((worker) => {
+    const line = `${worker.id}${'é'.repeat(200_000)}\n`;
+    worker.send({ output: `${line}${line}incomplete` });
+    return line;
+  });
+  await until('all have arrived', () => lines.join('').length >= 2 * written.join('').length, patientMs);
+  await workers.stop();
+  const logged = lines.join('').split(/(?<=\n)/);
+  assert.deepEqual(logged.sort(), [...written, ...written].sort());
+});

@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { isErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { relayLog } from '@grapevine/shared/process/logging.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
 import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Logger } from 'pino';
@@ -79,7 +80,7 @@ export class Workers {
    * file. Throws the error that prevented the first one from starting.
    */
   static async start(count: number, options: WorkersOptions): Promise<Workers> {
-    cluster.setupPrimary({ stdio: ['ignore', 'inherit', 'pipe', 'ipc'] });
+    cluster.setupPrimary({ stdio: ['ignore', 'pipe', 'pipe', 'ipc'] });
     const workers = new Workers(options);
     // Starts one worker first: an error would affect all of them, and should be logged only once.
     await workers.#startOne();
@@ -161,7 +162,7 @@ export class Workers {
   async stop(): Promise<void> {
     this.#stopping = true;
     const all = Object.values(cluster.workers ?? {}).filter((worker) => worker !== undefined);
-    const ended = all.map((worker) => (worker.isDead() ? undefined : once(worker, 'exit')));
+    const ended = all.map(endOf);
     for (const { process: child } of all) child.kill('SIGTERM');
     await Promise.all(ended);
   }
@@ -172,6 +173,7 @@ export class Workers {
     const worker = cluster.fork();
     let errors = '';
     const { process: child } = worker;
+    if (child.stdout) relayLog(child.stdout, this.#logger);
     child.stderr?.on('data', (chunk: Buffer) => {
       errors = (errors + chunk.toString()).slice(-maxErrorChars);
       if (this.#ready.has(worker)) this.#logger.warn({ output: chunk.toString() }, 'a worker wrote to standard error');
@@ -189,7 +191,7 @@ export class Workers {
       for (const [other, its] of this.#ready) if (other !== worker) its.notify(notice);
     };
     const dialogue = new Dialogue(worker, { answer, onNotice });
-    const ended = Promise.all([once(worker, 'exit'), stderrClosed(worker)]).then(() => dialogue.end());
+    const ended = endOf(worker).then(() => dialogue.end());
     await new Promise<void>((resolve, reject) => {
       worker.on('message', (message: unknown) => {
         if (readySchema.safeParse(message).success) resolve();
@@ -269,9 +271,11 @@ async function tell(dialogues: readonly Dialogue[], question: WorkerQuestion): P
   await Promise.allSettled(dialogues.map((dialogue) => dialogue.askWithin(reportMs, question)));
 }
 
-/** A worker's last output can arrive after it has ended. */
-async function stderrClosed({ process: { stderr } }: Worker): Promise<void> {
-  if (stderr !== null && !stderr.closed) await once(stderr, 'close');
+/** Resolves when a worker has ended and its last output has arrived, which can be later. */
+async function endOf(worker: Worker): Promise<void> {
+  const { stdout, stderr } = worker.process;
+  const closed = [stdout, stderr].map((output) => (output?.closed === false ? once(output, 'close') : undefined));
+  await Promise.all([worker.isDead() ? undefined : once(worker, 'exit'), ...closed]);
 }
 
 /** Returns the error that prevented a worker from starting, parsed from its output: `gateway: <message> [CODE]`. */

@@ -1,6 +1,7 @@
 /**
  * A worker without a gateway. It answers a purge with its `maxBodyBytes`. Before it starts or prepares a configuration,
- * it sends `start` or `prepare`, and waits for the same message.
+ * it sends `start` or `prepare`, and waits for the same message. It also reports an `abort`, and writes any
+ * `output` that it is sent.
  */
 import type { GatewayStatus } from '../admin/admin.ts';
 import { Primary } from './worker.ts';
@@ -12,6 +13,8 @@ function reach(point: string): Promise<void> {
     process.send?.(point);
   });
 }
+
+process.on('message', ({ output }: { output?: string }) => output && process.stdout.write(output));
 
 const primary = new Primary();
 let { maxBodyBytes } = (await primary.config()).gateway;
@@ -26,7 +29,7 @@ primary.serve({
     const commit = (): void => {
       ({ maxBodyBytes } = gateway);
     };
-    return { commit, abort: () => {} };
+    return { commit, abort: () => void reach('abort') };
   },
   receive: () => {},
 });

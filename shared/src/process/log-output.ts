@@ -49,12 +49,13 @@ export class LogOutput implements DestinationStream {
     this.#fd = fd;
   }
 
-  write(line: string): void {
-    if (this.#waitingBytes + line.length > maxWaitingBytes) {
-      this.#dropped++;
+  /** Takes one or more whole lines. */
+  write(lines: string): void {
+    if (this.#waitingBytes + lines.length > maxWaitingBytes) {
+      this.#dropped += lines.split('\n').length - 1;
       return;
     }
-    this.#append(line);
+    this.#append(lines);
     if (this.#waitingBytes >= batchBytes) this.#flush();
     else this.#flushIn(batchMs);
   }

@@ -1,3 +1,4 @@
+import type { Readable } from 'node:stream';
 import { type DestinationStream, type Logger, pino } from 'pino';
 import { LogOutput } from './log-output.ts';
 
@@ -50,8 +51,27 @@ function timeMember(): string {
  * ends.
  */
 export async function flushLog(logger: Logger): Promise<void> {
-  const output: unknown = Reflect.get(logger, pino.symbols.streamSym);
+  const output = destinationOf(logger);
   if (output instanceof LogOutput) await output.end();
+}
+
+/**
+ * Adds the lines of a child process to the log of this one. If both wrote to one pipe, their lines would get mixed up:
+ * only writes of up to 4 KiB are atomic. A line that the child did not complete is dropped.
+ */
+export function relayLog(child: Readable, logger: Logger): void {
+  const output = destinationOf(logger);
+  let incomplete = '';
+  child.setEncoding('utf8').on('data', (chunk: string) => {
+    const text = incomplete + chunk;
+    const end = text.lastIndexOf('\n') + 1;
+    if (end > 0) output.write(text.slice(0, end));
+    incomplete = text.slice(end);
+  });
+}
+
+function destinationOf(logger: Logger): DestinationStream {
+  return Reflect.get(logger, pino.symbols.streamSym) as DestinationStream;
 }
 
 /** Longest path to log. */
