@@ -103,3 +103,15 @@ test('the primary writes the log lines of its workers, and only whole ones', asy
   const logged = lines.join('').split(/(?<=\n)/);
   assert.deepEqual(logged.sort(), [...written, ...written].sort());
 });
+
+test('a configuration that was rejected while a worker prepared it is released', async (t) => {
+  const { holding, held, untilHeld } = await startWorkers(t, 1);
+  const ask = (id: number, question: object) => living()[0]?.send({ dialogue: 'ask', id, question });
+  holding.add('prepare').add('abort');
+  ask(-1, { kind: 'prepare', config: configWith(3_000) });
+  await untilHeld(1);
+  // As after the primary's timeout.
+  ask(-2, { kind: 'abort' });
+  held[0]?.();
+  await untilHeld(2);
+});

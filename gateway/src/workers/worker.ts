@@ -37,15 +37,15 @@ export interface WorkerHandlers {
 export class Primary {
   readonly dialogue: Dialogue;
   #handlers: WorkerHandlers | undefined;
-  #prepared: PreparedChange | undefined;
+  /** The primary may give up on it, and send the next one, before it is ready. */
+  #prepared: Promise<PreparedChange> | undefined;
 
   constructor() {
     const { worker } = cluster;
     if (worker === undefined) throw new Error('this process is not a worker');
     this.dialogue = new Dialogue(worker, {
       answer: (question) => this.#handle(questionSchema.parse(question)),
-      // Workers run the same program, so it is a message of their caches.
-      onNotice: (notice) => this.#handlers?.receive(notice as CacheMessage),
+      onNotice: (notice) => this.#handlers?.receive(notice),
     });
   }
 
@@ -75,14 +75,22 @@ export class Primary {
       case 'purge':
         return this.#handlers.purge(question.purge);
       case 'prepare':
-        this.#prepared?.abort();
-        this.#prepared = await this.#handlers.prepare(question.config as Config);
+        void this.#finishChange('abort');
+        this.#prepared = this.#handlers.prepare(question.config as Config);
+        await this.#prepared;
         return null;
       case 'commit':
       case 'abort':
-        this.#prepared?.[question.kind]();
-        this.#prepared = undefined;
+        await this.#finishChange(question.kind);
         return null;
     }
+  }
+
+  async #finishChange(outcome: keyof PreparedChange): Promise<void> {
+    const preparing = this.#prepared;
+    this.#prepared = undefined;
+    // Its error was the answer to `prepare`.
+    const change = await preparing?.catch(() => undefined);
+    change?.[outcome]();
   }
 }
