@@ -14,6 +14,7 @@ import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
 import type { Logger } from 'pino';
 import { Registry } from 'prom-client';
 import { startAdmin } from './admin/admin.ts';
+import type { CacheMessage } from './cache/replication.ts';
 import type { GatewayDependencies } from './dependencies.ts';
 import { openCredentials } from './identify/open-credentials.ts';
 import { memoryPoints, type PointSource } from './limit/point-store.ts';
@@ -72,7 +73,7 @@ async function startWorker(primary: Primary, config: Config, logger: Logger): Pr
   const { dependencies, keys } = await openDependencies(config, logger, opened);
   opened.defer(async () => primary.handOver(await dependencies.metrics.getMetricsAsJSON()));
   const openPoints = pointsOfPrimary(primary.dialogue);
-  const notifyWorkers = (message: unknown): void => primary.dialogue.notify(message);
+  const notifyWorkers = (message: CacheMessage): void => primary.dialogue.notify(message);
   const gateway = await startGateway({ ...dependencies, notifyWorkers, openPoints });
   opened.defer(() => gateway.stop());
   primary.serve({

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
+import type { CacheMessage } from '../cache/replication.ts';
 
 /** What is used of a cluster's `Worker`: the connection between two processes of the gateway over Node's IPC. */
 export interface Channel {
@@ -16,9 +17,10 @@ export interface Channel {
 const maxWaiting = 50_000;
 /**
  * Maximum number of notices that have not left this process, because the other one is too busy to read. Further ones
- * are dropped. Each can have up to 100 KB.
+ * are dropped. A stored response can have 100 KB, and its loss costs only a request. A change is short, and without it
+ * a worker serves an outdated response.
  */
-const maxUnsentNotices = 100;
+const maxUnsentNotices = { stored: 100, changed: 5_000 };
 
 const ignore = (): void => {};
 
@@ -26,14 +28,15 @@ const messageSchema = z.discriminatedUnion('dialogue', [
   z.object({ dialogue: z.literal('ask'), id: z.int(), question: z.unknown() }),
   z.object({ dialogue: z.literal('tell'), id: z.int(), answer: z.unknown() }),
   z.object({ dialogue: z.literal('fail'), id: z.int(), reason: z.string() }),
-  z.object({ dialogue: z.literal('notice'), notice: z.unknown() }),
+  // Both processes run the same program.
+  z.object({ dialogue: z.literal('notice'), notice: z.custom<CacheMessage>() }),
 ]);
 
 export interface DialogueHandlers {
   /** Handles a question from the other side. If it rejects, the other side gets the error. */
   answer(question: unknown): Promise<unknown>;
   /** Handles a message that needs no answer. */
-  onNotice(notice: unknown): void;
+  onNotice(notice: CacheMessage): void;
 }
 
 /** Sends questions and answers in both directions over one channel, and ignores other messages. */
@@ -43,7 +46,7 @@ export class Dialogue {
   readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>();
   #lastId = 0;
   #over = false;
-  #unsentNotices = 0;
+  readonly #unsentNotices = { stored: 0, changed: 0 };
 
   constructor(channel: Channel, handlers: DialogueHandlers) {
     this.#channel = channel;
@@ -68,10 +71,11 @@ export class Dialogue {
   }
 
   /** Sends a message that needs no answer. It is dropped if the other side is overloaded or has ended. */
-  notify(notice: unknown): void {
-    if (this.#over || this.#unsentNotices >= maxUnsentNotices) return;
-    this.#unsentNotices++;
-    this.#send({ dialogue: 'notice', notice }, () => this.#unsentNotices--);
+  notify(notice: CacheMessage): void {
+    const { kind } = notice;
+    if (this.#over || this.#unsentNotices[kind] >= maxUnsentNotices[kind]) return;
+    this.#unsentNotices[kind]++;
+    this.#send({ dialogue: 'notice', notice }, () => this.#unsentNotices[kind]--);
   }
 
   /** The other side has ended. */

@@ -12,6 +12,7 @@ import { AggregatorRegistry, type Registry } from 'prom-client';
 import { z } from 'zod';
 import type { GatewayStatus } from '../admin/admin.ts';
 import type { Purge } from '../cache/purge.ts';
+import type { CacheMessage } from '../cache/replication.ts';
 import type { OpenPointStore } from '../limit/point-store.ts';
 import { type Readiness, readinessOf } from '../observe/readiness.ts';
 import { CounterTotals, isCumulative } from './counter-totals.ts';
@@ -187,7 +188,7 @@ export class Workers {
       return sentConfig;
     };
     // Notices are messages between the workers' caches.
-    const onNotice = (notice: unknown): void => {
+    const onNotice = (notice: CacheMessage): void => {
       for (const [other, its] of this.#ready) if (other !== worker) its.notify(notice);
     };
     const dialogue = new Dialogue(worker, { answer, onNotice });
