@@ -36,7 +36,7 @@ export interface AttemptOwner {
   readonly idleTimeouts: IdleTimeouts;
   /** Whether its host can be reached. */
   readonly host: HostWatch;
-  readonly life: SignsOfLife;
+  readonly life: Pick<SignsOfLife, 'isFrozen' | 'heard' | 'watchStream'>;
   /** A request that should be quick has waited for a second. */
   onStalled?(): void;
   /** The attempt has become a stream, which may stay open for any time. */

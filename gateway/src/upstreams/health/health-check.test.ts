@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { configSchema } from '@grapevine/shared/config/schema.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { Server, ServerCredentials, status } from '@grpc/grpc-js';
 import { startRecordingUpstream } from '../../testing/recording-upstream.ts';
 import { startRunningGateway } from '../../testing/running-gateway.ts';
+import { UpstreamFleet } from '../choice/upstream-fleet.ts';
 
 async function start(t, upstreams) {
   const healthCheck = { intervalMs: 100, timeoutMs: 60_000, unhealthyAfter: 1 };
@@ -59,4 +63,20 @@ test('an upstream that is checked by gRPC is healthy only while it reports SERVI
     await until('the shop is healthy', () => isHealthy('shop'));
   }
   assert.equal(asked.toString(), '\n\x0eshop.v1.Orders');
+});
+
+test('an instance that was frozen recovers, even if its checks take half a second', async (t) => {
+  const upstream = await startRecordingUpstream();
+  upstream.respondWith((_request, response) => void setTimeout(() => response.end(), 500));
+  const fleet = new UpstreamFleet({ clock: systemClock, random: systemRandom, tls: undefined });
+  t.after(() => fleet.close());
+  t.after(() => upstream.stop());
+  const { gateway } = configSchema.parse({ gateway: { healthCheck: { intervalMs: 100, timeoutMs: 60_000 } } });
+  const options = { ...gateway, connectMs: 60_000, maxInFlight: 1, probe: 'none' };
+  // Its substitute, which gets no requests.
+  fleet.acquire('shop', `http://localhost:${upstream.port}`, options);
+  const { life, health } = fleet.acquire('shop', upstream.url, { ...options, probe: { path: '/' } }).value;
+  health.passesChecks = false;
+  life.declareFrozen();
+  await until('it is in use', () => health.isInUse && !life.isFrozen);
 });

@@ -6,7 +6,7 @@ import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Release } from '@grapevine/shared/process/release.ts';
 import { z } from 'zod';
-import { Attempt, type AttemptedRequest } from '../engines/attempt.ts';
+import { Attempt, type AttemptedRequest, type AttemptOwner } from '../engines/attempt.ts';
 import { IdleTimeouts } from '../engines/idle-timeouts.ts';
 import type { UpstreamResponse } from '../engines/upstream-response.ts';
 import { grpcHealthRequest, isServing } from './grpc-health.ts';
@@ -64,7 +64,7 @@ export class HealthCheck {
   readonly #target: Probe;
   readonly #options: GatewayConfig['healthCheck'];
   readonly #ports: HealthCheckPorts;
-  readonly #idleTimeouts = new IdleTimeouts();
+  readonly #owner: AttemptOwner;
   #timer: NodeJS.Timeout | undefined;
   #attempt: Attempt | undefined;
   #probing: Promise<ProbeResult> | undefined;
@@ -84,6 +84,9 @@ export class HealthCheck {
     this.#target = target;
     this.#options = options;
     this.#ports = ports;
+    // Unlike a request, a check gets its full time at a frozen instance: nothing else can show that it has recovered.
+    const life = { isFrozen: false, heard: () => instance.life.heard(), watchStream: () => () => {} };
+    this.#owner = { idleTimeouts: new IdleTimeouts(), host: instance.host, life };
     instance.isBroken = () => this.#isBroken();
     instance.onStalled = () => this.#onStalled();
     this.#schedule(firstCheckShare);
@@ -156,8 +159,7 @@ export class HealthCheck {
   async #probe(): Promise<ProbeResult> {
     const target = this.#target;
     const { timeoutMs } = this.#options;
-    const { host, life } = this.#instance;
-    const attempt = new Attempt({ idleTimeouts: this.#idleTimeouts, host, life }, probeRequest, timeoutMs);
+    const attempt = new Attempt(this.#owner, probeRequest, timeoutMs);
     this.#attempt = attempt;
     const identity = this.#ports.signIdentity?.();
     const headers = ['user-agent', 'grapevine-gateway', ...(identity === undefined ? [] : [identityHeader, identity])];
