@@ -132,3 +132,15 @@ test('a grant or a required claim can be taken from the list of the main issuer'
   assert.equal((await outcomeOf(before, withClaims({ require: {}, grants: {} }))).refused, '');
   assert.match((await outcomeOf(before, withClaims({ grants: {} }))).refused, /^gateway\.auth\.claims/);
 });
+
+test('the upstream of a BFF can change to any other form, but does not lose its scheme', async () => {
+  const refusal = async (...webs: object[]): Promise<string> =>
+    (await outcomeOf(...webs.map((web) => JSON.stringify({ gateway: { upstreams: { web } } })))).refused;
+  const list = ['http://10.0.0.1:81'];
+  const dns = { kind: 'dns', name: 'web.example' };
+  const forms = [dns, { ...dns, port: 81 }, dns, { kind: 'file', path: 'web' }, dns, { instances: dns }, dns, list];
+  for (const [index, next] of forms.slice(1).entries()) {
+    assert.equal(await refusal(forms[index], next), '', JSON.stringify([forms[index], next]));
+  }
+  assert.match(await refusal({ ...dns, scheme: 'https' }, dns), /^gateway\.upstreams\.web: is missing/);
+});

@@ -51,10 +51,10 @@ export function lostOptions(
   const hasCells = isSet(next.options, 'gateway.cells');
   // The BFFs of cells replace those in `gateway.upstreams`.
   const options = hasCells ? guarded.filter((one) => !one.startsWith('gateway.upstreams.')) : guarded;
-  const problems = changes.flatMap(({ path }) => {
+  const problems = changes.flatMap((change) => {
+    const { path } = change;
     const option = claimList.exec(path)?.[0] ?? options.find((one) => isWithin(path, one));
-    // Entries may be removed from some options, which then only have to exist.
-    const needed = option && (collections.includes(option) || claimList.test(option)) ? option : path;
+    const needed = option && onlyHasToExist(option, change) ? option : path;
     if (option !== undefined && !isSet(next.options, needed)) return [missing(option)];
     if (!isCutOff || !guardedSections.some((section) => isWithin(path, section))) return [];
     const message =
@@ -63,6 +63,12 @@ export function lostOptions(
   });
   // Several members of one option may have changed; report it once.
   return problems.filter(({ place }, index) => problems.findIndex((other) => other.place === place) === index);
+}
+
+/** Entries may be removed from some options. An upstream has several forms, whose members differ. */
+function onlyHasToExist(option: string, { before, after }: ConfigChange): boolean {
+  if (option.startsWith('gateway.upstreams.')) return before === undefined || after === undefined;
+  return collections.includes(option) || claimList.test(option);
 }
 
 export function missing(option: string): ConfigProblem {
