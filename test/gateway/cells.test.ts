@@ -285,3 +285,17 @@ test('cells that could be mixed up are rejected', async () => {
   const extraRoutes = [{ name: 'shop', path: '/shop', upstream: 'shop', scopes: 'public' }];
   assert.deepEqual(problemsOf({ cells, extraRoutes }), ['a route needs the upstream shop, and this cell has none']);
 });
+
+test('a public route uses a cell that has its upstream, even if that fails its checks', async () => {
+  const blog = { instances: [shop.url], healthCheck: { grpc: '' } };
+  const cells = { eu: eu.config, us: { ...us.config, upstreams: { ...us.config.upstreams, blog } } };
+  const to = await startGateway(cells, {
+    extraRoutes: [{ name: 'blog', path: '/blog', upstream: 'blog', optional: true, scopes: 'public' }],
+    healthCheck: { intervalMs: 100, unhealthyAfter: 1 },
+  });
+  await until('it is unhealthy', async () => {
+    const { upstreams } = await (await fetch(`${to.adminUrl}/upstreams`)).json();
+    return !upstreams.find(({ name }) => name === 'us.blog').instances[0].healthy;
+  });
+  assert.equal(await outcome(undefined, { path: '/blog', to }), 'shop');
+});

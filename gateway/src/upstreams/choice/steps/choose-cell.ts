@@ -24,7 +24,9 @@ export function chooseCell(cells: readonly Cell[], upstreams: UpstreamPool): Ste
     cells.find((cell) => {
       const name = cell.upstreams.get(upstream);
       return name !== undefined && upstreams.group(name).instances.some((one) => one.health.isInUse && one.hasCapacity);
-    }) ?? first;
+    }) ??
+    cells.find((cell) => cell.upstreams.has(upstream)) ??
+    first;
 
   return (request, _response, next) => {
     const { context, headers } = request;
