@@ -450,3 +450,11 @@ test('while the breaker is open, only responses with stale-if-error are sent', a
   assert.equal(gateway.web.started(), begun);
   await gateway.stop();
 });
+
+test('a cached response has the id of its own request, although the upstream has echoed the first', async () => {
+  gateway.web.respondWith(response({ 'cache-control': 'max-age=60', 'x-request-id': 'first-request' }, 'x'));
+  for (const id of ['first-request', 'second-request']) {
+    const { headers } = await ask(`${gateway.url}/open/echoed-id`, { headers: { 'x-request-id': id } });
+    assert.equal(headers['x-request-id'], id);
+  }
+});

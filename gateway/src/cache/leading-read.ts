@@ -1,4 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
+import { requestIdHeader } from '@grapevine/shared/http/problem-handler.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { isEventStream } from '../upstreams/engines/attempt.ts';
 import { ClientDisconnected } from '../upstreams/engines/failures.ts';
@@ -175,8 +176,10 @@ export class LeadingRead {
     return storagePolicyOf(this.#read.principal !== undefined, status, headers, times);
   }
 
-  #storedResponse(status: number, headers: IncomingHttpHeaders, body: Buffer, policy: StoragePolicy): StoredResponse {
+  #storedResponse(status: number, received: IncomingHttpHeaders, body: Buffer, policy: StoragePolicy): StoredResponse {
     const { uri, route, principal, read } = this.#read;
+    // Many servers echo the id. Later requests have their own.
+    const { [requestIdHeader]: _id, ...headers } = received;
     const selection = selectionOf(variedNames(headers), read);
     const owner = policy.sharing === 'principal' ? principal : undefined;
     const key = { uri, route, principal: owner, selection };
