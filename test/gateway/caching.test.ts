@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { request as httpRequest, type ServerResponse } from 'node:http';
 import { after, before, beforeEach, describe, test } from 'node:test';
+import { memoryPoints } from '@grapevine/gateway/limit/point-store.ts';
 import { ask, type FullResponse } from '@grapevine/gateway/testing/ask.ts';
 import { sendRaw } from '@grapevine/gateway/testing/raw-connection.ts';
 import type { RequestHandler } from '@grapevine/gateway/testing/recording-upstream.ts';
@@ -457,4 +458,36 @@ test('a cached response has the id of its own request, although the upstream has
     const { headers } = await ask(`${gateway.url}/open/echoed-id`, { headers: { 'x-request-id': id } });
     assert.equal(headers['x-request-id'], id);
   }
+});
+
+test('a client that disconnects while its cost is charged does not hold up the waiting ones', async (t) => {
+  let charging: (() => void)[] | undefined;
+  const open = (...rate) => {
+    const store = memoryPoints.open(...rate);
+    const take = async (...wanted) => {
+      if (charging !== undefined) await new Promise((resolve) => charging.push(resolve));
+      return store.take(...wanted);
+    };
+    return { take };
+  };
+  const settings = { routes, cache: { joinMs: 30_000 } };
+  const gateway = await startRunningGateway(settings, undefined, undefined, { ...memoryPoints, open });
+  t.after(() => gateway.stop());
+  gateway.web.respondWith(hold);
+  const [url, headers] = [`${gateway.url}/closed/costly`, { authorization: `Bearer ${await gateway.token()}` }];
+  const leader = httpRequest(url, { headers }).on('error', () => {});
+  leader.end();
+  await waitForHeld(1);
+  const other = ask(url, { headers });
+  await until('it waits', async () => /in_flight 2/.test(await (await fetch(`${gateway.adminUrl}/metrics`)).text()));
+  charging = [];
+  held[0].writeHead(200, { 'cache-control': 'public, max-age=60', 'grapevine-cost': '999999' }).flushHeaders();
+  await until('the cost is charged', () => charging.length > 0, patientMs);
+  leader.socket.resetAndDestroy();
+  await until('it has left', () => gateway.logs.some(({ status }) => status === 499), patientMs);
+  for (const resume of charging) resume();
+  charging = undefined;
+  gateway.web.respondWith(response({}, 'its own'));
+  held[0].end('x'.repeat(300_000));
+  assert.equal((await other).body.length, 300_000);
 });

@@ -89,8 +89,9 @@ async function readShared(
     const result = await (request.context.route?.config.longPoll ? awaitLongPoll(request, response, pending) : pending);
     const { response: upstreamResponse } = result;
     request.context.responseStartedMs = clock.monotonicMs();
-    if (response.closed) return;
     if (!(upstreamResponse instanceof StoredResponse)) await chargeCost(upstreamResponse, request.context);
+    // A client that has gone would never read the body, for which other requests may wait.
+    if (response.closed) return;
     deliver(result, cache, request, response, clock);
   } catch (error) {
     if (!(error instanceof ClientDisconnected)) throw error;
