@@ -100,6 +100,7 @@ function startQueues(
   if (queues === undefined) return undefined;
   const { driver } = queues;
   const depthLimits = new DepthLimits({
+    origin: node.origin,
     reading: (topic) => (driver.hasStarted ? driver.queues.known.groups.reading(topic) : []),
     store: store.log.flushed,
     clock: systemClock,

@@ -30,10 +30,12 @@ const maxWaitMs = 50;
  * Settlements only lower the true number, so nothing has to be counted while there is much room.
  */
 export class DepthEstimate {
-  /** Messages that this node has accepted, and is still writing. */
-  writing = 0;
   readonly #state: GroupState;
   readonly #parts: DepthEstimateParts;
+  /** The publishes in progress, oldest first, with the number of their messages that are not on the disk yet. */
+  readonly #publishes = new Set<{ unwritten: number }>();
+  /** The sum of these numbers. */
+  #writing = 0;
   #counted = 0;
   /** Messages that have reached the disk since the last complete count began. */
   #arrived = 0;
@@ -50,11 +52,29 @@ export class DepthEstimate {
 
   /** How many more messages the group takes. */
   get room(): number {
-    return this.#maxDepth - this.#counted - this.#arrived - this.writing;
+    return this.#maxDepth - this.#counted - this.#arrived - this.#writing;
   }
 
-  arrived(): void {
+  /** Takes room for the messages of a publish until they are on the disk, or the returned function is called. */
+  reserve(messages: number): () => void {
+    const publish = { unwritten: messages };
+    this.#publishes.add(publish);
+    this.#writing += messages;
+    return () => {
+      if (this.#publishes.delete(publish)) this.#writing -= publish.unwritten;
+    };
+  }
+
+  /**
+   * A message has reached the disk. `wasReserved`: whether this node has accepted it. Its publish can then still wait
+   * for other nodes, and must not take room twice.
+   */
+  arrived(wasReserved: boolean): void {
     this.#arrived++;
+    const [oldest] = wasReserved ? this.#publishes : [];
+    if (oldest === undefined) return;
+    this.#writing--;
+    if (--oldest.unwritten === 0) this.#publishes.delete(oldest);
   }
 
   /**

@@ -13,21 +13,22 @@ const jobs = (count, topic = 'jobs') => Array(count).fill({ topic, author: 'ada'
 /** A node with the group `jobs`, which has a limit, and the group `free`, which has none. */
 async function nodeWith(maxDepth) {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
-  const origin = new OriginLog('a');
+  const [origin, own] = [new OriginLog('a'), new OriginLog('own')];
   const clock = new ManualClock(0);
   const [state, free] = [new GroupState('jobs'), new GroupState('free')];
   const rules = { ...state.usualRules, maxDepth };
   state.apply({ kind: 'define', group: 'jobs', token: { epoch: 1, counter: 1 }, rules });
   const reading = (topic) => [state, free].filter(({ group }) => group === topic);
-  const limits = new DepthLimits({ reading, store: log.flushed, clock, onError: assert.ifError });
+  const limits = new DepthLimits({ origin: own.id, reading, store: log.flushed, clock, onError: assert.ifError });
   const first = (count) => [{ origin: origin.id, ranges: [[0, count]] }];
   return {
     limits,
     clock,
-    /** Messages reach the disk, from this node or another one. */
-    async store(count) {
-      await log.commit([origin.segment(jobs(count))]);
-      limits.committed([{ entries: jobs(count) }]);
+    /** Messages reach the disk, by default from another node. */
+    async store(count, { isOwn = false } = {}) {
+      const segments = [(isOwn ? own : origin).segment(jobs(count))];
+      await log.commit(segments);
+      limits.committed(segments);
     },
     async admit(count) {
       await limits.prepare(jobs(count));
@@ -50,6 +51,16 @@ test('counts what was stored before, what other nodes accept, and what this one 
   // The write has failed. The refused request has taken no room either.
   writing.end();
   assert.equal((await node.admit(3)).refused, undefined);
+});
+
+test('counts messages once while their publish waits for other nodes', async () => {
+  const node = await nodeWith(10);
+  const waiting = await node.admit(4);
+  await node.admit(2);
+  await node.store(4, { isOwn: true });
+  assert.deepEqual((await node.admit(5)).refused, [4]);
+  waiting.end();
+  assert.deepEqual((await node.admit(5)).refused, [4]);
 });
 
 test('notices settlements after a short rest, and a replay immediately', async () => {

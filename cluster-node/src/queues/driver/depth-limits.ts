@@ -7,11 +7,14 @@ import { isSkippedBy } from '../core/groups/job-filter.ts';
 import { DepthEstimate, type DepthEstimateParts } from './depth-estimate.ts';
 
 export interface DepthLimitsParts extends DepthEstimateParts {
+  /** The origin of this node. */
+  readonly origin: string;
   /** The groups that read a topic. */
   readonly reading: (topic: string) => Iterable<GroupState>;
 }
 
 type Message = Pick<EntryDraft, 'topic' | 'key' | 'author' | 'headers'>;
+type StoredMessage = Message & { readonly origin: string };
 
 /** A refusal costs little, and a queue whose workers are fast should not run empty meanwhile. */
 const retryAfterSeconds = 1;
@@ -44,7 +47,7 @@ export class DepthLimits implements Admission {
 
   admit(drafts: readonly Message[]): Admitted | undefined {
     if (this.#estimates.size === 0) return undefined;
-    const taken: DepthEstimate[] = [];
+    const taken = new Map<DepthEstimate, number>();
     const refused: number[] = [];
     const topics = new Set<string>();
     for (const [i, draft] of drafts.entries()) {
@@ -52,19 +55,14 @@ export class DepthLimits implements Admission {
       const estimates = this.#estimatesFor(draft);
       // A later message of the topic is refused even if it is no job. The sender would otherwise publish it before the
       // refused one.
-      if (topics.has(draft.topic) || estimates.some(({ room }) => room <= 0)) {
+      if (topics.has(draft.topic) || estimates.some((one) => one.room <= (taken.get(one) ?? 0))) {
         refused.push(i);
         topics.add(draft.topic);
       } else {
-        for (const estimate of estimates) estimate.writing++;
-        taken.push(...estimates);
+        for (const estimate of estimates) taken.set(estimate, (taken.get(estimate) ?? 0) + 1);
       }
     }
-    const end = (): void => {
-      for (const estimate of taken) estimate.writing--;
-    };
-    if (refused.length === 0) return { end };
-    end();
+    if (refused.length === 0) return reserve(taken);
     this.refused += refused.length;
     const found =
       topics.size === 1 ? `The topic ${[...topics][0]} has` : `${topics.size} topics of these messages have`;
@@ -73,11 +71,14 @@ export class DepthLimits implements Admission {
   }
 
   /** Call this with the segments of every commit. */
-  committed(segments: readonly { readonly entries: readonly (Message | undefined)[] }[]): void {
+  committed(segments: readonly { readonly entries: readonly (StoredMessage | undefined)[] }[]): void {
     if (this.#estimates.size === 0) return;
     for (const { entries } of segments) {
       for (const entry of entries) {
-        if (entry !== undefined) for (const estimate of this.#estimatesFor(entry)) estimate.arrived();
+        if (entry === undefined) continue;
+        for (const estimate of this.#estimatesFor(entry)) {
+          estimate.arrived(entry.origin === this.#parts.origin && !isExempt(entry));
+        }
       }
     }
   }
@@ -98,6 +99,15 @@ export class DepthLimits implements Admission {
     this.#estimates.delete(state);
     return undefined;
   }
+}
+
+/** Takes room for a number of messages in each group. */
+function reserve(messages: ReadonlyMap<DepthEstimate, number>): Admitted {
+  const ends = Array.from(messages, ([estimate, count]) => estimate.reserve(count));
+  const end = (): void => {
+    for (const one of ends) one();
+  };
+  return { end };
 }
 
 function isJobOf({ group, rules }: GroupState, message: Message): boolean {
