@@ -12,6 +12,7 @@ import { seqKey } from '../../storage/store/keys.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import { encodeRecord } from '../core/records/record-bytes.ts';
 import { noReplay } from '../core/records/records.ts';
+import { MessagePositions } from './message-positions.ts';
 import { QueueDriver } from './queue-driver.ts';
 import { RecentMessages } from './recent-messages.ts';
 
@@ -35,7 +36,7 @@ async function startDriver(t, voters, others = {}) {
     logger: { warn() {}, error() {} },
     askVoter: others.askVoter,
     store: log.flushed,
-    recent: new RecentMessages(() => false),
+    recent: others.recent ?? new RecentMessages(() => false),
     clock: new ManualClock(),
     random: systemRandom,
   });
@@ -90,6 +91,26 @@ test('a voter that adopts a shorter branch of a forked log learns its records, a
   driver.logReplaced(adopted.segment.origin, [adopted]);
   assert.deepEqual([...driver.vote({ requestId: 1, claims: [] }).vector.values()], [2_000, 1]);
   assert.ok(driver.queues.state('adopted')?.isSettled(job));
+});
+
+test('no job is skipped in a log that is shorter after a failed adoption', async (t) => {
+  const recent = new RecentMessages(() => false);
+  const { log, driver } = await startDriver(t, ['node-1'], { recent });
+  await until('it has read the records', () => driver.hasStarted);
+  const commit = async (segment) => {
+    await log.commit([segment]);
+    driver.committed([segment]);
+  };
+  const [origin, topics] = [new OriginLog('b'), ['jobs']];
+  await commit(origin.segment([{}]));
+  // The disk had this segment until the log was cut.
+  driver.committed([new OriginLog('b').segment([{}, {}, {}])]);
+  driver.logReplaced(origin.id, []);
+  const reader = new MessagePositions(log.flushed, (...at) => log.views.readable(...at)?.entry, recent);
+  const read = (after) => reader.read(topics, after, 100, ({ seq }) => seq);
+  const { reached } = read(read(new Map()).reached);
+  await commit(origin.segment([{ topic: 'jobs' }]));
+  assert.equal(read(reached).positions.length, 1);
 });
 
 test('a voter that accepted messages while its records were damaged does not take itself for a backup', async (t) => {

@@ -76,7 +76,7 @@ export interface QueueDriverParts extends Pick<QueuesPorts, 'keys' | 'usualMs'> 
   readonly reader: MessageReader;
   readonly results: StoredResults;
   /** From which `reader` takes new messages. */
-  readonly recent: Pick<RecentMessages, 'add'>;
+  readonly recent: Pick<RecentMessages, 'add' | 'logReplaced'>;
   readonly askVoter: AskVoter;
   /** Called when this node votes again after a loss of its data. Throws if the disk fails. */
   readonly onVotesRecovered: () => void;
@@ -292,6 +292,7 @@ export class QueueDriver implements Stoppable {
    * commit.
    */
   logReplaced(origin: string, adopted: readonly CheckedSegment[]): void {
+    this.#parts.recent.logReplaced(origin);
     this.committed(adopted);
     const size = this.#parts.node.flushed().get(origin) ?? 0;
     this.#applied.set(origin, size);

@@ -62,6 +62,12 @@ export class RecentMessages {
     }
   }
 
+  /** Call this when the end of a forked log was removed, so that reads do not cover entries that it no longer has. */
+  logReplaced(origin: string): void {
+    this.#grown.delete(origin);
+    this.clear();
+  }
+
   /** A read from the disk has returned all messages of these topics. `next` is as in `GroupMessages`. */
   follow(topics: readonly string[], reached: Vector, next: Map<string, number>): void {
     this.#forget(topics);
