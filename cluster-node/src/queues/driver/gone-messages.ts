@@ -24,10 +24,15 @@ interface Stored {
  */
 const maxNewer = 1_000;
 
-/** Whether a message was erased, or is repeated but has no runs from the time `runMs` on. False while it is damaged. */
+/**
+ * Whether a message was erased, is a hidden duplicate, or is repeated but has no runs from the time `runMs` on. False
+ * while it is damaged.
+ */
 export function isGone(stored: Stored, group: string, { origin, seq }: Place, runMs: number): boolean {
   const found = unlessDamaged(() => stored.views.entry(origin, seq) ?? 'erased');
   if (found === undefined || found === 'erased') return found === 'erased';
+  // Another message owns its idempotency key, and is delivered instead.
+  if (isHidden(stored.store, found.entry)) return true;
   if (repetitionOf(found.entry.headers) === undefined) return false;
   return stored.views.hasEnded(found.id, group) || isReplaced(stored, group, found.entry, runMs);
 }
@@ -40,8 +45,6 @@ export function isGone(stored: Stored, group: string, { origin, seq }: Place, ru
  */
 function isReplaced({ store, views }: Stored, group: string, repeated: LocalEntry, runMs: number): boolean {
   const { topic, key } = repeated;
-  // Another message owns its idempotency key, and is repeated instead.
-  if (isHidden(store, repeated)) return true;
   if (key === undefined) return false;
   const hasReplacement = (): boolean => {
     for (const message of walkKey(store, keyOfTopic(topic, key), { forward: false }).take(maxNewer)) {

@@ -14,6 +14,7 @@ import {
 } from './progress.ts';
 import type { RetentionRules } from './rules.ts';
 import type { Slice } from './slice.ts';
+import type { UnfinishedMessage } from './unfinished-work.ts';
 
 /** Time until a damaged segment is tried again, in milliseconds. Each attempt reports the damage. */
 const damagedRetryMs = 60_000;
@@ -86,7 +87,7 @@ function retry(slice: Slice, expiry: Expiry, place: Postponed, bytes: Uint8Array
   try {
     const segment = decodeStoredSegment(place.origin, place.firstSeq, bytes);
     const needed = eraseExpired(slice, expiry, segment);
-    slice.unfinished.push(...needed.map(({ topic, origin, seq }) => ({ topic, origin, seq })));
+    slice.unfinished.push(...needed);
     if (needed.length > 0) return false;
     const untilMs = skippedExpiryMs(slice, expiry, segment);
     if (untilMs !== undefined) postpone(slice.batch, { ...place, untilMs });
@@ -115,14 +116,16 @@ function skipDamaged(slice: Slice, { nowMs }: Expiry, place: Omit<Postponed, 'un
 }
 
 /**
- * Erases the expired entries of a segment, except those that a work queue needs, which it returns. Throws `DataDamage`.
+ * Erases the expired entries of a segment, except those that have to stay for unsettled jobs. Returns these jobs.
+ * Throws `DataDamage`.
  */
-function eraseExpired(slice: Slice, expiry: Expiry, segment: Segment): LocalEntry[] {
-  const [needed, due]: [LocalEntry[], number[]] = [[], []];
+function eraseExpired(slice: Slice, expiry: Expiry, segment: Segment): UnfinishedMessage[] {
+  const [needed, due]: [UnfinishedMessage[], number[]] = [[], []];
   for (const entry of entriesLeftIn(segment)) {
     if (!hasExpired(entry, segment, expiry)) continue;
-    if (slice.isNeeded(entry.topic, entry)) needed.push(entry);
-    else due.push(entry.seq);
+    const jobs = slice.unfinishedFor(entry, () => entry);
+    needed.push(...jobs);
+    if (jobs.length === 0) due.push(entry.seq);
   }
   if (due.length > 0) slice.eraseOrThrow(segment, due);
   return needed;

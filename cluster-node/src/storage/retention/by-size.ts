@@ -1,7 +1,7 @@
 import { unlessDamaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { lastKey, listedTopic, successor } from '../store/keys.ts';
-import { segmentAt } from '../store/stored-log.ts';
+import { entryIn, segmentAt } from '../store/stored-log.ts';
 import { compareMessages, type TopicPlace, walkForward } from '../views/postings.ts';
 import { decodeTopicRecord } from '../views/topic-record.ts';
 import type { CountedExcess } from './counted-excess.ts';
@@ -65,9 +65,12 @@ function collect(slice: Slice, due: DueEntries, topic: string, excess: number): 
     if (isBeforeCut) isSoundCut ??= fitsLog(slice.batch, cut);
     const isLate = isBeforeCut && isSoundCut === true;
     if ((left <= 0 && !isLate) || slice.isFull) break;
-    const isNeeded = slice.isNeeded(topic, message);
-    if (isNeeded) slice.unfinished.push({ ...message, topic });
-    isHeld ||= isNeeded;
+    const jobs = slice.unfinishedFor({ ...message, topic }, () => {
+      const segment = due.segmentOf(message);
+      return segment && unlessDamaged(() => entryIn(segment, message.seq));
+    });
+    slice.unfinished.push(...jobs);
+    isHeld ||= jobs.length > 0;
     const bytes = isHeld ? due.lengthOf(message) : due.add(message);
     if (bytes === undefined) break;
     left -= bytes;

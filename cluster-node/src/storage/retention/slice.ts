@@ -5,9 +5,10 @@ import { isUnchecked } from '../notes/unchecked-holes.ts';
 import { Batch } from '../store/batch.ts';
 import { DataDamage } from '../store/damage.ts';
 import type { Indexes } from '../store/indexes.ts';
+import { everything } from '../store/keys.ts';
 import { hasQuarantine } from '../store/quarantine.ts';
 import { entryIn, segmentAt } from '../store/stored-log.ts';
-import { carriersOf } from '../views/duplicates.ts';
+import { carriersOf, isHidden } from '../views/duplicates.ts';
 import { type ErasedEntry, eraseEntries } from '../views/erasure.ts';
 import { locate } from '../views/locate.ts';
 import type { PostedMessage } from '../views/postings.ts';
@@ -36,6 +37,7 @@ export class Slice {
   readonly #work: UnfinishedWork;
   #bytes = 0;
   #hasQuarantine: boolean | undefined;
+  #hasDuplicates: boolean | undefined;
   /** The segment that `entryAt` has read last. Neighbouring records mostly name entries of the same segment. */
   #segment: Segment | undefined;
 
@@ -49,6 +51,24 @@ export class Slice {
   /** Whether a work queue still has to process a message. */
   isNeeded(topic: string, message: Pick<PostedMessage, 'origin' | 'seq'>): boolean {
     return this.#work.isNeeded(topic, message);
+  }
+
+  /**
+   * Returns the unsettled jobs for which a message has to stay: itself, or else its hidden duplicates. Without the
+   * message, these would be shown, and the job would run again. `read` returns its entry. Throws `DataDamage`.
+   */
+  unfinishedFor(message: UnfinishedMessage, read: () => LocalEntry | undefined): UnfinishedMessage[] {
+    const { topic, origin, seq } = message;
+    if (this.isNeeded(topic, message)) return [{ topic, origin, seq }];
+    // Most stores have no duplicates, and the search would read the segment of each message once more.
+    this.#hasDuplicates ??= Iterator.from(this.batch.range('hidden', everything)).some(() => true);
+    const entry = this.#hasDuplicates ? read() : undefined;
+    if (entry?.idempotencyKey === undefined || isHidden(this.batch, entry)) return [];
+    return carriersOf(this.batch, this.#indexes, entry.author, entry.idempotencyKey, (damage) => this.skip(damage))
+      .map((found) => found.entry)
+      .filter((other) => other.topic === topic && isHidden(this.batch, other) && this.isNeeded(topic, other))
+      .map((other) => ({ topic, origin: other.origin, seq: other.seq }))
+      .toArray();
   }
 
   /** Whether this slice has done enough work. */

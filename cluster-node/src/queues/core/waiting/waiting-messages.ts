@@ -5,6 +5,7 @@ import type { GroupPorts } from '../group-ports.ts';
 import type { Message } from '../message.ts';
 import type { Confirmed } from '../ownership/confirmations.ts';
 import type { Place } from '../records/records.ts';
+import { settlementOf } from '../records/settlement.ts';
 import type { Backlog } from './backlog.ts';
 import { RepairWait, rereadMs } from './repair-wait.ts';
 import { applyFailure } from './retry-delay.ts';
@@ -87,13 +88,16 @@ export class WaitingMessages {
     return message;
   }
 
-  /** Moves those of the messages that no worker has to the dead-letter topic. */
+  /** Moves those of the messages that no worker has to the dead-letter topic. Hidden duplicates are only settled. */
   expire(ticket: number, places: readonly Place[], now: Now): void {
-    const { state, isGone, canCopy, effects } = this.#ports;
+    const { state, isGone, canCopy, effects, write } = this.#ports;
     const expired: FailedMessage[] = [];
     const gone: Message[] = [];
+    const hidden: Place[] = [];
     for (const place of places) {
-      const message = state.isSettled(place) ? undefined : (this.#backlog.get(place) ?? this.#readUnheld(place, now));
+      if (state.isSettled(place)) continue;
+      const message = this.#backlog.get(place) ?? this.#readUnheld(place, now);
+      if (message === undefined && this.#backlog.find(place) === undefined && isGone(place, 0)) hidden.push(place);
       if (message === undefined || message.position.isDamaged === true) continue;
       const needsLetter = !this.#isForeign(message) && !isGone(place, message.runMs);
       if ((needsLetter && !canCopy(place)) || !this.#withhold(message)) continue;
@@ -101,12 +105,15 @@ export class WaitingMessages {
       if (!needsLetter) gone.push(message);
       else expired.push({ message, attempts, reason: 'expired', isFinal: true, endsRepetition: true, delayMs: 0 });
     }
+    const decided = expired.length + gone.length;
     const confirmed: Confirmed = (confirmation, then) => {
       // The expired messages have left the memory, where later ones with their keys must not stay without them.
       if (confirmation === 'failed') this.#backlog.readAgain(then);
-      effects.emit({ type: 'expired', ticket, count: confirmation === 'held' ? expired.length + gone.length : 0 });
+      effects.emit({ type: 'expired', ticket, count: confirmation === 'held' ? decided + hidden.length : 0 });
     };
-    this.#inFlight.decide({ gone, failed: expired }, now, confirmed, 'freeing');
+    // The last of the two writes responds.
+    if (hidden.length > 0) write([settlementOf(state, hidden)], [], decided > 0 ? () => {} : confirmed, 'freeing');
+    if (decided > 0 || hidden.length === 0) this.#inFlight.decide({ gone, failed: expired }, now, confirmed, 'freeing');
   }
 
   /** Settles an erased message at once. If it waited for its time first, it would keep others with its key waiting. */
