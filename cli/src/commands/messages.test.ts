@@ -7,7 +7,7 @@ const message = (key: string | null, body: string) => ({
 });
 
 function page(edges: readonly object[], endCursor: string | null) {
-  const pageInfo = { hasNextPage: endCursor !== null, endCursor };
+  const pageInfo = { hasNextPage: endCursor !== null, endCursor, hasPreviousPage: false, startCursor: null };
   return { data: { messages: { edges, pageInfo, consistencyToken: `after-${edges.length}` } } };
 }
 
@@ -36,6 +36,21 @@ test('--newest-per-key prints the state with its keys', async () => {
   const sent = gateway.requests[0]?.body as { query: string; variables: object } | undefined;
   assert.match(String(sent?.query), /newestPerKey: \$newestPerKey/);
   assert.deepEqual(sent?.variables, { topic: 'orders', newestPerKey: true, last: 5 });
+});
+
+test('--last continues after short and empty pages', async () => {
+  const pages = [['four', 'five'], [], ['two', 'three'], ['one']];
+  await using gateway = await fakeGateway(({ body }, response) => {
+    const { last, before = '0' } = (body as { variables: { last: number; before?: string } }).variables;
+    const edges = pages[Number(before)]?.slice(-last).map((text) => message(null, text));
+    const next = Number(before) + 1;
+    const pageInfo = { hasNextPage: false, endCursor: null, hasPreviousPage: next < 4, startCursor: `${next}` };
+    sendJson(response, 200, { data: { messages: { edges, pageInfo, consistencyToken: 'AQ' } } });
+  });
+  const last = async (count: string) =>
+    (await runCommand(['messages', 'hello', '--last', count, ...gateway.target])).stdout.match(/\w+$/gm)?.join(' ');
+  assert.equal(await last('3'), 'three four five');
+  assert.equal(await last('9'), 'one two three four five');
 });
 
 test('--key prints the history of a key', async () => {

@@ -27,10 +27,17 @@ const messageSchema = z.looseObject({
 const pageSchema = z.object({
   messages: z.object({
     edges: z.array(z.object({ node: messageSchema })),
-    pageInfo: z.object({ hasNextPage: z.boolean(), endCursor: z.string().nullable() }),
+    pageInfo: z.object({
+      hasNextPage: z.boolean(),
+      hasPreviousPage: z.boolean(),
+      startCursor: z.string().nullable(),
+      endCursor: z.string().nullable(),
+    }),
     consistencyToken: z.string(),
   }),
 });
+type Page = z.output<typeof pageSchema>['messages'];
+type ReadPage = (bounds: object) => Promise<Page>;
 
 export function addMessages(program: Command, context: Context): void {
   const command = program
@@ -61,17 +68,37 @@ async function printAll(context: Context, topic: string, options: MessagesOption
   const { last, key, newestPerKey } = options;
   const filter = key === undefined ? undefined : { key };
   const document = filter === undefined ? placedDocuments().page : documents.filteredPage;
-  let position: { readonly after?: string | null; readonly consistencyToken?: string } = {};
-  while (!stop.aborted) {
-    const bounds = last === undefined ? { first: limits.pageSize } : { last };
-    const variables = { topic, filter, newestPerKey, ...bounds, ...position };
-    const { messages } = await client.graphql(pageSchema, document, variables);
-    const { edges, pageInfo, consistencyToken } = messages;
-    for (const { node } of edges) print(context, node, options);
-    if (last !== undefined || !pageInfo.hasNextPage) return;
+  const read: ReadPage = async (bounds) => {
+    stop.throwIfAborted();
+    return (await client.graphql(pageSchema, document, { topic, filter, newestPerKey, ...bounds })).messages;
+  };
+  const pages = last === undefined ? allPages(read) : await newestPages(read, last);
+  for await (const { edges } of pages) for (const { node } of edges) print(context, node, options);
+}
+
+async function* allPages(read: ReadPage): AsyncGenerator<Page> {
+  for (let position: object = {}; ; ) {
+    const page = await read({ first: limits.pageSize, ...position });
+    yield page;
+    if (!page.pageInfo.hasNextPage) return;
     // With the token, the next page includes everything that this one covered.
-    position = { after: pageInfo.endCursor, consistencyToken };
+    position = { after: page.pageInfo.endCursor, consistencyToken: page.consistencyToken };
   }
+}
+
+/** Returns the pages with the newest `count` messages, oldest first. A page can be short although more precede it. */
+async function newestPages(read: ReadPage, count: number): Promise<Page[]> {
+  const pages: Page[] = [];
+  let position: object = {};
+  for (let last = count; last > 0; ) {
+    const page = await read({ last, ...position });
+    pages.unshift(page);
+    const { hasPreviousPage, startCursor } = page.pageInfo;
+    if (!hasPreviousPage || startCursor === null) break;
+    last -= page.edges.length;
+    position = { before: startCursor, consistencyToken: page.consistencyToken };
+  }
+  return pages;
 }
 
 function print(
