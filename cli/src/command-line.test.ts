@@ -14,14 +14,23 @@ async function run(args, stdout) {
   return { code: await runCommandLine(host, { root: process.cwd() }), errors };
 }
 
+const failingWith = (code) =>
+  new Writable({ write: (_chunk, _encoding, done) => done(Object.assign(new Error(code), { code })) });
+
 test('a command fails if its output is lost, but not if its reader has left', async () => {
-  const failingWith = (code) =>
-    new Writable({ write: (_chunk, _encoding, done) => done(Object.assign(new Error(code), { code })) });
   assert.deepEqual(await run(['completion', 'bash'], failingWith('ENOSPC')), {
     code: 1,
     errors: 'grapevine: cannot write the output (ENOSPC).\n',
   });
   assert.deepEqual(await run(['completion', 'bash'], failingWith('EPIPE')), { code: 0, errors: '' });
+});
+
+test('messages ends without an error when its reader has left', async () => {
+  const edges = [{ node: { author: 'ada', createdAt: 'noon', key: null, body: 'hi' } }];
+  const pageInfo = { hasNextPage: true, endCursor: 'c', hasPreviousPage: false, startCursor: null };
+  const data = { messages: { edges, pageInfo, consistencyToken: 'AQ' } };
+  await using gateway = await fakeGateway((_request, response) => sendJson(response, 200, { data }));
+  assert.deepEqual(await run(['messages', 'hello', ...gateway.target], failingWith('EPIPE')), { code: 0, errors: '' });
 });
 
 test('a terminal that reports no width shows tables', async () => {

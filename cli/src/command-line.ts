@@ -38,14 +38,20 @@ export async function runCommandLine(
 }
 
 function output(stream: NodeJS.WriteStream, host: NodeJS.Process): Output {
+  let isClosed = false;
   // When a reader such as `head` closes the pipe, commands that run until Ctrl-C stop. All others finish normally, so
   // that their exit code stays right.
   stream.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code === 'EPIPE') host.emit('SIGTERM', 'SIGTERM');
+    if (error.code !== 'EPIPE') return;
+    isClosed = true;
+    host.emit('SIGTERM', 'SIGTERM');
   });
   return {
     write: (text) => stream.write(text),
     colour: stream.isTTY && stream.hasColors(),
     columns: stream.isTTY ? stream.columns || assumedColumns : undefined,
+    get isClosed() {
+      return isClosed;
+    },
   };
 }

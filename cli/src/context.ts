@@ -8,6 +8,8 @@ export interface Output {
   readonly colour: boolean;
   /** Width of the terminal in characters; undefined if the output is not a terminal. */
   readonly columns: number | undefined;
+  /** True once the reader of a pipe has left, as `head` does. */
+  readonly isClosed?: boolean;
 }
 
 /** Where a command reads from. */

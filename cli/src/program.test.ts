@@ -24,15 +24,15 @@ test('a value that looks like the option for the version is a value', async () =
 });
 
 test('commands that handle Ctrl-C stop while the gateway hangs', async () => {
-  for (const [args, code] of [
-    [['status', '--watch'], 2],
-    [['messages', 'hello'], 0],
-    [['tail', 'hello'], 0],
+  for (const [args, code, stderr] of [
+    [['status', '--watch'], 2, ''],
+    [['messages', 'hello'], 1, 'grapevine: stopped before the last message.\n'],
+    [['tail', 'hello'], 0, ''],
   ]) {
     const stop = new AbortController();
     await using gateway = await fakeGateway(() => stop.abort());
     const result = await runCommand([...args, ...gateway.target], { signal: stop.signal });
-    assert.deepEqual(result, { code, stdout: '', stderr: '' });
+    assert.deepEqual(result, { code, stdout: '', stderr });
   }
 });
 

@@ -5,7 +5,8 @@ import type { Command } from 'commander';
 import { z } from 'zod';
 import { gatewayFor } from '../calls/gateway-client.ts';
 import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
-import { type Context, untilStopped } from '../context.ts';
+import { CommandError } from '../command-error.ts';
+import { type Context, stopSignal } from '../context.ts';
 import { messageLine } from '../terminal/message-line.ts';
 import { printableJson } from '../terminal/printable.ts';
 import { wholeNumber } from '../terminal/whole-number.ts';
@@ -57,9 +58,14 @@ Examples:
   grapevine messages orders/eu --key order-17 --json | jq .body`,
     );
   addTargetOptions(command);
-  command.action((topic: string, options: MessagesOptions) =>
-    untilStopped(context.host, (stop) => printAll(context, topic, options, stop)),
-  );
+  command.action(async (topic: string, options: MessagesOptions) => {
+    using stop = stopSignal(context.host);
+    await printAll(context, topic, options, stop).catch((error: unknown) => {
+      if (!stop.aborted) throw error;
+      // A script must not take a part of the topic for all of it.
+      if (context.stdout.isClosed !== true) throw new CommandError('stopped before the last message.');
+    });
+  });
 }
 
 async function printAll(context: Context, topic: string, options: MessagesOptions, stop: AbortSignal): Promise<void> {
