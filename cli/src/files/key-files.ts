@@ -1,5 +1,5 @@
 /** Files with keys, checked by the rules of the services that read them. */
-import { readFile } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { parseWritten } from '@grapevine/shared/config/parse-written.ts';
 import { describeIssues } from '@grapevine/shared/contracts/input/parse.ts';
@@ -41,7 +41,8 @@ export async function addApiKeyEntry(path: string, entry: ApiKeyEntry): Promise<
     const { keys } = parse(apiKeyFileSchema, decodeText(await readFile(path)));
     const text = `${JSON.stringify({ keys: [...keys, entry] }, undefined, 2)}\n`;
     parse(apiKeyFileSchema, text);
-    await writePrivateFile(path, text);
+    // Under sudo, the gateway's user could otherwise no longer read the file.
+    await writePrivateFile(path, text, await stat(path));
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
     const remedy = code === 'ENOENT' ? '; `grapevine up` creates this file, --data-dir selects its folder' : '';
