@@ -289,6 +289,19 @@ test('an existing cluster becomes the default cell, and keeps its keys', async (
   assert.deepEqual([eu.default, eu.upstreams.web, us.default], [true, ['https://a.test:8081'], false]);
 });
 
+test('a cluster that becomes a cell keeps the options and the discovery of its BFFs', async () => {
+  await using folder = await temporaryFolder();
+  const out = folder.path;
+  await init(out, '--nodes', 'a.test', '--gateways', 'g.test');
+  await editConfig(out, 'g.test', (document) => {
+    document.setIn(['gateway', 'upstreams', 'web'], { instances: ['https://a.test:8081'], sticky: 'principal' });
+    document.setIn(['gateway', 'upstreams', 'mobile'], { kind: 'dns', name: 'bffs.test', port: 8_082 });
+  });
+  const { web, mobile, service } = configOf(out, 'g.test').gateway.upstreams;
+  await init(out, '--cell', 'eu');
+  assert.deepEqual(configOf(out, 'g.test').gateway.cells['eu']?.upstreams, { web, mobile, service });
+});
+
 test('a file without its last cell is not the beginning of the one before, which gateways would reject', async () => {
   for (const isFromEarlierRelease of [false, true]) {
     await using folder = await temporaryFolder();

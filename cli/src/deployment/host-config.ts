@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { parseYaml } from '@grapevine/shared/files/parse-yaml.ts';
-import { Document, isMap, isSeq, type YAMLSeq } from 'yaml';
+import { Document, isMap, isNode, isSeq, type YAMLSeq } from 'yaml';
 
 /** What a host runs. A host can have several roles. */
 export const roles = ['node', 'bff', 'gateway'] as const;
@@ -176,9 +176,10 @@ export class HostConfig {
 
   /**
    * Gives a gateway these cells instead of its only cluster, and removes the cells that an earlier run has written. New
-   * ones get the options in `known`, which are those of another gateway.
+   * ones get the options in `known`, which are those of another gateway. The cell `adopted` is the former only cluster,
+   * and gets its upstreams.
    */
-  setCells(names: readonly string[], known: HostConfig['writtenCells']): void {
+  setCells(names: readonly string[], known: HostConfig['writtenCells'], adopted: string | undefined): void {
     const written = this.writtenCells;
     for (const [name, { edgeKeyFile }] of Object.entries(written)) {
       if (!names.includes(name) && edgeKeyFile === edgeKeyFileOf(name)) this.#delete(['gateway', 'cells', name]);
@@ -187,7 +188,13 @@ export class HostConfig {
       const options = Object.hasOwn(known, name) ? known[name] : {};
       this.#set(['gateway', 'cells', name], { ...options, edgeKeyFile: edgeKeyFileOf(name) });
     }
-    for (const name of ['web', 'mobile', 'service']) this.#delete(['gateway', 'upstreams', name]);
+    for (const name of ['web', 'mobile', 'service']) {
+      const upstream = this.#document.getIn(['gateway', 'upstreams', name]);
+      if (adopted !== undefined && isNode(upstream)) {
+        this.#set(['gateway', 'cells', adopted, 'upstreams', name], upstream.toJS(this.#document));
+      }
+      this.#delete(['gateway', 'upstreams', name]);
+    }
     const others = this.#document.getIn(['gateway', 'upstreams']);
     if (isMap(others) && others.items.length === 0) this.#delete(['gateway', 'upstreams']);
   }

@@ -117,7 +117,7 @@ function writeCells(gateways: readonly HostConfig[], cells: readonly string[], h
   const { cell, cellHosts } = hosts;
   if (gateways.length === 0 && (cellHosts !== undefined || isAdopted)) throw new CommandError('add --gateways HOST.');
   for (const gateway of gateways) {
-    gateway.setCells(cells, known);
+    gateway.setCells(cells, known, isAdopted ? cell : undefined);
     if (cell === undefined) continue;
     if (cellHosts !== undefined) gateway.setCellOption(cell, 'hosts', cellHosts);
     // Its clients have credentials that name no cell.
