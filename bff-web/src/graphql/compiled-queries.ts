@@ -69,10 +69,10 @@ function compilesFaithfully({ schema, document }: ExecutionArgs, operation: Oper
   if (operation.operation === 'mutation' && (first?.kind !== Kind.FIELD || others.length > 0)) return false;
   let isFaithful = true;
   const types = new TypeInfo(schema);
-  // It drops the variables inside a JSON value, and members with the name `__proto__`.
+  // In a literal of JSON, it drops variables and members with the name `__proto__`. A bare name there is a text that
+  // can be a placeholder.
   const checkValue = ({ value }: ArgumentNode | ObjectFieldNode): void => {
-    const hasParts = value.kind === Kind.OBJECT || value.kind === Kind.LIST;
-    if (hasParts && getNamedType(types.getInputType())?.name === 'JSON') isFaithful = false;
+    if (value.kind !== Kind.VARIABLE && getNamedType(types.getInputType())?.name === 'JSON') isFaithful = false;
   };
   const checks = visitWithTypeInfo(types, {
     Argument: checkValue,

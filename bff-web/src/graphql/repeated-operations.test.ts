@@ -224,6 +224,9 @@ describe('repeated operations', () => {
     'a text that the compiler uses as a placeholder': `mutation {
       publish(input: { topic: "inputs", body: "__MAGIC_DATE__33a9e76d_02e0_4128_8e92_3530ad3da74d0" }) { message { body } }
     }`,
+    'a name that the compiler uses as a placeholder': `{
+      messages(topic: "inputs", filter: { headers: __MAGIC_DATE__33a9e76d_02e0_4128_8e92_3530ad3da74dx }) { totalCount }
+    }`,
   };
   for (const [name, document] of Object.entries(inputs)) {
     test(`${name} means the same in every execution`, async () => {
