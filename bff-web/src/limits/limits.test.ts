@@ -113,6 +113,17 @@ test('fragments that spread each other many times are measured quickly', async (
   assert.match(await refusal(query), /root fields, found 1073741824/);
 });
 
+test('limits introspection, which has no cost, with each use of a fragment', async () => {
+  const chain = Array.from(
+    { length: 10 },
+    (_, i) => `fragment F${i} on __Type { ofType { ...F${i + 1} ...F${i + 1} } }`,
+  );
+  const fragments = `${chain.join(' ')} fragment F10 on __Type { name }`;
+  for (const root of ['__type(name: "Topic") { ...F0 }', '... { __schema { types { ...F0 } } }']) {
+    assert.match(await refusal(`{ ${root} } ${fragments}`), /at most 2000 fields of introspection/);
+  }
+});
+
 test('rejects cyclic fragments', async () => {
   const { status, errors } = await web.graph(
     '{ ...A } fragment A on Query { ...B } fragment B on Query { ...A topics { edges { cursor } } }',

@@ -1,6 +1,7 @@
 import {
   type ASTVisitor,
   type DocumentNode,
+  type FieldNode,
   type FragmentDefinitionNode,
   GraphQLError,
   Kind,
@@ -22,6 +23,12 @@ const maxRootFields = 30;
 const maxDirectives = 50;
 
 /**
+ * Fields of introspection in one operation, with its fragments expanded. They have no cost, and aliases in fragments
+ * would multiply them without limit. The usual query of tools has about 220.
+ */
+const maxIntrospectionFields = 2_000;
+
+/**
  * Validation rules that limit the size of a document. Its cost depends on variables and is checked before execution.
  */
 export function limitRules(limits: DocumentLimits): readonly ValidationRule[] {
@@ -31,6 +38,7 @@ export function limitRules(limits: DocumentLimits): readonly ValidationRule[] {
     atMost('aliases', limits.maxAliases, aliasesOf),
     atMost('directives', maxDirectives, directivesOf),
     atMost('root fields', maxRootFields, rootFieldsOf),
+    atMost('fields of introspection', maxIntrospectionFields, introspectionFieldsOf),
   ];
   if (limits.mode === 'production') rules.push(NoSchemaIntrospectionCustomRule);
   return rules;
@@ -67,22 +75,40 @@ function atMost(what: string, limit: number, measure: (document: DocumentNode) =
 }
 
 /**
- * Nesting depth of fields. Introspection does not count: the schema limits it, and tools use deep introspection
+ * Nesting depth of fields. Introspection does not count: it has a limit of its own, and tools use deep introspection
  * queries.
  */
 function depthOf(document: DocumentNode): number {
-  const depth = folded(document, (name, depthBelow) => (name.startsWith('__') ? 0 : 1 + depthBelow), Math.max);
+  const depth = folded(document, (field, below) => (isIntrospection(field) ? 0 : 1 + below), Math.max);
   return operationsOf(document).reduce((deepest, set) => Math.max(deepest, depth(set)), 0);
 }
 
 /** Returns the largest number of root fields of any operation, including those in fragments. */
 function rootFieldsOf(document: DocumentNode): number {
-  const count = folded(
-    document,
-    () => 1,
-    (a, b) => a + b,
-  );
+  const count = folded(document, () => 1, add);
   return operationsOf(document).reduce((most, set) => Math.max(most, count(set)), 0);
+}
+
+function introspectionFieldsOf(document: DocumentNode): number {
+  const expanded = expandedFieldsOf(document);
+  const fieldsBelow = (field: FieldNode): number =>
+    isIntrospection(field) && field.selectionSet !== undefined ? expanded(field.selectionSet) : 0;
+  // Only the root has fields of introspection with selections.
+  const count = folded(document, fieldsBelow, add);
+  return operationsOf(document).reduce((most, set) => Math.max(most, count(set)), 0);
+}
+
+/** Returns a function that counts the fields at all levels of a selection set, with each spread of a fragment. */
+export function expandedFieldsOf(document: DocumentNode): (set: SelectionSetNode) => number {
+  return folded(document, (_field, below) => 1 + below, add);
+}
+
+function isIntrospection({ name }: FieldNode): boolean {
+  return name.value.startsWith('__');
+}
+
+function add(a: number, b: number): number {
+  return a + b;
 }
 
 function aliasesOf(document: DocumentNode): number {
@@ -106,13 +132,13 @@ function directivesOf(document: DocumentNode): number {
 }
 
 /**
- * Computes a number for a selection set. `field` combines a field's name with the value of its children, and `join`
+ * Computes a number for a selection set. `field` combines a field with the value of its children, and `join`
  * combines siblings. Each fragment is computed only once; otherwise, fragments that spread each other twice would take
  * exponential time. Cycles count as 0, because another rule rejects them.
  */
 function folded(
   document: DocumentNode,
-  field: (name: string, below: number) => number,
+  field: (node: FieldNode, below: number) => number,
   join: (a: number, b: number) => number,
 ): (set: SelectionSetNode) => number {
   const fragments = fragmentsOf(document);
@@ -122,7 +148,7 @@ function folded(
       if (selection.kind === Kind.FRAGMENT_SPREAD) return join(sum, foldFragment(selection.name.value));
       if (selection.kind === Kind.INLINE_FRAGMENT) return join(sum, fold(selection.selectionSet));
       const below = selection.selectionSet === undefined ? 0 : fold(selection.selectionSet);
-      return join(sum, field(selection.name.value, below));
+      return join(sum, field(selection, below));
     }, 0);
   const foldFragment = (name: string): number => {
     const before = known.get(name);

@@ -90,7 +90,7 @@ function countCost(planned: PlannedOperation, variable: (name: string) => unknow
   };
   const costOfField = (node: FieldNode, type: GraphQLCompositeType): number => {
     const field = planned.schema.getField(type, node.name.value);
-    // Introspection fields; the schema limits their number.
+    // Fields of introspection; `limitRules` limits their number.
     if (field === undefined || node.name.value.startsWith('__')) return 0;
     const { cost = 1, itemCost = 0, argumentCosts = {} } = rulesOf(field);
     const given = node.arguments?.map(({ name }) => argumentCosts[name.value] ?? 0) ?? [];
