@@ -1,3 +1,4 @@
+import { expandedFieldsOf } from '@grapevine/shared/bff/graphql/document-limits.ts';
 import {
   type ArgumentNode,
   type DocumentNode,
@@ -22,6 +23,12 @@ import type { Plugin } from 'graphql-yoga';
  * for rare ones.
  */
 const worthCompiling = 3;
+
+/**
+ * Fields of the largest operation to compile. The compiler expands every spread of a fragment, so a short document
+ * could take exponential time. The cost does not limit that, because `__typename` has none.
+ */
+const maxFields = 200;
 
 /**
  * Texts that may become part of compiled code. The compiler replaces its placeholders, which begin with `__MAGIC_`,
@@ -56,8 +63,9 @@ export function useCompiledQueries(): Plugin {
 
 /** Returns undefined for an operation that has to stay with graphql-js. */
 function compile(args: ExecutionArgs, operation: OperationDefinitionNode): Run | undefined {
-  if (!compilesFaithfully(args, operation)) return undefined;
   const { schema, document, operationName } = args;
+  if (expandedFieldsOf(document)(operation.selectionSet) > maxFields) return undefined;
+  if (!compilesFaithfully(args, operation)) return undefined;
   const compiled = compileQuery(schema, document, operationName ?? undefined, { disablingCapturingStackErrors: true });
   return isCompiledQuery(compiled) ? compiled.query : undefined;
 }

@@ -239,6 +239,12 @@ describe('repeated operations', () => {
     });
   }
 
+  test('fragments that spread each other many times do not block the server when they are repeated', async () => {
+    const chain = Array.from({ length: 40 }, (_, i) => `fragment F${i} on Topic { ...F${i + 1} ...F${i + 1} }`);
+    const document = `{ topic(name: "none") { ...F0 } } ${chain.join(' ')} fragment F40 on Topic { __typename }`;
+    for (let i = 0; i < 4; i++) assert.deepEqual((await web.graph(document)).data, { topic: null });
+  });
+
   test('the fields of a mutation after one that has failed are never executed', async () => {
     const fields = `bad: publish(input: { topic: "a b", body: "1" }) { heldBy }
       later: publish(input: { topic: "unreached", body: "2", acks: 3 }) { heldBy }`;
