@@ -1,4 +1,5 @@
 import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
+import type { MessageProof } from '@grapevine/shared/contracts/cluster/proof.ts';
 import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
 import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
@@ -6,8 +7,10 @@ import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { defaultContentType } from '@grapevine/shared/contracts/messages/media-type.ts';
 import type { Draft, Message, PublicMessage } from '@grapevine/shared/contracts/messages/message.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
+import { decodeToken, encodeToken, joinTokens } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import { topicRule } from '@grapevine/shared/log/topic-syntax.ts';
+import type { GraphContext } from '../graphql/graph-context.ts';
 import { builder } from './builder.ts';
 import { InclusionProofType } from './inclusion-proof.ts';
 import { NodeType } from './node.ts';
@@ -46,10 +49,19 @@ export const MessageType = builder.objectRef<Message>('Message').implement({
         nullable: true,
         description: 'Proves, without trust in any server, that the message is in its origin’s signed log.',
         extensions: { ...proofRules },
-        resolve: ({ id }, _args, { loaders }) => loaders.proofs.load(id),
+        resolve: (message, _args, context) => proofOf(message, context),
       }),
     }) satisfies EveryField<PublicMessage>,
 });
+
+/** The nodes that are asked first may all lack a new message. With a token for it, only those that have it respond. */
+async function proofOf({ id, origin, seq }: Message, context: GraphContext): Promise<MessageProof | undefined> {
+  const { cluster, caller, consistency, loaders } = context;
+  const proof = await loaders.proofs.load(id);
+  if (proof !== undefined) return proof;
+  const own = encodeToken(new Map([[origin, seq + 1]]));
+  return cluster.proof(caller, id, joinTokens(own, consistency === undefined ? undefined : decodeToken(consistency)));
+}
 
 /** The members of `PublishInput` that describe the message. */
 export const draftFields = (t: PothosSchemaTypes.InputFieldBuilder<typeof builder.$inferSchemaTypes, 'InputObject'>) =>

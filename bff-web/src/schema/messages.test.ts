@@ -225,6 +225,19 @@ test('the verifier accepts the inclusion proof of GraphQL', async () => {
   assert.equal(verifyMessageProof({ ...inclusionProof, id: 'f'.repeat(64) }).valid, false);
 });
 
+test('a message has a proof also while most nodes lack it', async (t) => {
+  const large = await startWeb(4);
+  t.after(() => large.stop());
+  for (const node of large.cluster.nodes) node.connected = false;
+  const document = 'mutation { publish(input: { topic: "new", body: "x" }) { message { id inclusionProof { id } } } }';
+  for (let i = 0; i < 16; i++) {
+    const { data, errors } = await large.graph(document);
+    assert.deepEqual(errors, []);
+    const { message } = (data as { publish: { message: { id: string } } }).publish;
+    assert.deepEqual(message, { id: message.id, inclusionProof: { id: message.id } });
+  }
+});
+
 test('an erased message has its own error, and its proof is still valid', async () => {
   const { message } = await publish({ topic: 'brief', body: 'gone soon' });
   for (const node of web.cluster.nodes) node.replica.erased.add(message.id);
