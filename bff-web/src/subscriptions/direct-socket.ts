@@ -4,7 +4,7 @@ import { ReadProgress } from '@grapevine/shared/web-sockets/read-progress.ts';
 import type { WebSocket } from 'ws';
 import type { ClientSocket, SocketListener } from './client-socket.ts';
 
-/** A WebSocket that a gateway passes through: one of release 0.3.0, or one that has no link to this BFF. */
+/** A WebSocket that a gateway passes through, because it has no link to this BFF. */
 export class DirectSocket implements ClientSocket {
   readonly #webSocket: WebSocket;
   readonly #connection: Socket;

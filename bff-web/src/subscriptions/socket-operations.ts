@@ -19,12 +19,13 @@ export interface OperationParts {
 
 /**
  * Starts an operation of a WebSocket with Yoga's schema, context and plugins. Never rejects: errors are returned as a
- * result.
+ * result. `admitSubscription` throws to refuse a subscription.
  */
 export async function startOperation(
   { yoga, persisted, shares }: OperationParts,
   payload: SubscribePayload,
   caller: Caller,
+  admitSubscription: () => void,
 ): Promise<ExecutionResult | AsyncIterable<ExecutionResult>> {
   const transport: Transport = {
     caller,
@@ -43,7 +44,8 @@ export async function startOperation(
     const operationName = params.operationName || undefined;
     const operation = getOperationAST(document, operationName);
     const isSubscription = operation == null || operation.operation === 'subscription';
-    if (!isSubscription) requireOverSocket({ schema, document, operation, variables: {} });
+    if (isSubscription) admitSubscription();
+    else requireOverSocket({ schema, document, operation, variables: {} });
     const contextValue = await contextFactory();
     const args = { schema, document, operationName, variableValues: params.variables, contextValue };
     return await (isSubscription ? subscribe(args) : execute(args));

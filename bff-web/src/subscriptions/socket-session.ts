@@ -24,7 +24,7 @@ export interface SessionParts extends OperationParts {
   readonly reportFor: ReportFor;
   readonly clock: Clock;
   readonly slowReaderMs: number;
-  /** Concurrent operations of one WebSocket. */
+  /** Mutations do not count: they end soon, and the budget of messages limits them. */
   readonly maxSubscriptionsPerSocket: number;
 }
 
@@ -71,6 +71,8 @@ export class SocketSession implements SocketListener {
   readonly #parts: SessionParts;
   readonly #budget: MessageBudget;
   readonly #operations = new Map<string, Operation>();
+  /** The ids of the operations that are subscriptions. */
+  readonly #subscriptions = new Set<string>();
   /** Undefined once the client has sent `connection_init`. */
   #initTimer: NodeJS.Timeout | undefined;
 
@@ -89,8 +91,8 @@ export class SocketSession implements SocketListener {
     if (this.#socket.protocol !== GRAPHQL_TRANSPORT_WS_PROTOCOL) this.#close('otherProtocol');
   }
 
-  get openOperations(): number {
-    return this.#operations.size;
+  get openSubscriptions(): number {
+    return this.#subscriptions.size;
   }
 
   onDrain(): void {
@@ -153,15 +155,18 @@ export class SocketSession implements SocketListener {
     const prefix = `{"id":${JSON.stringify(id)},"type":"next","payload":`;
     const operation: Operation = { id, prefix, ended: new AbortController(), results: undefined };
     this.#operations.set(id, operation);
-    const max = this.#parts.maxSubscriptionsPerSocket;
-    const outcome =
-      this.#operations.size > max
-        ? { errors: [graphQLErrorOf(tooMany(max))] }
-        : await startOperation(this.#parts, payload, { ...this.#caller, signal: operation.ended.signal });
+    const caller = { ...this.#caller, signal: operation.ended.signal };
+    const outcome = await startOperation(this.#parts, payload, caller, () => this.#admitSubscription(operation));
     if (isAsyncIterable(outcome)) void this.#stream(operation, outcome[Symbol.asyncIterator]());
     // Only errors of fields have a path. Others mean that nothing was executed.
     else if (outcome.errors?.every(({ path }) => path === undefined)) this.#fail(operation, outcome.errors);
     else this.#respond(operation, outcome);
+  }
+
+  #admitSubscription(operation: Operation): void {
+    const max = this.#parts.maxSubscriptionsPerSocket;
+    if (this.#subscriptions.size >= max) throw tooMany(max);
+    if (this.#isOpen(operation)) this.#subscriptions.add(operation.id);
   }
 
   #respond(operation: Operation, result: ExecutionResult): void {
@@ -217,6 +222,7 @@ export class SocketSession implements SocketListener {
   #end(id: string): void {
     const operation = this.#operations.get(id);
     this.#operations.delete(id);
+    this.#subscriptions.delete(id);
     if (operation !== undefined) stop(operation);
   }
 

@@ -183,6 +183,8 @@ test('rejects subscriptions above the limit, and keeps the others', async () => 
   await until(() => web.subscribers() === 100 && openStreams() === 1);
   const query = 'subscription { messageAdded(topic: "live") { consistencyToken } }';
   assert.equal(await codeOf(crowded, query), 'BAD_REQUEST');
+  const signal = await crowded.iterate({ query: 'mutation { signal(topic: "live") }' }).next();
+  assert.deepEqual(signal.value, { data: { signal: true } });
   await publish('for a hundred');
   for (const { value } of await Promise.all(events)) {
     assert.equal(value?.data?.messageAdded.message.body, 'for a hundred');

@@ -63,7 +63,7 @@ export class WebSockets {
 
   /** Counts what is open. */
   count(): Readonly<Record<'sockets' | 'subscriptions' | 'links', number>> {
-    const subscriptions = this.#sessions.values().reduce((sum, { openOperations }) => sum + openOperations, 0);
+    const subscriptions = this.#sessions.values().reduce((sum, { openSubscriptions }) => sum + openSubscriptions, 0);
     return { sockets: this.#sessions.size, subscriptions, links: this.#links.size };
   }
 
