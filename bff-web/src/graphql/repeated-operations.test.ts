@@ -224,6 +224,9 @@ describe('repeated operations', () => {
     'a text that the compiler uses as a placeholder': `mutation {
       publish(input: { topic: "inputs", body: "__MAGIC_DATE__33a9e76d_02e0_4128_8e92_3530ad3da74d0" }) { message { body } }
     }`,
+    'a name that the compiler uses as a placeholder': `{
+      messages(topic: "inputs", filter: { headers: __MAGIC_DATE__33a9e76d_02e0_4128_8e92_3530ad3da74dx }) { totalCount }
+    }`,
   };
   for (const [name, document] of Object.entries(inputs)) {
     test(`${name} means the same in every execution`, async () => {
@@ -235,6 +238,12 @@ describe('repeated operations', () => {
       for (let i = 0; i < 3; i++) assert.deepEqual(await ask(), first);
     });
   }
+
+  test('fragments that spread each other many times do not block the server when they are repeated', async () => {
+    const chain = Array.from({ length: 40 }, (_, i) => `fragment F${i} on Topic { ...F${i + 1} ...F${i + 1} }`);
+    const document = `{ topic(name: "none") { ...F0 } } ${chain.join(' ')} fragment F40 on Topic { __typename }`;
+    for (let i = 0; i < 4; i++) assert.deepEqual((await web.graph(document)).data, { topic: null });
+  });
 
   test('the fields of a mutation after one that has failed are never executed', async () => {
     const fields = `bad: publish(input: { topic: "a b", body: "1" }) { heldBy }
