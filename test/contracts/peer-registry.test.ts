@@ -10,6 +10,7 @@ import { parseSearchList } from '@grapevine/shared/registry/search-list.ts';
 import { DnsServer } from '../fixtures/dns-server.ts';
 import { recordingLog } from '../fixtures/recording-log.ts';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { until } from '../fixtures/until.ts';
 import { changingRegistryContract, type RegistryFixture, registryContract } from './peer-registry.contract.ts';
 
 registryContract('static', async (_t, peers) => new StaticRegistry(peers));
@@ -114,6 +115,30 @@ test('DNS: a short name is looked up in the search list, after the unchanged nam
     { host: '127.0.0.5', port: gossipPort, priority: 10, weight: 0 },
     { host: '127.0.0.4', port: gossipPort, priority: 20, weight: 5 },
   ]);
+});
+
+test('DNS: a failure for the name in use does not lead to the same name in a later domain', async (t) => {
+  for (const inUse of ['nodes', 'nodes.own.test']) {
+    const server = await DnsServer.open();
+    t.after(() => server[Symbol.asyncDispose]());
+    const later = ['nodes.other.test', ['127.0.0.2']] as const;
+    server.zone = new Map<string, readonly string[]>([[inUse, ['127.0.0.1']], later]);
+    // A domain that has never had the name does not end the search.
+    server.failingName = 'nodes.broken.test';
+    const { log, lines } = recordingLog();
+    const searchList = async (): Promise<readonly string[]> => ['broken.test', 'own.test', 'other.test'];
+    const options = { intervalMs: 20, servers: [server.address], family: 4, searchList, logger: log } as const;
+    const registry = await DnsRegistry.open({ ...options, name: 'nodes', port: gossipPort });
+    t.after(() => registry.stop());
+    const hasMoved = (): boolean => registry.peers()[0]?.host === '127.0.0.2';
+    server.failingName = inUse;
+    await until('a query has ended', () => hasMoved() || lines.some((line) => line.includes('ESERVFAIL')), 60_000);
+    assert.deepEqual(registry.peers(), [{ host: '127.0.0.1', port: gossipPort }], inUse);
+    server.failingName = undefined;
+    server.zone = new Map([later]);
+    await until('the name is found in the later domain', hasMoved, 60_000);
+    await registry.stop();
+  }
 });
 
 test('DNS, SRV: an address with several records has the priority of the best', async (t) => {

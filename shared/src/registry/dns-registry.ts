@@ -40,6 +40,8 @@ export class DnsRegistry implements PeerRegistry {
   #stopped = false;
   /** The last logged problem, so that it is not logged again at every interval. */
   #lastProblem: string | undefined;
+  /** The name, with its domain of the search list, that had records last. */
+  #nameInUse: string | undefined;
 
   private constructor(options: DnsRegistryOptions) {
     this.#options = options;
@@ -96,15 +98,29 @@ export class DnsRegistry implements PeerRegistry {
   async #search(): Promise<PeerAddress[]> {
     const { name, searchList = systemSearchList } = this.#options;
     try {
-      return await this.#records(name);
+      return await this.#use(name);
     } catch (error) {
-      if (name.endsWith('.') || !isUnknown(error, name)) throw error;
+      if (name.endsWith('.') || !isUnknown(error, name) || this.#isOutage(error, name)) throw error;
       for (const domain of await searchList()) {
-        const found = await this.#records(`${name}.${domain}`).catch(() => undefined);
-        if (found !== undefined) return found;
+        try {
+          return await this.#use(`${name}.${domain}`);
+        } catch (reason) {
+          if (this.#isOutage(reason, `${name}.${domain}`)) throw reason;
+        }
       }
       throw error;
     }
+  }
+
+  async #use(name: string): Promise<PeerAddress[]> {
+    const found = await this.#records(name);
+    this.#nameInUse = name;
+    return found;
+  }
+
+  /** Whether the name in use may still exist. A later domain can have another service of that name. */
+  #isOutage(error: unknown, name: string): boolean {
+    return name === this.#nameInUse && !isAbsent(error);
   }
 
   async #records(name: string): Promise<PeerAddress[]> {
@@ -142,11 +158,16 @@ function inOrder(a: PeerAddress, b: PeerAddress): number {
   return a.host === b.host ? a.port - b.port : a.host < b.host ? -1 : 1;
 }
 
-/**
- * Whether the server reported that there is no such name or record. For names without a dot, some servers return other
- * errors.
- */
+/** Whether the server reported that there is no such name or record. */
+function isAbsent(error: unknown): boolean {
+  return codeOf(error) === 'ENOTFOUND' || codeOf(error) === 'ENODATA';
+}
+
+/** For unknown names without a dot, some servers return other errors. */
 function isUnknown(error: unknown, name: string): boolean {
-  const code = error instanceof Error && 'code' in error ? error.code : undefined;
-  return code === 'ENOTFOUND' || code === 'ENODATA' || (!name.includes('.') && code !== 'ETIMEOUT');
+  return isAbsent(error) || (!name.includes('.') && codeOf(error) !== 'ETIMEOUT');
+}
+
+function codeOf(error: unknown): unknown {
+  return error instanceof Error && 'code' in error ? error.code : undefined;
 }
