@@ -128,8 +128,13 @@ export class AuditedNodes {
     }
     const first = this.#statements.get(node) ?? statement;
     if (first.origin !== origin) throw new Error('Its key has changed during the audit.');
+    const byOrigin = new Map(heads.map((head) => [head.origin, head]));
+    for (const [log, { size }] of this.#heads.get(node) ?? []) {
+      if ((byOrigin.get(log)?.size ?? 0) >= size) continue;
+      throw new Error(`It has signed for fewer entries of the log ${log} than earlier in the audit.`);
+    }
     this.#statements.set(node, first);
-    this.#heads.set(node, new Map(heads.map((head) => [head.origin, head])));
+    this.#heads.set(node, byOrigin);
   }
 
   async #readPages(node: string): Promise<void> {

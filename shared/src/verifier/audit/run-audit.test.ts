@@ -238,3 +238,13 @@ test('says pruned if no node has the proof, and keeps the head until that is acc
   const accepted = await prunedAt(['a', 'b'], both(7), { accept: [origin.id] });
   assert.deepEqual([summaryOf(accepted), sizesOf(accepted)], ['passed', [7]]);
 });
+
+test('a node cannot take back entries that only it had when the audit began', async () => {
+  for (const left of [[], [log(1, other)]]) {
+    const nodes = { a: [log(3)], b: [log(2, other)] };
+    const onPause = () => Object.assign(nodes, { a: [log(3), ...left], b: [log(3), ...left] });
+    const { verdict, findings } = await signedAudit(nodes, undefined, { onPause });
+    assert.deepEqual([verdict, findings[0].node], ['incomplete', 'b']);
+    assert.match(findings[0].reason, new RegExp(`fewer entries of the log ${other.id}`));
+  }
+});
