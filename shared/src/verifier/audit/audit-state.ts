@@ -20,7 +20,7 @@ const keysSchema = z
 const stateSchema = z.object({
   version: z.literal(1),
   logs: z.array(
-    z.object({ head: signedHeadSchema, nodes: z.array(nodeNameSchema), missingSinceMs: z.int().optional() }),
+    z.object({ head: signedHeadSchema, nodes: z.array(nodeNameSchema), missingSinceMs: z.number().optional() }),
   ),
   keys: keysSchema.optional(),
 });

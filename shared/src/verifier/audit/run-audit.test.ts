@@ -248,3 +248,8 @@ test('a node cannot take back entries that only it had when the audit began', as
     assert.match(findings[0].reason, new RegExp(`fewer entries of the log ${other.id}`));
   }
 });
+
+test('the next audit accepts the state of one whose time has a fraction', async () => {
+  const second = await audit({ a: 'down' }, await audit({ a: [log(3)] }), { nowMs: 0.5 });
+  assert.equal(summaryOf(await audit({ a: [log(3)] }, second)), 'passed');
+});
