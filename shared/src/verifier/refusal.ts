@@ -1,4 +1,5 @@
 import type { z } from 'zod';
+import { safeParse } from '../contracts/input/safe-parse.ts';
 import { DecodeError } from '../encoding/decode-error.ts';
 import type { Refused, Step } from './refused.ts';
 
@@ -27,7 +28,7 @@ export function refusable<T extends { readonly valid: true }>(verification: () =
 
 /** Decodes `document` with `schema`. Throws a `Refusal` that names the first invalid field. */
 export function requireDocument<T>(schema: z.ZodType<T>, document: unknown): T {
-  const { data, error } = schema.safeParse(document);
+  const { data, error } = safeParse(schema, document);
   if (error === undefined) return data;
   const [issue] = error.issues;
   const field = issue?.path.join('.') || 'the document';

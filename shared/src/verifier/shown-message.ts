@@ -37,7 +37,7 @@ export function differingFields(shown: ShownMessage, id: string, entry: Entry): 
       headers.every(([name, value]) => entry.headers[name] === value),
     key: (shown.key || undefined) === entry.key,
     endsKey: shown.endsKey === (entry.key !== undefined && text === ''),
-    createdAt: new Date(shown.createdAt ?? Number.NaN).getTime() === hlcMs(entry.hlc),
+    createdAt: timeOf(shown) === hlcMs(entry.hlc),
     origin: shown.origin === entry.origin,
     seq: shown.seq === entry.seq,
     hlc: shown.hlc === hlcToHex(entry.hlc),
@@ -67,5 +67,14 @@ function hasBytes(bytes: Uint8Array, base64: string): boolean {
     return signed.length === bytes.length && bytes.every((byte, i) => byte === signed.charCodeAt(i));
   } catch {
     return false;
+  }
+}
+
+/** `Date` throws for an object that cannot be converted to text. */
+function timeOf({ createdAt }: ShownMessage): number {
+  try {
+    return new Date(createdAt ?? Number.NaN).getTime();
+  } catch {
+    return Number.NaN;
   }
 }

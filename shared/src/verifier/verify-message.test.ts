@@ -56,3 +56,12 @@ test('only a record of a trusted origin that names the id proves an erasure', ()
     assert.equal(check(wrong).step, 'erasure');
   }
 });
+
+test('refuses values that cannot be compared or printed, and does not throw', () => {
+  const unprintable = { toString: 1 };
+  for (const name of ['path', 'entry']) {
+    assert.equal(verifyMessageProof({ ...proof, [name]: { length: unprintable } }).step, 'document', name);
+  }
+  assert.equal(verifyMessageProof(proof, { message: { createdAt: unprintable } }).step, 'message');
+  assert.equal(verifyMessageProof(proof, { message: { id: unprintable } }).step, 'id');
+});

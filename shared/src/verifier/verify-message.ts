@@ -77,7 +77,8 @@ export function verifyMessageProof(document: unknown, expected: Expectations = {
     const proof = requireDocument(messageProofSchema, document);
     const { message, id = message?.id } = expected;
     if (id !== undefined && id !== proof.id) {
-      throw new Refusal('id', `The proof is for ${proof.id}, expected one for ${id}.`);
+      const wanted = typeof id === 'string' ? id : 'an id that is not a text';
+      throw new Refusal('id', `The proof is for ${proof.id}, expected one for ${wanted}.`);
     }
     const entry = includedEntry(proof);
     const known = {

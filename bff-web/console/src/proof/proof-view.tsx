@@ -1,4 +1,5 @@
 import { messageProofSchema } from '@grapevine/shared/contracts/cluster/proof.ts';
+import { safeParse } from '@grapevine/shared/contracts/input/safe-parse.ts';
 import type { Refused } from '@grapevine/shared/verifier/refused.ts';
 import type { ProvenMessage } from '@grapevine/shared/verifier/verify-message.ts';
 import { count, printable } from '../format.ts';
@@ -14,7 +15,7 @@ interface ProofViewProps {
 
 /** Shows the result of the verification, with the proof. */
 export function ProofView({ document, outcome }: ProofViewProps) {
-  const { data: proof } = messageProofSchema.safeParse(document);
+  const { data: proof } = safeParse(messageProofSchema, document);
   const { tone, verdict, words } = textFor(outcome);
   return (
     <>

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { messageProofSchema } from '@grapevine/shared/contracts/cluster/proof.ts';
 import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
+import { safeParse } from '@grapevine/shared/contracts/input/safe-parse.ts';
 import type { AuditState } from '@grapevine/shared/verifier/audit/report.ts';
 import { type Expectations, verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
 import type { Command } from 'commander';
@@ -86,7 +87,7 @@ async function fetchProofs(
 ): Promise<{ readonly proof: unknown } & Pick<Expectations, 'consistency'>> {
   const proof = await client.proof(id);
   if (proof === null) throw new CommandError(`none of the replicas that responded has a message ${id}.`);
-  const head = messageProofSchema.safeParse(proof).data?.head;
+  const head = safeParse(messageProofSchema, proof).data?.head;
   const log = state?.logs.find((one) => one.head.origin === head?.origin);
   if (head === undefined || log === undefined || log.head.size === head.size) return { proof };
   const [from, to] = [Math.min(head.size, log.head.size), Math.max(head.size, log.head.size)];

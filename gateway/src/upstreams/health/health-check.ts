@@ -1,5 +1,6 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
+import { safeParse } from '@grapevine/shared/contracts/input/safe-parse.ts';
 import { errorFromProblem } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
@@ -219,7 +220,7 @@ export class HealthCheck {
 
 /** Returns what a BFF reports about its code. Other services report nothing. */
 function releaseIn(response: UpstreamResponse): Release {
-  return releaseSchema.safeParse(jsonIn(response)).data ?? unknownRelease;
+  return safeParse(releaseSchema, jsonIn(response)).data ?? unknownRelease;
 }
 
 /**

@@ -1,7 +1,8 @@
-import { z } from 'zod';
+import type { z } from 'zod';
 import type { ErrorCode } from '../../errors/catalogue.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 import { compiledIfBusy } from './compiled-schema.ts';
+import { safeParse } from './safe-parse.ts';
 import { issueMessage } from './zod-messages.ts';
 
 /** Number of problems that a message lists; further ones are only counted. */
@@ -21,33 +22,10 @@ export function parseInput<Schema extends z.ZodType>(
   what: string,
   code: ErrorCode | ((issues: readonly z.core.$ZodIssue[]) => ErrorCode) = 'INVALID_ARGUMENT',
 ): z.output<Schema> {
-  const parsed = decode(schema, input);
+  const parsed = safeParse(compiledIfBusy(schema), input, { error: issueMessage });
   if (parsed.success) return parsed.data;
   const { issues } = parsed.error;
   throw new GrapevineError(typeof code === 'string' ? code : code(issues), `${what}: ${describeIssues(issues)}.`);
-}
-
-function decode<Schema extends z.ZodType>(schema: Schema, input: unknown): z.ZodSafeParseResult<z.output<Schema>> {
-  try {
-    return compiledIfBusy(schema).safeParse(input, { error: issueMessage });
-  } catch (error) {
-    // zod compares the `length` of any value with the bounds of a string or a list, which can throw for an object.
-    if (!hasObjectAsLength(input)) throw error;
-    const message = 'expected a string or a list, found an object with a member called "length"';
-    const refusal = new z.ZodError([{ code: 'custom', path: [], message }]);
-    return { success: false, error: refusal as z.ZodError<z.output<Schema>> };
-  }
-}
-
-/** It does not use recursion, because input can be nested thousands of times. */
-function hasObjectAsLength(input: unknown): boolean {
-  const found = new Set([input]);
-  for (const value of found) {
-    if (typeof value !== 'object' || value === null) continue;
-    if ('length' in value && typeof value.length === 'object' && value.length !== null) return true;
-    for (const member of Object.values(value)) found.add(member);
-  }
-  return false;
 }
 
 /** Returns all issues in one line: `messages.0.topic: expected 1 to 200 characters …; acks: …`. */

@@ -211,3 +211,18 @@ test('a lag keeps its age when responses are lost', async () => {
     assert.deepEqual(await round([5, 5, 4]), { kind: 'behind', lags: [{ node: 'c', lagMs: 12_000 }] });
   }
 });
+
+test('a list that is an object with a length is malformed, and the round does not reject', async () => {
+  const list = { length: { toString: 1 } };
+  const withoutHeads = (real, _request, withHeads) => (withHeads ? fail('FORBIDDEN') : real);
+  for (const [kind, told] of [
+    ['invalid', { statement: (real) => ({ ...real, heads: list }) }],
+    ['invalid', { statement: (real, ...rest) => withoutHeads({ ...real, members: list }, ...rest) }],
+    ['invalid', { proofs: (real) => real.map(({ root }) => ({ root, path: list })) }],
+    ['unproven', { statement: withoutHeads, reportedHeads: () => list }],
+  ]) {
+    const { lies, round } = setUp();
+    Object.assign(lies, told);
+    assert.equal((await round([6, 5, 4])).kind, kind);
+  }
+});

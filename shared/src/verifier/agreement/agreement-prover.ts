@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { safeParse } from '../../contracts/input/safe-parse.ts';
 import type { AgreementPorts, AgreementSource } from './agreement-source.ts';
 import {
   type Disproven,
@@ -129,7 +130,7 @@ export class AgreementProver {
 
   /** These heads can show a lag, but prove nothing. */
   async #reportedHeads(): Promise<ReadonlyMap<string, Heads>> {
-    const nodes = reportedSchema.safeParse(await this.#source.reportedHeads().catch(() => [])).data ?? [];
+    const nodes = safeParse(reportedSchema, await this.#source.reportedHeads().catch(() => [])).data ?? [];
     return new Map(nodes.flatMap(({ name, heads }) => (heads === null ? [] : [[name, heads]])));
   }
 }

@@ -1,5 +1,6 @@
 /** Proves that the heads of a round, and the longest ones of the previous round, belong to one history. */
 import { prefixProofSchema } from '../../contracts/cluster/audit.ts';
+import { safeParse } from '../../contracts/input/safe-parse.ts';
 import { fromHex } from '../../encoding/bytes.ts';
 import { nobleTreeHash as hash } from '../../merkle/tree-hash.ts';
 import { verifyConsistency } from '../../merkle/verify.ts';
@@ -72,7 +73,7 @@ async function flawOfSteps(source: AgreementSource, steps: readonly Step[]): Ret
   } catch (error) {
     return { kind: 'unproven', reason: `A consistency proof is missing: ${(error as Error).message}` };
   }
-  const proofs = prefixProofSchema.array().safeParse(response).data;
+  const proofs = safeParse(prefixProofSchema.array(), response).data;
   for (const [i, step] of steps.entries()) {
     const { older, newer } = step;
     const proof = proofs?.[i];

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { maxAuditedLogs, statementSchema } from '../../contracts/cluster/audit.ts';
 import { hashSchema, originSchema, sizeSchema } from '../../contracts/input/identifiers.ts';
+import { safeParse } from '../../contracts/input/safe-parse.ts';
 import { maxTreeSize } from '../../merkle/geometry.ts';
 import { flawOfHeads, flawOfMembers, flawOfStatement } from '../statement.ts';
 import type { AgreementSource } from './agreement-source.ts';
@@ -50,8 +51,8 @@ export async function signedRound(
       gaps.push(`${name} returned no statement.`);
       continue;
     }
-    const full = withHeads ? withHeadsSchema.safeParse(response.value).data : undefined;
-    const statement = withHeads ? full : statementSchema.safeParse(response.value).data;
+    const full = withHeads ? safeParse(withHeadsSchema, response.value).data : undefined;
+    const statement = withHeads ? full : safeParse(statementSchema, response.value).data;
     if (statement === undefined) return { kind: 'invalid', reason: `The statement of ${name} is malformed.` };
     const reason = flawOfStatement(statement, { node: name, nonce }) ?? (full && flawOfHeads(full));
     if (reason !== undefined) return { kind: 'invalid', reason };

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { maxAuditedNodes, nodeKeySchema } from '../../contracts/cluster/audit.ts';
 import { nodeNameSchema } from '../../contracts/cluster/repair.ts';
+import { safeParse } from '../../contracts/input/safe-parse.ts';
 import { signedHeadSchema } from '../../contracts/node-api.ts';
 import type { AuditState, PinnedKey } from './report.ts';
 
@@ -36,7 +37,7 @@ export function decodeKeys(keys: unknown): readonly PinnedKey[] {
 }
 
 function decode<T>(schema: z.ZodType<T>, value: unknown, what: string): T {
-  const { data, error } = schema.safeParse(value);
+  const { data, error } = safeParse(schema, value);
   if (error === undefined) return data;
   throw new AuditStateError(`Expected ${what}.\n${z.prettifyError(error)}`);
 }

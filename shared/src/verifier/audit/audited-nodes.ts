@@ -9,6 +9,7 @@ import {
   prefixProofSchema,
   type Statement,
 } from '../../contracts/cluster/audit.ts';
+import { safeParse } from '../../contracts/input/safe-parse.ts';
 import { limits } from '../../contracts/limits.ts';
 import type { SignedHeadJson } from '../../contracts/node-api.ts';
 import { flawOfHeads, flawOfStatement } from '../statement.ts';
@@ -37,7 +38,7 @@ export class AuditedNodes {
   /** Reads the heads of every node that is listed, pinned or named in a statement. Throws if there is no list. */
   static async read(source: AuditSource, ports: AuditPorts, pinned: readonly PinnedKey[]): Promise<AuditedNodes> {
     const nodes = new AuditedNodes(source, ports);
-    nodes.#add([...pinned, ...nodesSchema.parse(await source.nodes())]);
+    nodes.#add([...pinned, ...decode(nodesSchema, await source.nodes())]);
     const mustSign = new Set(pinned.filter(({ unsigned }) => unsigned !== true).map(({ name }) => name));
     // The loop also visits the names that are added meanwhile.
     for (const name of nodes.#names) {
@@ -103,7 +104,7 @@ export class AuditedNodes {
   /** Returns a proof, unverified. Undefined if there is none; a node that has shown `to` entries has then failed. */
   async proof(node: string, origin: string, from: number, to: number): Promise<PrefixProof | 'pruned' | undefined> {
     try {
-      return prefixProofSchema.parse(await this.#source.proof(node, origin, from, to));
+      return decode(prefixProofSchema, await this.#source.proof(node, origin, from, to));
     } catch (error) {
       if (error instanceof Error && 'code' in error && error.code === 'PRUNED') return 'pruned';
       if ((this.head(node, origin)?.size ?? 0) >= to) this.#fail(node, error);
@@ -119,7 +120,7 @@ export class AuditedNodes {
   async #readStatement(node: string): Promise<void> {
     if (this.#source.statement === undefined) throw new TypeError('The source of the audit reads no statements.');
     const nonce = this.#ports.nonce();
-    const statement = fullStatementSchema.parse(await this.#source.statement(node, nonce));
+    const statement = decode(fullStatementSchema, await this.#source.statement(node, nonce));
     const { origin, heads } = statement;
     const reason = flawOfStatement(statement, { node, nonce }) ?? flawOfHeads(statement);
     if (reason !== undefined) {
@@ -142,7 +143,7 @@ export class AuditedNodes {
     this.#heads.set(node, heads);
     let after: string | undefined;
     for (let page = 0; page < maxPages; page++) {
-      const { items, next } = headsPageSchema.parse(await this.#source.heads(node, after));
+      const { items, next } = decode(headsPageSchema, await this.#source.heads(node, after));
       for (const head of items) heads.set(head.origin, head);
       if (next === null) return;
       after = next;
@@ -154,4 +155,11 @@ export class AuditedNodes {
     const reason = error instanceof z.ZodError ? 'Its response is malformed.' : (error as Error).message;
     this.#failures.set(node, { kind: 'unreachable', node, reason });
   }
+}
+
+/** Throws `ZodError` for every malformed response. */
+function decode<T>(schema: z.ZodType<T>, response: unknown): T {
+  const parsed = safeParse(schema, response);
+  if (parsed.success) return parsed.data;
+  throw parsed.error;
 }

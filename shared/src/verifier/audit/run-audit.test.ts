@@ -253,3 +253,11 @@ test('the next audit accepts the state of one whose time has a fraction', async 
   const second = await audit({ a: 'down' }, await audit({ a: [log(3)] }), { nowMs: 0.5 });
   assert.equal(summaryOf(await audit({ a: [log(3)] }, second)), 'passed');
 });
+
+test('a list that is an object with a length is malformed, in a statement and in the state', async () => {
+  const list = { length: { toString: 1 } };
+  const statement = async (...request) => ({ ...(await signing(both(3)).statement(...request)), heads: list });
+  const { findings } = await audit({ a: [log(3)] }, undefined, {}, { statement });
+  assert.deepEqual(findings, [{ kind: 'unreachable', node: 'a', reason: 'Its response is malformed.' }]);
+  await assert.rejects(audit({ a: [] }, undefined, { state: { version: 1, logs: [], keys: list } }), AuditStateError);
+});
