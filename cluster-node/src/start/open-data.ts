@@ -1,4 +1,5 @@
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { removeUnfinishedRebuild } from '../integrity/fsck/rebuild-folder.ts';
 import { signLastCommit } from '../integrity/unsigned-commit.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { type OwnOrigin, openOwnOrigin, retireCopiedOrigin } from '../replication/own-origin.ts';
@@ -41,6 +42,11 @@ export async function openData(startup: Startup): Promise<NodeData> {
   const store = await openNodeStore(dataDir, disk);
   opened.defer(() => store.close());
   claimFolder(dataDir, name);
+  try {
+    removeUnfinishedRebuild(dataDir);
+  } catch (error) {
+    logger.warn({ err: error }, 'cannot remove the copy that an interrupted rebuild has left');
+  }
   observeUsedBytes(metrics, store.usedBytes);
   await observeDiskSpace(metrics, dataDir);
   if (store.recovered.length > 0) logger.error({ origins: store.recovered }, 'rebuilt damaged trees or heads');

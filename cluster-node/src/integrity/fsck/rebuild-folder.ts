@@ -1,4 +1,4 @@
-import { mkdirSync, rmSync } from 'node:fs';
+import { chmodSync, chownSync, mkdirSync, rmSync, type Stats, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
@@ -11,7 +11,7 @@ import {
   recordOriginDatabase,
 } from '../../storage/data-folder/database-identity.ts';
 import { lockFolder } from '../../storage/data-folder/folder-lock.ts';
-import { renameDurably } from '../../storage/store/durable-file.ts';
+import { flushPath, renameDurably } from '../../storage/store/durable-file.ts';
 import { readJournaled } from '../../storage/store/journaled-key-value.ts';
 import { dataFile, LmdbKeyValue, requireDatabase } from '../../storage/store/lmdb-key-value.ts';
 import { checkSchema } from '../../storage/store/schema.ts';
@@ -20,27 +20,53 @@ import { type RebuildOptions, rebuild } from './rebuild.ts';
 /**
  * Rebuilds the database of a stopped node, including its journal (see `rebuild`). Writes a new database beside the old
  * one and replaces the old one once the new one is complete and flushed. If this is interrupted, the old database is
- * unchanged and the next attempt removes the unfinished one. Needs as much free disk space as the database has.
+ * unchanged, and the next attempt or start removes the unfinished one. Needs as much free space as the database has.
  */
 export async function rebuildFolder(dataDir: string, onProgress: RebuildOptions['onProgress']): Promise<void> {
   requireDatabase(databaseFolder(dataDir));
   const lock = lockFolder(dataDir);
   try {
-    // No dot in the name: lmdb would treat it as a file name.
-    const unfinished = join(dataDir, 'db-rebuild');
-    rmSync(unfinished, { recursive: true, force: true });
+    const [unfinished, file] = [unfinishedFolder(dataDir), dataFile(databaseFolder(dataDir))];
+    const original = statSync(file);
+    removeUnfinishedRebuild(dataDir);
     mkdirSync(unfinished, { mode: 0o700 });
     try {
+      giveToOwnerOf(original, unfinished);
       await fill(unfinished, dataDir, onProgress);
+      chmodSync(dataFile(unfinished), original.mode & 0o777);
+      giveToOwnerOf(original, dataFile(unfinished));
+      await flushPath(dataFile(unfinished));
       const wasOriginal = isOriginal(readOriginDatabase(dataDir), databaseIdentity(dataDir));
-      await renameDurably(dataFile(unfinished), dataFile(databaseFolder(dataDir)));
+      await renameDurably(dataFile(unfinished), file);
       // The new file has the same logs, so the node keeps its origin.
       if (wasOriginal) recordOriginDatabase(dataDir, databaseIdentity(dataDir));
     } finally {
-      rmSync(unfinished, { recursive: true, force: true });
+      removeUnfinishedRebuild(dataDir);
     }
   } finally {
     lock.release();
+  }
+}
+
+/** Erasures would not reach the texts in such a copy. The caller holds the folder's lock. Throws a system error. */
+export function removeUnfinishedRebuild(dataDir: string): void {
+  // Releases before 0.5.0 used the second folder.
+  for (const folder of [unfinishedFolder(dataDir), join(dataDir, 'db-rebuild')]) {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/** In the same file system as the database. The name has no dot: lmdb would treat it as a file name. */
+function unfinishedFolder(dataDir: string): string {
+  return join(databaseFolder(dataDir), 'rebuild');
+}
+
+/** Lets the node use what root has created. Other users may not give files away, and keep them. */
+function giveToOwnerOf({ uid, gid }: Stats, path: string): void {
+  try {
+    chownSync(path, uid, gid);
+  } catch (error) {
+    if (!(error instanceof Error && 'code' in error && error.code === 'EPERM')) throw error;
   }
 }
 

@@ -1,7 +1,17 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
@@ -217,7 +227,7 @@ describe('a rebuild of a data folder', () => {
   /** Fails unless the folder is fully restored and a node can use it. */
   async function requireRestored(dataDir: string): Promise<void> {
     assert.deepEqual((await fsck(dataDir)).problems, []);
-    assert.ok(!existsSync(join(dataDir, 'db-rebuild')));
+    assert.ok(!existsSync(join(dataDir, 'db', 'rebuild')));
     const store = await openNodeStore(dataDir);
     assert.deepEqual(contents(store.log.flushed), expected);
     const next = new OriginLog('next').segment([{ topic: 'after' }]);
@@ -229,6 +239,30 @@ describe('a rebuild of a data folder', () => {
   it('includes the data in the journal', async () => {
     await rebuildFolder(join(root, 'killed'), () => undefined);
     await requireRestored(join(root, 'killed'));
+  });
+
+  it('keeps the owner and mode of the database, also if root runs it', async () => {
+    const dataDir = join(root, 'of another user');
+    await (await openNodeStore(dataDir)).close();
+    const file = dataFile(databaseFolder(dataDir));
+    const access = () => ['uid', 'gid', 'mode'].map((field) => statSync(file)[field]);
+    chmodSync(file, 0o640);
+    if (process.getuid() === 0) chownSync(file, 4242, 4243);
+    const before = access();
+    await rebuildFolder(dataDir, () => undefined);
+    assert.deepEqual(access(), before);
+  });
+
+  it('works if the folder of the database is a link to another disk', async (t) => {
+    const dataDir = join(root, 'linked');
+    await (await openNodeStore(dataDir)).close();
+    const disk = mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : root, 'grapevine-rebuild-'));
+    t.after(() => rmSync(disk, { recursive: true }));
+    cpSync(databaseFolder(dataDir), disk, { recursive: true });
+    rmSync(databaseFolder(dataDir), { recursive: true });
+    symlinkSync(disk, databaseFolder(dataDir));
+    await rebuildFolder(dataDir, () => undefined);
+    assert.deepEqual((await fsck(dataDir)).problems, []);
   });
 
   it('leaves the next start to wipe an erased text from the journal', async () => {
@@ -262,7 +296,7 @@ describe('a rebuild of a data folder', () => {
     await requireRestored(copy);
     assert.ok(copies.length >= 3);
     for (const left of copies) {
-      assert.ok(existsSync(join(left, 'db-rebuild', 'data.mdb')));
+      assert.ok(existsSync(join(left, 'db', 'rebuild', 'data.mdb')));
       // A node can start from it as well as before.
       assert.ok(databaseIn(left).equals(databaseIn(folder)));
       await rebuildFolder(left, () => undefined);
@@ -297,7 +331,7 @@ describe('a rebuild of a data folder', () => {
       rebuildFolder(copy, () => undefined),
       /Expected the journal/,
     );
-    assert.ok(!existsSync(join(copy, 'db-rebuild')));
+    assert.ok(!existsSync(join(copy, 'db', 'rebuild')));
     assert.ok(databaseIn(copy).equals(before));
   });
 });

@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict';
+import { cpSync, readdirSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { test } from 'node:test';
+import { createLogger } from '@grapevine/shared/process/logging.ts';
+import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
+import { Registry } from 'prom-client';
+import { rebuildFolder } from '../integrity/fsck/rebuild-folder.ts';
+import { openData } from './open-data.ts';
+
+async function startAndStop(dataDir: string): Promise<void> {
+  await using opened = new AsyncDisposableStack();
+  const config = { node: { name: 'node-1', dataDir }, archive: { servers: [] } };
+  await openData({ config, logger: createLogger({ name: 'test', level: 'silent' }), metrics: new Registry(), opened });
+}
+
+test('a start removes the copy that an interrupted rebuild has left, also one of an earlier release', async () => {
+  await using folder = await temporaryFolder();
+  const [dataDir, left] = [join(folder.path, 'node-1'), join(folder.path, 'left')];
+  const databases = () => readdirSync(left, { recursive: true }).filter((path) => basename(path) === 'data.mdb');
+  await startAndStop(dataDir);
+  await rebuildFolder(dataDir, () => cpSync(dataDir, left, { recursive: true }));
+  assert.equal(databases().length, 2);
+  cpSync(join(dataDir, 'db'), join(left, 'db-rebuild'), { recursive: true });
+  await startAndStop(left);
+  assert.deepEqual(databases(), [join('db', 'data.mdb')]);
+});
