@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import files from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
@@ -201,6 +203,32 @@ describe('adopting the other branch of a forked log', () => {
       assert.deepEqual(contents(store), contents(other));
       assert.deepEqual(fsck(store), []);
     }
+  });
+
+  it('closes its files if the disk is full, because collecting an open one ends the process', async (t) => {
+    const { open } = files;
+    const full = () => Promise.reject(Object.assign(new Error('No space left'), { code: 'ENOSPC' }));
+    const opened: files.FileHandle[] = [];
+    let refused = '';
+    const mocked = t.mock.method(files, 'open', async (path, ...rest) => {
+      if (path.endsWith(refused)) return full();
+      const file = await open(path, ...rest);
+      opened.push(file);
+      return Object.assign(file, { writeFile: full });
+    });
+    t.after(() => {
+      mocked.mock.restore();
+      syncBuiltinESMExports();
+    });
+    syncBuiltinESMExports();
+    for (refused of ['messages.jsonl', 'no file']) {
+      const [report] = await adopt({ folder: join(folder, refused) });
+      assert.equal(report?.state, 'forked');
+    }
+    assert.deepEqual(
+      opened.map(({ fd }) => fd),
+      [-1, -1, -1, -1],
+    );
   });
 
   it('continues after a crash, and two folders together contain the whole branch that was set aside', async () => {

@@ -63,8 +63,10 @@ export class SetAside {
       makeFolder(parent);
       const folder = join(parent, `${fork.origin}-${fork.seq}-${nowMs}`);
       mkdirSync(folder, { mode: 0o700 });
-      const segments = await open(join(folder, 'segments'), 'wx', 0o600);
+      await using opened = new AsyncDisposableStack();
+      const segments = opened.use(await open(join(folder, 'segments'), 'wx', 0o600));
       const messages = await open(join(folder, 'messages.jsonl'), 'wx', 0o600);
+      opened.move();
       return new SetAside(folder, fork, segments, messages);
     });
   }
@@ -84,7 +86,7 @@ export class SetAside {
   /** Resolves once everything is flushed to disk. */
   async finish(): Promise<void> {
     await onDisk(async () => {
-      const evidence = await open(join(this.#folder, 'fork.json'), 'wx', 0o600);
+      await using evidence = await open(join(this.#folder, 'fork.json'), 'wx', 0o600);
       await evidence.writeFile(`${JSON.stringify(this.#fork, undefined, 2)}\n`);
       for (const file of [evidence, this.#segments, this.#messages]) await syncAndClose(file);
       // Flush the folders too. Otherwise the new files could disappear after a crash.
