@@ -22,6 +22,7 @@ export function idleForkWatch(store: LogStore): ForkWatch {
 
 export interface WatchedNode {
   readonly members: () => readonly Member[];
+  readonly roster?: { readonly names: readonly string[] };
   readonly onFork?: (fork: Fork) => void;
   readonly onDamage?: (damage: DataDamage) => void;
 }
@@ -29,7 +30,7 @@ export interface WatchedNode {
 /** Watches a store as `node-1`. */
 export function createForkWatch(
   store: LogStore,
-  { members, onFork = () => undefined, onDamage = () => undefined }: WatchedNode,
+  { members, roster, onFork = () => undefined, onDamage = () => undefined }: WatchedNode,
   historyOf: (peer: Member) => PeerHistory,
 ): ForkWatch {
   const head: NodeFacade['head'] = (origin) => store.heads().find((one) => one.origin === origin);
@@ -39,6 +40,7 @@ export function createForkWatch(
     log: store,
     head,
     members,
+    roster,
     root: () => ({ ...root, root: rootOf(store) }),
     suspect: onDamage,
   };

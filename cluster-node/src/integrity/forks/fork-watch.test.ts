@@ -159,6 +159,26 @@ describe('the fork watch', () => {
     assert.deepEqual(createForkWatch((await own.crash()).log, { members: () => [] }, () => history).list().length, 1);
   });
 
+  it('ends a fork once its peer is removed from the cluster, but not while it is only down', async (t) => {
+    const down = historyOf((await storeWith(branch(41, 5, 'a third'))).log);
+    history = historyOf((await storeWith(branch(40, 5, 'another'))).log);
+    await watch.compareWith(peer);
+    history = down;
+    await watch.compareWith({ ...peer, name: 'node-3' });
+    const alone = createForkWatch(own.log, { members: () => [], roster: { names: ['node-3'] } }, () => history);
+    t.after(() => alone.stop());
+    alone.start();
+    assert.equal(alone.counts.open, 2);
+    await until('a fork has ended', () => alone.counts.open < 2);
+    assert.deepEqual(
+      alone.list().map((fork) => [fork.peer, fork.endedMs === null]),
+      [
+        ['node-3', true],
+        ['node-2', false],
+      ],
+    );
+  });
+
   it('rejects a peer that cannot prove its tree', async () => {
     const other = await storeWith(branch(40, 8, 'another'));
     const honest = historyOf(other.log);

@@ -27,6 +27,8 @@ export interface PeerHistory {
 interface WatchedNode {
   readonly name: string;
   readonly log: Pick<LogStore, 'tree'>;
+  /** The other members, including those that are down. */
+  readonly roster: { readonly names: readonly string[] } | undefined;
   head(origin: string): SignedHead | undefined;
   members(): readonly Member[];
   root(): { readonly root: string };
@@ -136,12 +138,30 @@ export class ForkWatch implements Stoppable {
 
   /** Marks forks of `origin` from entry `seq` on as resolved, because this node has replaced its branch. */
   async overcome(origin: string, seq: number): Promise<void> {
+    await this.#end((fork) => fork.origin === origin && fork.seq >= seq);
+  }
+
+  async #end(isResolved: (fork: Fork) => boolean): Promise<void> {
     const { store, clock } = this.#parts;
     await store.maintain((batch) => {
-      const isResolved = (fork: Fork): boolean => fork.endedMs === null && fork.origin === origin && fork.seq >= seq;
-      for (const fork of listForks(batch)) if (isResolved(fork)) endFork(batch, fork, clock.wallMs());
+      for (const fork of listForks(batch)) {
+        if (fork.endedMs === null && isResolved(fork)) endFork(batch, fork, clock.wallMs());
+      }
     });
     this.#count();
+  }
+
+  /** No comparison can resolve a fork with a former member. If any member still has its branch, that is found again. */
+  async #endWithRemovedPeers(): Promise<void> {
+    const { node, logger } = this.#parts;
+    const names = this.counts.open === 0 ? undefined : node.roster?.names;
+    if (names === undefined) return;
+    const isResolved = ({ peer, endedMs }: Fork): boolean => endedMs === null && !names.includes(peer);
+    try {
+      if (this.list().some(isResolved)) await this.#end(isResolved);
+    } catch (error) {
+      logger.debug({ err: error }, 'the end of a fork was not saved');
+    }
   }
 
   #schedule(): void {
@@ -155,6 +175,7 @@ export class ForkWatch implements Stoppable {
 
   async #compareDue(): Promise<void> {
     const { clock, intervalMs } = this.#parts;
+    await this.#endWithRemovedPeers();
     const peers = this.#reachable();
     const nowMs = clock.monotonicMs();
     const due = peers.filter((peer) => this.#isDue(peer, nowMs));
