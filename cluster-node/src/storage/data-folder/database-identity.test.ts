@@ -3,8 +3,10 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it, mock } from 'node:test';
+import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import { retireCopiedOrigin } from '../../replication/own-origin.ts';
 import { compactCopy, finishCompaction, replaceDatabase } from '../compaction/replace-database.ts';
 import { dataFile } from '../store/lmdb-key-value.ts';
 import {
@@ -36,12 +38,16 @@ function identityOfRelease(path) {
   return `${ino} ${birthtimeNs}\n`;
 }
 
-for (const hasStatx of [true, false]) {
+for (const [system, birthOf] of [
+  ['with statx', ({ birthtimeNs }) => birthtimeNs],
+  ['without statx', ({ ctimeNs }) => ctimeNs],
+  ['on a file system without times of birth', () => 0n],
+]) {
   for (const [writer, identityOf] of [
     ['this release', databaseIdentity],
     ['release 0.4.0', identityOfRelease],
   ]) {
-    describe(`${hasStatx ? 'with' : 'without'} statx, a data folder of ${writer}`, () => {
+    describe(`${system}, a data folder of ${writer}`, () => {
       let folder: Awaited<ReturnType<typeof temporaryFolder>>;
       let path: string;
       /** The inode that the database has instead of its own. */
@@ -52,7 +58,7 @@ for (const hasStatx of [true, false]) {
         mock.method(fs, 'statSync', (name, options) => {
           const stats = statSync(name, options);
           if (!options?.bigint) return stats;
-          return { ...stats, ino: reusedInode ?? stats.ino, ...(!hasStatx && { birthtimeNs: stats.ctimeNs }) };
+          return { ...stats, ino: reusedInode ?? stats.ino, birthtimeNs: birthOf(stats) };
         });
         syncBuiltinESMExports();
         folder = await temporaryFolder();
@@ -85,7 +91,13 @@ for (const hasStatx of [true, false]) {
         assert.deepEqual(looksCopied(path), [false, false]);
       });
 
-      it('is a copy after it was copied, also with its times and to the same inode', () => {
+      it('is a copy after it was copied, also with its times and to the same inode', async () => {
+        // Release 0.4.0 recorded only the inode there, so this release has to have started once.
+        if (identityOf(path).endsWith(' 0\n')) {
+          retireCopiedOrigin(path, createLogger({ name: 'test', level: 'silent' }));
+          hasLostVotes(path, false);
+          await write(path);
+        }
         reusedInode = statSync(fileOf(path), { bigint: true }).ino;
         fs.cpSync(path, `${path}-copy`, { recursive: true, preserveTimestamps: true });
         assert.deepEqual(looksCopied(`${path}-copy`), [true, true]);

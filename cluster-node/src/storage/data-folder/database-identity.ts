@@ -27,7 +27,8 @@ export function databaseIdentity(dataDir: string): string {
 /** The identity that the database of a folder has once this file is renamed to it. */
 export function fileIdentity(dataDir: string, path: string): string {
   const { ino, birthtimeNs } = statSync(path, { bigint: true });
-  if (reportsBirths(realpathSync(path))) return `${ino} ${birthtimeNs}\n`;
+  // File systems that store no times of birth, such as NFS, report 0.
+  if (birthtimeNs !== 0n && reportsBirths(realpathSync(path))) return `${ino} ${birthtimeNs}\n`;
   const owner = statSync(ownerFile(dataDir), { bigint: true, throwIfNoEntry: false });
   return `${ino} owner ${owner?.ctimeNs ?? 0}\n`;
 }
@@ -51,14 +52,14 @@ export function isCopy(recorded: string | undefined, identity: string): boolean 
 }
 
 /**
- * On a system without times of birth, releases before 0.5.0 recorded the last change of the database. The folder is
- * still the same one if its file `owner` is not newer than that.
+ * On a system without times of birth, releases before 0.5.0 recorded the last change of the database, or 0. The folder
+ * is still the same one if its file `owner` is not newer than that change. With 0, only the inode tells.
  */
 function isEarlierForm(recorded: string, identity: string): boolean {
   const [, recordedInode, changedNs] = /^(\d+) (\d+)\n$/.exec(recorded) ?? [];
   const [, inode, ownerNs] = /^(\d+) owner (\d+)\n$/.exec(identity) ?? [];
   if (changedNs === undefined || ownerNs === undefined) return false;
-  return inode === recordedInode && BigInt(ownerNs) <= BigInt(changedNs);
+  return inode === recordedInode && (changedNs === '0' || BigInt(ownerNs) <= BigInt(changedNs));
 }
 
 /** Whether a database is known to be the recorded one. */
