@@ -21,11 +21,21 @@ import type { Startup } from './startup.ts';
  */
 const comparisonMs = 30_000;
 
-/** Creates what finds and repairs damage and forks in the logs of `node`. Starts nothing. */
-export function createIntegrity({ config, logger }: Startup, node: ClusterNode, access: PeerAccess): Integrity {
+/** Creates what finds and repairs damage and forks in `node`. Starts nothing. `stopping` ends its requests. */
+export function createIntegrity(
+  { config, logger }: Startup,
+  node: ClusterNode,
+  access: PeerAccess,
+  stopping: AbortSignal,
+): Integrity {
   const { scrub, dataDir } = config.node;
   const common = { store: node.log, checks: { hash: nodeTreeHash, verifier: nodeHeadVerifier }, clock, logger };
-  const source = peerSegments({ peers: () => node.members().filter(({ name }) => name !== node.name), access, random });
+  const source = peerSegments({
+    peers: () => node.members().filter(({ name }) => name !== node.name),
+    access,
+    random,
+    stopping,
+  });
   const repairer = new Repairer({ ...common, source });
   const heads = new RememberedHeads(nodeHeadVerifier);
   node.driver.events.on('committed', (segments) => {
@@ -41,7 +51,7 @@ export function createIntegrity({ config, logger }: Startup, node: ClusterNode, 
   const forks = new ForkWatch({
     ...common,
     node,
-    historyOf: (peer) => new PeerClient(peer, access, AbortSignal.timeout(comparisonMs)),
+    historyOf: (peer) => new PeerClient(peer, access, AbortSignal.any([stopping, AbortSignal.timeout(comparisonMs)])),
     intervalMs: scrub.compareMs,
     random,
     onFork: ({ origin, seq, endedMs }) => {

@@ -42,9 +42,9 @@ export async function startNode(config: Config, logger: Logger): Promise<Started
   opened.defer(() => tracing?.stop());
   const data = await openData(startup);
   const network = await openNetwork(startup, data);
-  const node = startReplication(startup, data, network);
-  const ended = endWhenRetired(startup, node);
   const stopping = new AbortController();
+  const node = startReplication(startup, data, network, stopping.signal);
+  const ended = endWhenRetired(startup, node);
   const members = watchMembers(startup, data, network, node, stopping.signal);
   const queues = startQueues(startup, data, network, node, () => members.clock.usualMs());
   const comparison = startComparison(startup, data, node, members);

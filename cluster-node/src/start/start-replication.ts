@@ -18,8 +18,13 @@ import type { NodeData } from './open-data.ts';
 import type { NodeNetwork } from './open-network.ts';
 import type { Startup } from './startup.ts';
 
-/** Creates the node, which begins to gossip immediately. */
-export function startReplication(startup: Startup, data: NodeData, network: NodeNetwork): ClusterNode {
+/** Creates the node, which begins to gossip immediately. `stopping` ends its requests for comparisons and repairs. */
+export function startReplication(
+  startup: Startup,
+  data: NodeData,
+  network: NodeNetwork,
+  stopping: AbortSignal,
+): ClusterNode {
   const { config, logger, metrics, opened } = startup;
   const { store, signer } = data;
   const { access, transport } = network;
@@ -34,7 +39,7 @@ export function startReplication(startup: Startup, data: NodeData, network: Node
     bodies: data.bodies,
     schemas: store.schemas,
     revocations: store.revocations,
-    integrity: (self) => createIntegrity(startup, self, access),
+    integrity: (self) => createIntegrity(startup, self, access, stopping),
     disk: data.disk,
     reserve: data.reserve,
     transport,

@@ -61,7 +61,12 @@ async function repairFrom(t: TestContext, bytes: Uint8Array) {
   t.after(() => server.close().closeAllConnections());
   const peer = new MemoryNode('node-2');
   peer.http = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const source = peerSegments({ peers: () => [peer.member()], access: peerAccess, random: new SeededRandom(1) });
+  const source = peerSegments({
+    peers: () => [peer.member()],
+    access: peerAccess,
+    random: new SeededRandom(1),
+    stopping: t.signal,
+  });
   const report: RepairReport = await createRepairs(store.log, source).repair({ dryRun: false });
   return { report, stored: store.disk.get('segments', key) };
 }

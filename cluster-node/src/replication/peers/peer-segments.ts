@@ -14,10 +14,12 @@ export interface PeerSegmentsOptions {
   readonly peers: () => readonly Member[];
   readonly access: PeerAccess;
   readonly random: Random;
+  /** Ends all requests. The source then throws, because a refusal would let its caller settle for a worse copy. */
+  readonly stopping: AbortSignal;
 }
 
 /** Returns single segments from peers, in random order. */
-export function peerSegments({ peers, access, random }: PeerSegmentsOptions): CopySource {
+export function peerSegments({ peers, access, random, stopping }: PeerSegmentsOptions): CopySource {
   return async function* (origin, seq, from) {
     const rest = peers().filter(({ name, state }) => (from === undefined ? isReachable(state) : name === from));
     for (let asked = 0; asked < maxPeers && rest.length > 0; asked++) {
@@ -25,7 +27,7 @@ export function peerSegments({ peers, access, random }: PeerSegmentsOptions): Co
       if (peer === undefined) return;
       let received = 0;
       try {
-        const client = new PeerClient(peer, access, AbortSignal.timeout(deadlineMs));
+        const client = new PeerClient(peer, access, AbortSignal.any([stopping, AbortSignal.timeout(deadlineMs)]));
         const request = { since: new Map([[origin, seq]]), origins: [origin], limitBytes: 1 };
         for await (const segments of client.segments(request)) {
           received += segments.length;
@@ -33,6 +35,7 @@ export function peerSegments({ peers, access, random }: PeerSegmentsOptions): Co
         }
         if (received === 0) yield { peer: peer.name, refusal: `Node ${peer.name} does not have this segment.` };
       } catch (error) {
+        stopping.throwIfAborted();
         if (!(error instanceof GrapevineError)) throw error;
         yield { peer: peer.name, refusal: error.message };
       }

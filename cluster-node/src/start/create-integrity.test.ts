@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
+import { test } from 'node:test';
+import { createLogger } from '@grapevine/shared/process/logging.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
+import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
+import { MemoryLogStore } from '../storage/views/memory-log-store.fixture.ts';
+import { createIntegrity } from './create-integrity.ts';
+
+test('a stop ends the requests to a peer that hangs, which then does not count as lacking a copy', async () => {
+  const peer = { name: 'node-2', http: 'http://127.0.0.1:9', state: 'alive' };
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const node = { name: 'node-1', log, members: () => [peer], driver: { events: new EventEmitter() } };
+  const requests: AbortSignal[] = [];
+  const fetch = async (_, { signal }) => {
+    requests.push(signal);
+    await once(signal, 'abort');
+    throw signal.reason;
+  };
+  const startup = {
+    config: { node: { scrub: {}, dataDir: '' } },
+    logger: createLogger({ name: 'test', level: 'silent' }),
+  };
+  const stopping = new AbortController();
+  const { forks, copies } = createIntegrity(startup, node, { signer: { sign: () => '' }, fetch }, stopping.signal);
+  const results = Promise.allSettled([forks.compareWith(peer), Array.fromAsync(copies('a'.repeat(32), 0))]);
+  await until(() => requests.length === 2);
+  stopping.abort();
+  assert.deepEqual(
+    requests.map(({ aborted }) => aborted),
+    [true, true],
+  );
+  assert.deepEqual(
+    (await results).map(({ status }) => status),
+    ['rejected', 'rejected'],
+  );
+});
