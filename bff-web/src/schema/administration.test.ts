@@ -200,6 +200,14 @@ describe('queues', () => {
     assert.equal(await codeOf('{ deadLetters(group: "x", first: 101) { nodes { id } } }'), 'INVALID_ARGUMENT');
     assert.equal(await codeOf('mutation { defineQueueGroup(name: "x", topics: []) { depth } }'), 'INVALID_ARGUMENT');
   });
+
+  for (const field of ['unsettledMessages', 'deadLetters', 'finishedJobs']) {
+    test(`${field} rejects a cursor that would not fit into a request to a node`, async () => {
+      const document = `query($after: String) { ${field}(group: "x", after: $after) { nodes { id } } }`;
+      const { errors } = await web.graph(document, { after: '€'.repeat(10_000) });
+      assert.equal(errors[0]?.extensions.code, 'INVALID_CURSOR');
+    });
+  }
 });
 
 describe('repair', () => {

@@ -16,7 +16,7 @@ import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { letterIdsSchema } from '@grapevine/shared/contracts/queues/diagnosis-api.ts';
 import { builder } from './builder.ts';
-import { readSize } from './page-arguments.ts';
+import { readCursor, readSize } from './page-arguments.ts';
 import { groupOf, inspectionRules, pageInfoOf, queueRules } from './queue-group.ts';
 
 const DeadLetterType = builder.objectRef<DeadLetter>('DeadLetter').implement({
@@ -81,7 +81,7 @@ builder.queryField('deadLetters', (t) =>
     args: { group: t.arg.string({ required: true }), first: t.arg.int(), after: t.arg.string() },
     extensions: { ...inspectionRules, cost: 10 },
     resolve: async (_root, { group, first, after }, { cluster, caller }) => {
-      const part = { limit: readSize('first', first), after: after ?? undefined };
+      const part = { limit: readSize('first', first), after: readCursor('after', after) };
       return listDeadLetters(cluster, caller, groupOf(group), part);
     },
   }),

@@ -1,6 +1,6 @@
 import type { FinishedJob, FinishedJobs } from '@grapevine/shared/contracts/queues/diagnosis-api.ts';
 import { builder } from './builder.ts';
-import { readSize } from './page-arguments.ts';
+import { readCursor, readSize } from './page-arguments.ts';
 import { groupOf, inspectionRules, pageInfoOf } from './queue-group.ts';
 
 const FinishedJobType = builder.objectRef<FinishedJob>('FinishedJob').implement({
@@ -32,7 +32,7 @@ builder.queryField('finishedJobs', (t) =>
     args: { group: t.arg.string({ required: true }), first: t.arg.int(), after: t.arg.string() },
     extensions: { ...inspectionRules, cost: 20 },
     resolve: async (_root, { group, first, after }, { cluster, caller }) => {
-      const part = { limit: readSize('first', first), after: after ?? undefined };
+      const part = { limit: readSize('first', first), after: readCursor('after', after) };
       return cluster.call(caller, 'listFinishedJobs', { group: groupOf(group), ...part });
     },
   }),

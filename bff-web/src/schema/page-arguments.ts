@@ -71,7 +71,7 @@ export function readTopicCursor(cursor: Optional<string>): string | undefined {
   throw new GrapevineError('INVALID_CURSOR', 'after: expected the cursor of a topic exactly as it was received.');
 }
 
-function readCursor(name: string, cursor: Optional<string>): string | undefined {
+export function readCursor(name: string, cursor: Optional<string>): string | undefined {
   if (cursor == null) return undefined;
   requireCursor(name, cursor);
   return cursor;

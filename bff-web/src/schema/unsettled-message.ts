@@ -1,7 +1,7 @@
 import type { ResponseOf } from '@grapevine/shared/contracts/operations.ts';
 import type { WaitingMessage } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { builder } from './builder.ts';
-import { readSize } from './page-arguments.ts';
+import { readCursor, readSize } from './page-arguments.ts';
 import { groupOf, inspectionRules, pageInfoOf, QueueGroupType } from './queue-group.ts';
 
 const UnsettledMessageType = builder.objectRef<WaitingMessage>('UnsettledMessage').implement({
@@ -59,7 +59,7 @@ builder.queryField('unsettledMessages', (t) =>
       cluster.call(caller, 'inspectGroup', {
         group: groupOf(group),
         limit: readSize('first', first),
-        after: after ?? undefined,
+        after: readCursor('after', after),
       }),
   }),
 );
