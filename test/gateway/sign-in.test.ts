@@ -564,6 +564,17 @@ describe('a session', () => {
       assert.match(headers.get('vary'), /cookie/);
     }
   });
+
+  test('makes the response to a call private, also with several lines of Cache-Control', async () => {
+    provider.claims.set('clerk', { groups: ['staff'] });
+    const jar = await signedIn('clerk');
+    gateway.web.respondWith((_request, response) => {
+      response.writeHead(200, ['cache-control', 'public', 'cache-control', 'max-age=60']).end();
+    });
+    const init = { method: 'POST', headers: { ...asUser, 'content-type': 'application/grpc-web+proto' } };
+    const { status, headers } = await jar.fetch('/orders', init);
+    assert.deepEqual([status, headers.get('cache-control')], [200, 'private, max-age=60']);
+  });
 });
 
 describe('upstreams can neither read nor set the cookies', () => {

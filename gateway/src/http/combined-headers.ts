@@ -36,6 +36,9 @@ const contradicted: Readonly<Record<string, string | undefined>> = {
   expires: '0',
 };
 
+/** Lists that the gateway parses in calls too, and needs as one string. */
+const listsOfHttp = new Set(['cache-control', 'connection', 'sec-websocket-protocol']);
+
 /**
  * Returns one string for each header, as the types of `node:http` require; only `Set-Cookie` stays a list. Repeated
  * lines are joined (RFC 9110 section 5.3), except for the metadata of a call, where each is a value of its own.
@@ -51,6 +54,11 @@ export function combinedHeaders(received: ReceivedHeaders, isCall = false): Inco
   return combined;
 }
 
+/** Whether the lines of this header stay separate in a call and its response. */
+export function isMetadata(name: string): boolean {
+  return !listsOfHttp.has(name);
+}
+
 /** Most responses repeat no header and need no copy. */
 function hasOnlyStrings(received: ReceivedHeaders): received is Readonly<Record<string, string>> {
   for (const name in received) if (typeof received[name] !== 'string') return false;
@@ -62,5 +70,5 @@ function combinedLines(name: string, lines: readonly string[], isCall: boolean):
   if (name === 'set-cookie') return [...lines];
   if (lines.length === 1 || firstCounts.has(name)) return first;
   if (Object.hasOwn(contradicted, name)) return lines.every((line) => line === first) ? first : contradicted[name];
-  return isCall && name !== 'connection' ? [...lines] : lines.join(', ');
+  return isCall && isMetadata(name) ? [...lines] : lines.join(', ');
 }

@@ -1,4 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
+import { isMetadata } from '../http/combined-headers.ts';
 import { headersByName } from '../http/headers-by-name.ts';
 import type { EdgeRequest } from '../request/request-context.ts';
 
@@ -11,7 +12,7 @@ export function withSeparateLines({ headers, rawHeaders }: EdgeRequest): Incomin
   const separate = { ...headers };
   for (const [name, lines] of Object.entries(headersByName(rawHeaders))) {
     const joined = headers[name];
-    if (name === 'connection' || joined !== lines.join(', ')) continue;
+    if (!isMetadata(name) || joined !== lines.join(', ')) continue;
     if (name.endsWith('-bin')) separate[name] = joined.split(',').map((value) => value.trim());
     else if (lines.length > 1) separate[name] = lines;
   }

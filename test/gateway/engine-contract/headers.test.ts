@@ -128,6 +128,18 @@ for (const engine of engines) {
       });
     }
 
+    test('a call can repeat each header that the gateway reads from a request', async () => {
+      respondWith([]);
+      const authorization = `Bearer ${await gateway.token()}`;
+      for (const name of ['sec-websocket-protocol', 'cookie', 'connection', 'traceparent', 'x-forwarded-for']) {
+        const headers = ['host', 'a', 'authorization', authorization, 'content-type', 'application/grpc-web'];
+        const outgoing = request(gateway.url, { method: 'POST', headers: [...headers, name, 'a', name, 'b'] });
+        const [response] = await once(outgoing.end(), 'response');
+        // The gateway's own errors have status 200 too in this protocol.
+        assert.equal((await response.toArray()).join(''), 'body', name);
+      }
+    });
+
     test('headers named in several Connection lines are removed', async () => {
       respondWith([
         ['Connection', 'keep-alive, x-first'],
