@@ -8,10 +8,10 @@ type Read<Data> = (consistencyToken: string | undefined, options: CallOptions) =
 export class OwnReads {
   readonly #coverage: Coverage;
   /**
-   * When reads began to fail with `NOT_YET`. It spans calls, because the application may abort each before its last
-   * retry.
+   * How long reads have waited because of `NOT_YET`. It spans calls, because the application may abort each before its
+   * last retry. The time between calls does not count: the nodes may have caught up in it.
    */
-  #missingSinceMs: number | undefined;
+  #waitedMs = 0;
 
   constructor(coverage: Coverage) {
     this.#coverage = coverage;
@@ -23,22 +23,24 @@ export class OwnReads {
    */
   async read<Data>(read: Read<Data>, options: CallOptions): Promise<Data> {
     const { token } = this.#coverage;
+    const sinceMs = Date.now() - this.#waitedMs;
     const onRetry = (error: GrapevineError): void => {
       if (error.code !== 'NOT_YET') return;
-      this.#missingSinceMs ??= Date.now();
-      if (Date.now() - this.#missingSinceMs >= options.retryForMs) throw error;
+      this.#waitedMs = Date.now() - sinceMs;
+      if (this.#waitedMs >= options.retryForMs) throw error;
     };
     try {
       const data = await read(token, { ...options, onRetry });
-      this.#missingSinceMs = undefined;
+      this.#waitedMs = 0;
       return data;
     } catch (error) {
+      this.#waitedMs &&= Date.now() - sinceMs;
       if (token === undefined || !(error instanceof GrapevineError) || error.code !== 'NOT_YET') throw error;
-      this.#missingSinceMs = undefined;
+      this.#waitedMs = 0;
       if (!this.#coverage.abandon(token)) return read(this.#coverage.token, options);
       throw new GrapevineError(
         'NOT_YET',
-        'No reachable node has all messages that this client has published or read. They are on a node that is down, or were lost with its disk. Further reads do not wait for them.',
+        'No reachable node has all messages that this client has seen. Their node is down, or they were lost with its disk. Further reads do not wait for them.',
       );
     }
   }

@@ -177,6 +177,24 @@ test('a client recovers from a lost message although each read is aborted early'
   assert.deepEqual([...new Set(outcomes)], ['AbortError', 'GrapevineError', 'page']);
 });
 
+test('a read waits for a node that is behind, although an aborted read did so long ago', async (context) => {
+  const { server, client, pass } = start(context);
+  await client.messages('news');
+  server.fault = 'NOT_YET';
+  const abort = new AbortController();
+  const aborted = assert.rejects(client.messages('news', { signal: abort.signal }), { name: 'AbortError' });
+  await pass(1);
+  abort.abort();
+  await aborted;
+  await pass(60);
+  const read = assert.doesNotReject(client.messages('news'));
+  read.catch(() => undefined);
+  await pass(1);
+  server.fault = undefined;
+  await pass(5);
+  await read;
+});
+
 test('ready waits for the end of an outage without a loop, and rejects if the subscription is refused', async (context) => {
   const { server, client, pass } = start(context);
   server.fault = 'UNAVAILABLE';
