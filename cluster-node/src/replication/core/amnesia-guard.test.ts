@@ -47,9 +47,17 @@ describe('the amnesia guard', () => {
     assert.deepEqual(guard.due(peers, 199), []);
     guard.responded('0', 0, 0);
     assert.equal(guard.due(peers, 199).length, 1);
-    const again = guard.due(peers, 200);
-    assert.equal(again.length, 16);
-    assert.ok(!again.includes('0') && again.includes('1'));
+    assert.deepEqual(guard.due(peers, 200), peers.slice(16, 32));
+    assert.deepEqual(guard.due(first, 200), first.slice(1));
+  });
+
+  it('asks all peers before its timeout, although the first ones never respond', () => {
+    const guard = new AmnesiaGuard(true);
+    const peers = Array.from({ length: 40 }, (_, i) => `${i}`);
+    for (let nowMs = 0; nowMs < 2_000; nowMs += 200) {
+      for (const peer of guard.due(peers, nowMs)) guard.requested(peer, 7, nowMs);
+    }
+    assert.equal(peers.filter((peer) => guard.unanswered(peer) === 7).length, peers.length);
   });
 
   it('is not due while many requests are open, until their timeout', () => {

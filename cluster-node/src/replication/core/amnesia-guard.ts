@@ -89,7 +89,11 @@ export class AmnesiaGuard {
       const request = this.#requests.get(peer);
       return !this.#responded.has(peer) && (request === undefined || !isOpenRequest(request, nowMs));
     });
-    return open.slice(0, Math.max(0, maxOpenRequests - this.#openRequests(nowMs)));
+    const room = Math.max(0, maxOpenRequests - this.#openRequests(nowMs));
+    // Peers take turns. Otherwise those that never respond would take all the room.
+    const askedMs = (peer: string): number => this.#requests.get(peer)?.sentAtMs ?? Number.MIN_SAFE_INTEGER;
+    const chosen = new Set(open.toSorted((a, b) => askedMs(a) - askedMs(b)).slice(0, room));
+    return open.filter((peer) => chosen.has(peer));
   }
 
   /** Returns the id of the request that `peer` has not responded to. A repetition keeps it, so late responses count. */
