@@ -7,4 +7,5 @@ test('decodes headers in UTF-8 and in ISO 8859-1 to the same text', () => {
   assert.equal(headerText(received(Buffer.from('clé 🍇'))), 'clé 🍇');
   assert.equal(headerText(received(Buffer.from('clé', 'latin1'))), 'clé');
   assert.equal(headerText('key-1'), 'key-1');
+  assert.equal(headerText(received(Buffer.from('\uFEFFkey-1'))), '\uFEFFkey-1');
 });
