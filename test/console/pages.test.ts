@@ -156,6 +156,30 @@ for (const read of ['unsettledMessages', 'query DeadLetters']) {
   });
 }
 
+for (const [searches, outcome] of [
+  [1, 'Stopped. Discarded 0 dead letters.'],
+  [2, 'Stopped. Discarded 1 dead letter.'],
+]) {
+  test(`Stop during search ${searches} for dead letters discards none of those that it finds`, async (t) => {
+    const stopped = Promise.withResolvers();
+    let asked = 0;
+    const page = open(t, '#/queues/mail', {
+      ...queue,
+      async deadLetterIds(variables) {
+        if (++asked === searches) await stopped.promise;
+        return queue.deadLetterIds(variables);
+      },
+      discardDeadLettersById: () => ({ cleared: { count: 1, refused: [] } }),
+    });
+    await page.click('button', 'Discard all…');
+    await page.click('dialog[open] button', 'Discard all');
+    await until('the search runs', () => asked === searches);
+    await page.click('dialog button', 'Stop');
+    stopped.resolve();
+    assert.equal((await page.shows('.outcome')).textContent, outcome);
+  });
+}
+
 test('an empty page of a group that has jobs does not say that all are settled', async (t) => {
   const page = open(t, '#/queues/mail', queue);
   assert.match((await page.shows('section', 'Why jobs wait')).textContent, /This page has no jobs left/);

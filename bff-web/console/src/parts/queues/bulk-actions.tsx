@@ -83,15 +83,18 @@ async function clearAll(
   let [done, stayed] = [0, 0];
   let reason: string | undefined;
   let after: string | null = null;
-  do {
+  let hasMore = true;
+  while (hasMore && !stop.aborted) {
     const { ids, next }: FoundLetters = await find(after);
+    if (stop.aborted) break;
     after = next;
+    hasMore = next !== null;
     if (ids.length === 0) continue;
     const { cleared } = await ask(operation, { group, ids });
     done += cleared.count;
     stayed += cleared.refused.length;
     reason ??= cleared.refused[0]?.detail;
-  } while (after !== null && !stop.aborted);
-  const sentence = `${after === null ? '' : 'Stopped. '}${past} ${counted(done, 'dead letter')}.`;
+  }
+  const sentence = `${hasMore ? 'Stopped. ' : ''}${past} ${counted(done, 'dead letter')}.`;
   return reason === undefined ? sentence : `${sentence} ${count(stayed)} stayed: ${printable(reason)}`;
 }
