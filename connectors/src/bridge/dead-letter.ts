@@ -11,7 +11,7 @@ import type { Draft } from './incoming-drafts.ts';
 
 /** `json` or `empty` if the dead letter does not have the form of the message. */
 const formHeader = 'grapevine-dead-form';
-/** The API's limit for the value of a header, in characters. */
+/** The API's limit for the value of a header, in bytes. Only origins in ASCII can reach it. */
 const maxOriginLength = 1_024;
 
 /**
