@@ -4,7 +4,6 @@ import {
   type Job,
   JobCancelled,
   JobRejected,
-  type Queue,
   RetryLater,
 } from '@grapevine/client/connect.ts';
 import type { OutgoingConfig } from '@grapevine/shared/config/schema.ts';
@@ -20,6 +19,7 @@ import { reshapeJob } from '../expressions/reshape-job.ts';
 import { routeBackoff } from './backoff.ts';
 import { clusterName } from './cluster-name.ts';
 import { placeOfTopic, placesIn } from './path.ts';
+import type { RouteQueue } from './route-groups.ts';
 import type { CopyOutcome, RouteMetrics } from './route-metrics.ts';
 import { RouteRun } from './route-run.ts';
 import { failing, type Health, type RouteState } from './route-state.ts';
@@ -27,7 +27,7 @@ import { type Target, UnsupportedMessage } from './target.ts';
 
 export interface OutgoingPorts {
   readonly grapevine: Pick<Grapevine, 'messages' | 'publish'>;
-  readonly queue: Pick<Queue, 'define' | 'work' | 'inspect'>;
+  readonly queue: RouteQueue;
   /**
    * Connects to the target. Messages published since a time may have been copied already, without the queue knowing it.
    * `cluster`: the name of this one in paths.

@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { test } from 'node:test';
+import { GrapevineError } from '@grapevine/client/connect.ts';
 import type { OutgoingConfig } from '@grapevine/shared/config/schema.ts';
 import { longestTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
+import { deadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
@@ -10,6 +14,7 @@ import { MemoryCluster } from './memory-cluster.fixture.ts';
 import { PatternRoute } from './pattern-route.ts';
 import { groupOf } from './route-groups.ts';
 import { RouteMetrics } from './route-metrics.ts';
+import { startRoute } from './start-route.ts';
 
 const firstStart = '2026-12-01T00:00:00.000Z';
 
@@ -113,4 +118,50 @@ test('a route with patterns can have the name of a former incoming route', async
   const [, , start] = await until('it is started', () => started[0]);
   assert.equal(start, cluster.in('bridge/shop').at(-1).body);
   assert.equal(typeof start, 'string');
+});
+
+/** Returns the groups on which a route for `orders/*` works, by topic. `defined`: the topics of groups that exist. */
+async function groupsFor(t, topics: readonly string[], defined = {}) {
+  const working = new Map();
+  const queue = (group) => ({
+    async define(settings) {
+      defined[group] = settings.topics;
+    },
+    async inspect() {
+      if (defined[group]?.length === 0) throw new GrapevineError('NO_GROUP', 'It was removed.');
+      return { topics: defined[group] ?? [group] };
+    },
+    async work(_copy, { signal }) {
+      working.set(defined[group][0], group);
+      await once(signal, 'abort');
+    },
+  });
+  const messages = async () => ({ messages: [{ body: 'here', createdAt: new Date() }] });
+  const route = startRoute(
+    'shop',
+    { direction: 'out', topics: ['orders/*'], start: 'all', to: { topic: 'copies', acks: 1 } },
+    {
+      grapevine: { topics: async () => topics, messages, queue },
+      clock: systemClock,
+      random: new SeededRandom(1),
+      metrics: new RouteMetrics(new Registry()),
+      logger: recordingLog().log,
+    },
+  );
+  t.after(() => route.stop());
+  await until('all are copied', () => working.size === topics.length);
+  return topics.map((topic) => working.get(topic));
+}
+
+test('the group that copies dead letters is not the one that lists those of another topic of the route', async (t) => {
+  for (const defined of [{}, { 'bridge/shop/orders/eu.dead': [] }]) {
+    const [ofOrders, ofLetters] = await groupsFor(t, ['orders/eu', 'orders/eu.dead'], defined);
+    assert.equal(ofOrders, 'bridge/shop/orders/eu');
+    assert.notEqual(ofLetters, deadLetterTopic(ofOrders));
+  }
+});
+
+test('a route keeps the group with which an earlier release has copied dead letters', async (t) => {
+  const group = 'bridge/shop/orders/eu.dead';
+  assert.deepEqual(await groupsFor(t, ['orders/eu.dead'], { [group]: ['orders/eu.dead'] }), [group]);
 });

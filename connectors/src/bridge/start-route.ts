@@ -7,7 +7,7 @@ import type { Evaluate } from '../expressions/evaluator-pool.ts';
 import { IncomingRoute } from './incoming-route.ts';
 import { OutgoingRoute } from './outgoing-route.ts';
 import { type PatternPorts, PatternRoute } from './pattern-route.ts';
-import { groupOf } from './route-groups.ts';
+import { queueOf } from './route-groups.ts';
 import type { RouteMetrics } from './route-metrics.ts';
 import { openSource, openTarget } from './systems.ts';
 import { topicTarget } from './topic-target.ts';
@@ -46,7 +46,7 @@ function startOutgoing(
   whole: OutgoingConfig,
   { grapevine, ...ports }: RoutePorts,
 ): OutgoingRoute {
-  const queue = grapevine.queue(groupOf(name));
+  const queue = queueOf(name, grapevine);
   return new OutgoingRoute(name, config, {
     ...ports,
     grapevine,
