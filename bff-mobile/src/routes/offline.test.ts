@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
@@ -229,6 +230,22 @@ describe('outbox', () => {
     );
     for (const result of answer.results) if ('error' in result) assert.equal(result.error.retryable, false);
     assert.deepEqual(await bodiesIn('mixed'), ['a1', 'a5']);
+  });
+
+  test('refused items get their errors although publishing the others again uses up the quota', async (t) => {
+    const headers = mobile.identity({ scopes: ['messages:post:allowed'] });
+    const publish = t.mock.method(ClusterClient.prototype, 'publish');
+    const send = async (limitedCall: number, retryAfterSeconds: number) => {
+      const limited = new GrapevineError('RATE_LIMITED', 'Too many messages.', { retryAfterSeconds });
+      publish.mock.mockImplementationOnce(() => Promise.reject(limited), publish.mock.callCount() + limitedCall);
+      const items = ['left', 'left', 'allowed'].map((topic, i) => item(`quota-${i}`, 'x', topic));
+      const response = await mobile.call('/outbox', post({ items }, headers));
+      const body = await response.json();
+      return response.ok ? gist(outboxSchema.parse(body)) : response.status;
+    };
+    assert.deepEqual(await send(1, 0), ['FORBIDDEN', 'FORBIDDEN', 'new']);
+    assert.deepEqual(await send(1, 3_600), ['FORBIDDEN', 'RATE_LIMITED', 'RATE_LIMITED']);
+    assert.equal(await send(0, 0), 429);
   });
 
   test('an outbox of only invalid items gets results, but no token', async () => {

@@ -9,6 +9,7 @@ import { draftSchema } from '@grapevine/shared/contracts/messages/message.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { catalogue, type ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
 import { z } from 'zod';
 import { earlierToken, tokenJoiner } from '../contract/consistency-header.ts';
 import { publishErrors } from '../contract/errors.ts';
@@ -18,6 +19,12 @@ import { endpoint, type Parameter } from '../endpoint.ts';
 
 /** Messages in one outbox: few enough for one commit, and for a phone to send all of them again. */
 export const maxOutboxItems = 100;
+
+/**
+ * Waits of up to a second for an end user's quota, in one request. If a node refuses all items one after another, they
+ * count as 5,050 messages, for which the default quota needs two waits.
+ */
+const maxQuotaWaits = 4;
 
 /** The body of an outbox. Each item is validated separately, so that an invalid one does not affect the others. */
 const outboxBodySchema = z.strictObject({
@@ -147,6 +154,9 @@ function codeOf(issues: readonly z.core.$ZodIssue[]): ErrorCode {
  * Publishes all valid items in one batch, so that one origin stores them in order. If a node rejects the batch because
  * of some messages, these get the error, and the others are published again. Throws if the cluster accepts no messages;
  * the client can then retry the whole request.
+ *
+ * Each further batch counts for an end user's quota. If that runs out, a retry of the whole request would end at the
+ * same point. So the remaining items wait briefly, or get `RATE_LIMITED` as their result.
  */
 async function deliver(
   cluster: ClusterClient,
@@ -157,6 +167,8 @@ async function deliver(
 ): Promise<z.output<typeof outboxSchema>> {
   const results = slots.map((slot) => ('rejected' in slot ? slot.rejected : undefined));
   let open = slots.flatMap((slot, place) => ('item' in slot ? [{ ...slot, place }] : []));
+  const validItems = open.length;
+  let quotaWaits = 0;
   let token: string | undefined;
   while (open.length > 0) {
     const refused = isAtomic ? results.find((result) => result !== undefined && 'error' in result) : undefined;
@@ -176,8 +188,15 @@ async function deliver(
       token = outcome.token;
       open = [];
     } catch (error) {
-      const named = refusedMessages(error);
-      const holdsUpLater = isInOrder && error instanceof GrapevineError && error.code === 'QUEUE_FULL';
+      if (!(error instanceof GrapevineError)) throw error;
+      const { code, retryAfterSeconds = 1 } = error;
+      const hasUsedUpQuota = code === 'RATE_LIMITED' && open.length < validItems;
+      if (hasUsedUpQuota && retryAfterSeconds <= 1 && quotaWaits++ < maxQuotaWaits) {
+        await pause(retryAfterSeconds * 1_000, undefined);
+        continue;
+      }
+      const named = hasUsedUpQuota ? [...open.keys()] : refusedMessages(error);
+      const holdsUpLater = isInOrder && code === 'QUEUE_FULL';
       const rejected = holdsUpLater ? open.slice(Math.min(...named)) : named.flatMap((index) => open[index] ?? []);
       if (rejected.length === 0) throw error;
       for (const { place, item } of rejected) results[place] = errorResult(item.idempotencyKey, error);
