@@ -57,6 +57,13 @@ test('reflection returns the schema, with the files that it imports', async () =
   assert.equal(unknown.case, 'errorResponse');
 });
 
+test('a request with another HTTP method gets the allowed ones in Allow', async () => {
+  for (const [name, allowed] of Object.entries({ PublishIf: 'POST', List: 'POST, GET' })) {
+    const response = await fetch(`${service.url}/grapevine.v1.Messages/${name}`, { method: 'PUT' });
+    assert.deepEqual([response.status, response.headers.get('allow')], [405, allowed]);
+  }
+});
+
 test('metrics count calls by method and result', async () => {
   await service.messages('gRPC').publish({ message: { topic: 'a', body: 'x' } });
   await service

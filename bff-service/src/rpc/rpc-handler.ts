@@ -114,6 +114,7 @@ export function rpcHandler(options: RpcHandlerOptions): (request: IncomingMessag
     const values = createContextValues().set(callKey, call);
     const respond = withGrpcWebText(async (received) => {
       const result = await handler(received);
+      if (result.status === 405) response.setHeader('allow', handler.allowedMethods.join(', '));
       if (result.status >= 400 && result.body === undefined) throw unsuitable(request, handler);
       const { body } = result;
       const isStream = body !== undefined && handler.method.methodKind !== 'unary';
