@@ -70,8 +70,9 @@ test('metrics count calls by method and result', async () => {
     .messages('gRPC')
     .publish({ message: { topic: 'a b', body: 'x' } })
     .catch(() => {});
+  await fetch(`${service.url}/grapevine.v1.Messages/Publish`, { method: 'PUT' });
   const metrics = await (await fetch(`${service.url}/metrics`)).text();
-  for (const code of ['OK', 'InvalidArgument']) {
+  for (const code of ['OK', 'InvalidArgument', 'Unimplemented']) {
     assert.match(
       metrics,
       new RegExp(`rpc_duration_seconds_count\\{.*method="grapevine.v1.Messages/Publish",code="${code}"\\} 1`),

@@ -114,8 +114,12 @@ export function rpcHandler(options: RpcHandlerOptions): (request: IncomingMessag
     const values = createContextValues().set(callKey, call);
     const respond = withGrpcWebText(async (received) => {
       const result = await handler(received);
-      if (result.status === 405) response.setHeader('allow', handler.allowedMethods.join(', '));
-      if (result.status >= 400 && result.body === undefined) throw unsuitable(request, handler);
+      if (result.status >= 400 && result.body === undefined) {
+        if (result.status === 405) response.setHeader('allow', handler.allowedMethods.join(', '));
+        const error = unsuitable(request, handler);
+        call.error = connectErrorOf(error, call.requestId);
+        throw error;
+      }
       const { body } = result;
       const isStream = body !== undefined && handler.method.methodKind !== 'unary';
       const status = result.status >= 400 ? statusOf(call, result.status) : result.status;
