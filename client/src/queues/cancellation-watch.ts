@@ -49,7 +49,11 @@ export class CancellationWatch {
 
   async #poll(): Promise<void> {
     const endMs = Date.now() + waitMs;
-    const cancellations = await this.#next();
+    const body = { group: this.#group, after: this.#after, waitMs };
+    const options = { signal: this.#ended, retryForMs: waitMs, isLongPoll: true };
+    // Errors do not end the worker: a cancelled job also loses its lease at the next extension.
+    const response = await callQueues(this.#api, 'WaitForCancellations', body, options).catch(() => undefined);
+    const cancellations = (response as { cancellations?: Cancellation[] } | undefined)?.cancellations ?? [];
     for (const { id, fencingToken } of cancellations) {
       this.#after = fencingToken;
       for (const [job, abort] of this.#running) {
@@ -59,17 +63,5 @@ export class CancellationWatch {
     }
     // A poll that has failed is not repeated at once.
     if (cancellations.length === 0) await pause(Math.max(0, Math.min(waitMs, endMs - Date.now())), this.#ended);
-  }
-
-  /** Errors do not end the worker: a cancelled job also loses its lease at the next extension. */
-  async #next(): Promise<readonly Cancellation[]> {
-    const body = { group: this.#group, after: this.#after, waitMs };
-    const options = { signal: this.#ended, retryForMs: waitMs, isLongPoll: true };
-    try {
-      const response = await callQueues(this.#api, 'WaitForCancellations', body, options);
-      return (response as { cancellations?: Cancellation[] }).cancellations ?? [];
-    } catch {
-      return [];
-    }
   }
 }

@@ -41,10 +41,7 @@ export class JobHandle<Result = unknown, Progress = unknown> {
 
   /** Throws `NOT_FOUND` if the group has no such job that this client may see, and `NO_GROUP` if it was removed. */
   async status({ signal }: JobWaitOptions = {}): Promise<NarrowedJobStatus<Result, Progress>> {
-    type Data = { readonly job: JobStatusData };
-    const { group, id } = this;
-    const { job } = await this.#parts.api.graphql<Data>(documents.job, { group, id }, { signal, retryForMs });
-    return this.#known(job);
+    return this.#known((await this.#send<{ readonly job: JobStatusData }>(documents.job, signal)).job);
   }
 
   /**
@@ -89,13 +86,11 @@ export class JobHandle<Result = unknown, Progress = unknown> {
    */
   async cancel({ signal }: JobWaitOptions = {}): Promise<boolean> {
     type Data = { readonly cancelJob: Pick<JobStatusData, 'state'> };
-    const { group, id } = this;
-    const { cancelJob } = await this.#parts.api.graphql<Data>(
-      documents.cancelJob,
-      { group, id },
-      { signal, retryForMs },
-    );
-    return cancelJob.state === 'cancelled';
+    return (await this.#send<Data>(documents.cancelJob, signal)).cancelJob.state === 'cancelled';
+  }
+
+  #send<Data>(document: string, signal: AbortSignal | undefined): Promise<Data> {
+    return this.#parts.api.graphql<Data>(document, { group: this.group, id: this.id }, { signal, retryForMs });
   }
 
   async #known(data: JobStatusData): Promise<NarrowedJobStatus<Result, Progress>> {

@@ -44,29 +44,18 @@ export async function leaseJobs(api: Api, group: string, count: number, stop: Ab
     const response = await callQueues(api, 'Lease', { group, count, waitMs }, options, nameRequest);
     const { jobs } = response as { jobs: JobData[] };
     if (!stop.aborted) return jobs;
-    await release(api, group, jobs);
+    const settlements = jobs.map(({ receipt }): Settlement => ({ receipt, outcome: 'OUTCOME_RELEASE' }));
+    if (jobs.length > 0) await callQueues(api, 'Settle', { group, settlements }, { retryForMs: jobsWithinMs });
   } catch (error) {
     if (!stop.aborted) throw error;
-    if (leaseRequest !== undefined) await abandon(api, group, leaseRequest);
+    if (leaseRequest !== undefined) {
+      // Releases the jobs of a response that was not received. After a failure, they return when their leases end.
+      const options = { retryForMs: 0, timeoutMs: abandonMs };
+      await callQueues(api, 'Abandon', { group, leaseRequest }, options).catch(() => undefined);
+    }
   } finally {
     clearTimeout(timer);
     stop.removeEventListener('abort', end);
   }
   return [];
-}
-
-async function release(api: Api, group: string, jobs: readonly JobData[]): Promise<void> {
-  if (jobs.length === 0) return;
-  const settlements = jobs.map(({ receipt }): Settlement => ({ receipt, outcome: 'OUTCOME_RELEASE' }));
-  await callQueues(api, 'Settle', { group, settlements }, { retryForMs: jobsWithinMs });
-}
-
-/**
- * Releases the jobs of a request whose response was not received. Never rejects: after a failure, they return when
- * their leases end.
- */
-async function abandon(api: Api, group: string, leaseRequest: string): Promise<void> {
-  await callQueues(api, 'Abandon', { group, leaseRequest }, { retryForMs: 0, timeoutMs: abandonMs }).catch(
-    () => undefined,
-  );
 }

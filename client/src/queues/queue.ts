@@ -4,6 +4,7 @@ import type { PublishOptions } from '../message.ts';
 import type { MessageFilter } from '../message-filter.ts';
 import type { Copies, Published } from '../publishing/publishing.ts';
 import type { Api } from '../transport/api.ts';
+import { retryForMs } from '../transport/retry.ts';
 import { endedBy } from '../transport/when-aborted.ts';
 import { warnOfUnknown } from '../unknown-options.ts';
 import { type DeadLetterPage, type DeadLetterPageData, deadLetterPageFrom } from './dead-letters.ts';
@@ -117,8 +118,6 @@ interface GroupFigures {
   readonly deadLetters: string;
 }
 
-/** How long calls about the group retry, in milliseconds: another node delivers it by then. */
-const callForMs = 30_000;
 /** Nodes extend no lease beyond this time, in milliseconds. */
 const maxJobMs = 43_200_000;
 
@@ -266,9 +265,8 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
 
   async #call(method: string, body: object, signal = this.#closed): Promise<unknown> {
     const call = endedBy(signal);
-    const options = { signal: call.signal, retryForMs: callForMs };
     try {
-      return await callQueues(this.#api, method, { group: this.#group, ...body }, options);
+      return await callQueues(this.#api, method, { group: this.#group, ...body }, { signal: call.signal, retryForMs });
     } finally {
       call.abort();
     }

@@ -14,8 +14,8 @@ export class LateSuccesses {
 
   add(job: Job, settlement: Settlement): void {
     this.#attempts.set(runOf(job), [job.attempt, settlement]);
-    const [oldest] = this.#attempts.keys();
-    if (this.#attempts.size > most && oldest !== undefined) this.#attempts.delete(oldest);
+    const [oldest = ''] = this.#attempts.keys();
+    if (this.#attempts.size > most) this.#attempts.delete(oldest);
   }
 
   /**

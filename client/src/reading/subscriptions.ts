@@ -205,7 +205,7 @@ export class Subscriptions {
         );
         for await (const results of stream) {
           attempt = 0;
-          since = results[results.length - 1]?.event.consistencyToken ?? since;
+          since = results.at(-1)?.event.consistencyToken ?? since;
           coverage.advance(signal, since);
           yield opened(
             this.#api,
@@ -213,9 +213,8 @@ export class Subscriptions {
           );
         }
       } catch (error) {
-        if (signal.aborted || !(error instanceof GrapevineError)) throw error;
+        if (signal.aborted || !isRetryable(error)) throw error;
         wasRefused = error.code !== 'CONNECTION_FAILED';
-        if (!error.retryable) throw error;
         if (wasRefused) connection.fails(signal, error);
         await (wasRefused ? this.#api.pause(pauseMs(attempt++, error), signal) : this.#streams.reconnected(signal));
       }
