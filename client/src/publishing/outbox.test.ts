@@ -50,3 +50,17 @@ test('with null as subject, an outbox sends what was written before the first to
   await pass(5);
   assert.deepEqual(gateway.stored, ['ada: Hello']);
 });
+
+test('a client with an API key neither lists nor sends what a user has written', async (t) => {
+  const { gateway, clientWith, pass } = startGateway(t);
+  const storage = memoryStorage();
+  const offline = clientWith({ token: jwt('ada') }).outbox({ storage });
+  offline.close();
+  await offline.publish('room', 'Hello');
+  const ofGuest = clientWith({ token: 'api-key' }).outbox({ storage });
+  const size = await ofGuest.size();
+  await pass(1);
+  clientWith({ token: jwt('ada') }).outbox({ storage });
+  await pass(1);
+  assert.deepEqual([size, gateway.stored], [0, ['ada: Hello']]);
+});

@@ -286,7 +286,7 @@ export class Outbox {
     if (keys.some(authorIn)) await learnUser();
     const author = this.#author;
     // Without a token, the user may be any of those whose marks begin with what is known.
-    const isOpen = !author || this.#api.credentials.ready === undefined;
+    const isOpen = this.#api.credentials.ready === undefined;
     return keys.filter((key) => includes(authorIn(key), author) || (isOpen && includes(author, authorIn(key))));
   }
 
