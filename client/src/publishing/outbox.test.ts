@@ -64,3 +64,17 @@ test('a client with an API key neither lists nor sends what a user has written',
   await pass(1);
   assert.deepEqual([size, gateway.stored], [0, ['ada: Hello']]);
 });
+
+test('an outbox keeps its order if the clock is set back between two starts', async (t) => {
+  const { gateway, clientWith, pass } = startGateway(t);
+  const storage = memoryStorage();
+  for (const [i, hours] of [3, 2, 1].entries()) {
+    t.mock.timers.setTime(hours * 3_600_000);
+    const offline = clientWith({ token: jwt('ada') }).outbox({ storage });
+    offline.close();
+    await offline.publish('room', i);
+  }
+  clientWith({ token: jwt('ada') }).outbox({ storage });
+  await pass(1);
+  assert.deepEqual(gateway.stored, ['ada: 0', 'ada: 1', 'ada: 2']);
+});

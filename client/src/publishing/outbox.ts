@@ -140,10 +140,12 @@ export class Outbox {
   }
 
   async #store(draft: Draft): Promise<void> {
-    this.#lastPlace = Math.max(this.#lastPlace + 1, Date.now() * 1_000);
-    const place = String(this.#lastPlace).padStart(placeDigits, '0');
     const prefix = await this.#prefix();
     if (prefix === undefined) throw new GrapevineError('SIGNED_OUT', 'No user has signed in.');
+    // The clock may have been set back since an earlier page stored its messages.
+    this.#lastPlace ||= Number.parseInt((await this.#keys()).at(-1)?.slice(prefix.length) ?? '0', 10);
+    this.#lastPlace = Math.max(this.#lastPlace + 1, Date.now() * 1_000);
+    const place = String(this.#lastPlace).padStart(placeDigits, '0');
     await this.#learnUser();
     const plain = await this.#plain(draft);
     // The key at the end tells apart what two tabs store in the same moment.
