@@ -330,3 +330,13 @@ test('a damaged token of copies does not affect other reads', async (context) =>
     await Promise.all([client.messages('sports'), pass(31)]);
   }
 });
+
+test('a subscription keeps the filter of its call', async (context) => {
+  const { server, client, pass } = start(context);
+  const filter = { headers: { region: 'eu' } };
+  void client.subscribe('news', { filter }).next();
+  filter.headers.region = 'us';
+  await pass(1);
+  assert.deepEqual(server.subscribers[0].variables.filter, { headers: { region: 'eu' } });
+  assert.throws(() => client.subscribe('news', { filter: { headers: new Map([['region', 'eu']]) } }), TypeError);
+});

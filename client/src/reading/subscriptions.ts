@@ -1,5 +1,6 @@
 import { GrapevineError } from '../client-error.ts';
 import { documents, failingIfExpired } from '../documents.ts';
+import { jsonText } from '../json-text.ts';
 import { type Message, type MessageData, messageFrom } from '../message.ts';
 import type { MessageFilter } from '../message-filter.ts';
 import { oneByOne } from '../publishing/one-by-one.ts';
@@ -137,7 +138,9 @@ export class Subscriptions {
     { since, signal, ...options }: SubscribeOptions,
   ): Subscription<Item> {
     void this.#streams.requireSocket();
+    // Copies, because the application can change its objects before the first attempt, or between two.
     const topics = [selected].flat();
+    options.filter &&= JSON.parse(jsonText(options.filter));
     const ended = endedBy(signal);
     this.#open.add(ended);
     whenAborted(ended.signal, () => {
