@@ -340,3 +340,16 @@ test('a subscription keeps the filter of its call', async (context) => {
   assert.deepEqual(server.subscribers[0].variables.filter, { headers: { region: 'eu' } });
   assert.throws(() => client.subscribe('news', { filter: { headers: new Map([['region', 'eu']]) } }), TypeError);
 });
+
+test('a state from a snapshot in JSON drops the keys that expire', async (context) => {
+  const { server, client, pass } = start(context);
+  const message = { id: '1', topic: 'cards', key: 'a', body: 'old', headers: {}, createdAt: new Date(0) };
+  const snapshot = JSON.parse(JSON.stringify({ messages: [message], consistencyToken: present }));
+  const state = await client.state('cards', { snapshot });
+  void state.changes().next();
+  await pass(1);
+  const oldest = server.subscribers.find(({ query }) => query.includes('oldestMessage'));
+  oldest.send('next', { data: { event: { id: null, createdAt: null } } });
+  await pass(2);
+  assert.equal(state.messages.size, 0);
+});

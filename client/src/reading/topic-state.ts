@@ -50,7 +50,8 @@ export class TopicState<Body = unknown> {
 
   constructor(source: StateSource<Body>, { messages, consistencyToken }: StateSnapshot<Body>) {
     this.#source = source;
-    this.#messages = byKey(messages);
+    // A snapshot may have been passed as JSON. Without dates, no key would expire.
+    this.#messages = byKey(messages.map((message) => ({ ...message, createdAt: new Date(message.createdAt) })));
     this.#readAt = this.#since = this.#erasedSince = consistencyToken;
   }
 
