@@ -67,7 +67,8 @@ export class ReadPages {
   /** Apollo does not say which query a subscription updates. The largest page is the list, and a smaller a preview. */
   #note({ selection, size, hasCursor }: PageField, query: DocumentNode, token: string | undefined): void {
     const before = this.#shown.get(selection);
-    if (token === undefined || (before !== undefined && before.query !== query && before.size > size)) return;
+    const isContinued = hasCursor && before?.query === query;
+    if (token === undefined || (!isContinued && size < (before?.size ?? 0))) return;
     this.#shown.delete(selection);
     this.#shown.set(selection, { token, size, query, reached: new Map() });
     const [oldest = ''] = this.#shown.keys();
