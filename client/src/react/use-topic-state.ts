@@ -66,7 +66,9 @@ export function useTopicState<Body = unknown, Name extends string = string>(
         await write(key, body, options);
       },
       update: async (key, change, options) => {
-        await stores.client.update<Stored>(requireTopic(topic), requireKey(key), change, options);
+        const name = requireTopic(topic);
+        await stores.writes.settled(name, requireKey(key));
+        await stores.client.update<Stored>(name, key, change, options);
       },
       remove: async (key) => write(key, '', {}),
       dismiss: stores.writes.dismiss,

@@ -1,6 +1,7 @@
 import type { Grapevine, Message, Outbox, OutboxChange, PublishOptions, UnsentMessage } from '../connect.ts';
 import { isBlob } from '../json-text.ts';
 import { draftOf, randomKey, readDraft, unsentFrom } from '../message.ts';
+import { pause, retryForMs } from '../transport/retry.ts';
 import { InOrder } from './in-order.ts';
 import { type WaitingMessage, writeHeader } from './message-list.ts';
 
@@ -10,6 +11,8 @@ const maxRefused = 100;
  * Time between two looks into an outbox that has messages, in milliseconds. It does not report what other tabs send.
  */
 const recheckMs = 5_000;
+/** Time between two checks whether the earlier writes of a key have ended, in milliseconds: less than a request. */
+const pollMs = 20;
 
 export type WriteOptions = Pick<PublishOptions, 'headers' | 'contentType'>;
 
@@ -125,6 +128,17 @@ export class WaitingWrites {
       throw error;
     } finally {
       this.#storing.delete(idempotencyKey);
+    }
+  }
+
+  /** Resolves when the writes of a key that have begun are stored or refused. Rejects after `retryForMs`. */
+  async settled(topic: string, key: string): Promise<void> {
+    await this.#reading.get(`${topic} ${key}`);
+    const earlier = this.waitingIn(topic).filter((write) => write.key === key);
+    const lastMs = Date.now() + retryForMs;
+    while (earlier.some(({ idempotencyKey }) => this.#waiting.has(idempotencyKey))) {
+      if (Date.now() > lastMs) throw new Error('An earlier write of this key still waits, and would replace this one.');
+      await pause(pollMs);
     }
   }
 
