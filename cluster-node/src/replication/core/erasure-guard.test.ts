@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
-import type { Segment } from '../wire/segment.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
+import { decodeSegment, encodeSegment, leafOf, type Segment } from '../wire/segment.ts';
 import { ErasureGuard } from './erasure-guard.ts';
+import { draft } from './origin.fixture.ts';
+import { cluster } from './replica-network.fixture.ts';
 
 const writtenMs = 1_700_000_000_000;
 const relay = '0b'.repeat(16);
@@ -77,4 +80,33 @@ describe('the erasure guard', () => {
     for (let i = 0; i < 1_024; i++) allows(guard, new OriginLog(`${i}`).segment([{ erased: true }]).segment, 1);
     assert.equal(allows(guard, erased(), 20_000), false, 'the wait restarts');
   });
+});
+
+it('copies erased entries through a relay if their origin is alive, but never responds to this node', async (t) => {
+  const { network, replicas } = await cluster(3);
+  const [node = assert.fail(), middle = assert.fail(), writer = assert.fail()] = replicas;
+  const { origin } = writer.signer;
+  network.loses = (_message, from, to) => from !== middle && to !== middle;
+  const { log } = middle.store;
+  const stored = log.segmentsFrom.bind(log);
+  const erase = (segment: Segment): Uint8Array => {
+    const records = segment.records.map((one) => ({ kind: 'erased', leafHash: leafOf(nodeTreeHash, one) }) as const);
+    return encodeSegment({ ...segment, records });
+  };
+  t.mock.method(log, 'segmentsFrom', (...range: Parameters<typeof stored>) =>
+    stored(...range).map((bytes) => erase(decodeSegment(bytes))),
+  );
+  await writer.publish(draft());
+  await network.pass(20_000);
+  assert.equal(node.replica.flushed.size(origin), 0, 'it waits as long as for a dead origin');
+  await network.pass(10_000);
+  assert.equal(node.replica.membership.byOrigin(origin)?.state, 'alive');
+  assert.equal(node.replica.flushed.size(origin), 1);
+
+  network.loses = () => false;
+  await network.pass(1_000);
+  network.loses = (_message, from, to) => from !== middle && to !== middle;
+  await writer.publish(draft());
+  await network.pass(2_000);
+  assert.equal(node.replica.flushed.size(origin), 1, 'the origin has responded again');
 });

@@ -171,7 +171,10 @@ export class Gossip {
 
   /** Processes a message of `sender`. Returns the segments that it contains. */
   receive(sender: string, received: NodeMessage, nowMs: number): ReceivedSegments {
-    if (received.type === 'pull-response') this.#seedContacts.responded(sender, received.requestId);
+    if (received.type === 'pull-response') {
+      this.#seedContacts.responded(sender, received.requestId);
+      this.membership.responded(sender);
+    }
     if ('members' in received) this.#notify(this.membership.merge(received.members, sender, nowMs), nowMs);
     if ('root' in received && !equalBytes(received.root, this.#ports.flushed.root())) this.#rounds.noteChange(nowMs);
     this.membership.heardFrom(sender);

@@ -55,6 +55,8 @@ interface TrackedMember {
   unansweredSinceMs: number | undefined;
   /** Number of requests since then. */
   unanswered: number;
+  /** Number of requests since its last response. Its other messages and the reports of others do not restart it. */
+  sinceResponse: number;
   /** The time at which this node first saw the member in its current state. */
   stateSinceMs: number;
   /** The member's previous address. An older process that does not know its successor may still be there. */
@@ -221,6 +223,24 @@ export class Membership {
     if (member === undefined) return;
     member.unansweredSinceMs ??= sinceMs;
     member.unanswered++;
+    member.sinceResponse++;
+  }
+
+  /** Records a response of the member at `origin` to a pull. */
+  responded(origin: string): void {
+    const member = this.#byOrigin.get(origin);
+    if (member !== undefined) member.sinceResponse = 0;
+  }
+
+  /**
+   * Whether this node can pull from the member at `origin`. If only the link between the two is broken, the reports of
+   * others keep the member alive. So this is also false after as many unanswered rounds as a member takes to die.
+   */
+  canPullFrom(origin: string): boolean {
+    const member = this.#byOrigin.get(origin);
+    if (member === undefined || isGone(member.digest) || !this.understands(member.digest)) return false;
+    const { intervalMs, suspectAfterMs } = this.#options;
+    return member.sinceResponse <= Math.max(minUnanswered, (suspectAfterMs + this.#deadAfterMs()) / intervalMs);
   }
 
   /** Records an authenticated datagram from the member at `origin`. */
@@ -359,6 +379,7 @@ export class Membership {
       digest,
       unansweredSinceMs: undefined,
       unanswered: 0,
+      sinceResponse: 0,
       stateSinceMs: nowMs,
       former: undefined,
     };

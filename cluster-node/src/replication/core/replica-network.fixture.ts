@@ -6,7 +6,7 @@ export class TestNetwork {
   readonly replicas: TestReplica[] = [];
   readonly stopped = new Set<TestReplica>();
   /** Whether the network loses a message. */
-  loses: (message: NodeMessage) => boolean = () => false;
+  loses: (message: NodeMessage, from: TestReplica, to: TestReplica) => boolean = () => false;
   /** How long a message travels, in milliseconds. */
   delayMs = 0;
   #travelling: { readonly from: TestReplica; readonly sent: Sent; readonly dueMs: number }[] = [];
@@ -46,7 +46,7 @@ export class TestNetwork {
           const receiver = this.replicas.findLast(({ self }) => self.udp.port === to.port);
           if (receiver === undefined || receiver === from || this.stopped.has(receiver)) continue;
           moved = true;
-          if (this.loses(message)) continue;
+          if (this.loses(message, from, receiver)) continue;
           const { lowest, highest } = receiver.self.versions;
           this.delivered.push({ to: receiver, message, version });
           const sender = from.signer.origin;

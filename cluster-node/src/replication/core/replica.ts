@@ -109,8 +109,7 @@ export class Replica {
     // If a gap has overtaken this node's copy of a log, the entries that this node needs next are pruned. The log's
     // origin then counts as unreachable, because it is no source for their bodies.
     const isReachable = (origin: string): boolean =>
-      !this.#tips.overtaken.has(origin) &&
-      this.#gossip.membership.reachable().some((member) => member.origin === origin);
+      !this.#tips.overtaken.has(origin) && this.#gossip.membership.canPullFrom(origin);
     this.#erasures = new ErasureGuard(options.smallestRetentionMs, isReachable, options.pruneAfterMs);
     this.#tips = new LogTips(hash, verifier, log, this.#erasures);
     this.#clock = new HybridClock();
