@@ -104,3 +104,15 @@ it('responds to a pull without segments while the database is being reopened', a
   const pieces = effects.flatMap((one) => (one.type === 'send' && 'pieces' in one.message ? [one.message.pieces] : []));
   assert.deepEqual(pieces, [[]]);
 });
+
+it('ends its trouble some time after the last failed commit, even if nothing is written', async (t) => {
+  const { node, publish } = await start();
+  t.mock.method(node.store.log.erasures, 'writing', () => assert.fail('damaged'));
+  for (const ticket of [1, 2]) {
+    await publish(ticket);
+    await node.pass(9_000);
+    assert.match(node.replica.trouble ?? '', /damaged/);
+  }
+  await node.pass(3_000);
+  assert.equal(node.replica.trouble, undefined);
+});

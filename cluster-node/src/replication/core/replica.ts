@@ -40,6 +40,11 @@ export interface ReplicaOptions extends GossipOptions {
 
 /** Time in milliseconds for which publishes are rejected after a failed commit. Then the disk is tried again. */
 const storeRetryMs = 1_000;
+/**
+ * Time in milliseconds after that for which the node still reports the failure. It has to end without a commit, because
+ * a node in trouble may get no more writes. A failure that persists is renewed by the next attempt.
+ */
+const troubleMs = 10_000;
 
 /** Counts since the start, for metrics. */
 export interface ReplicaCounts {
@@ -145,6 +150,7 @@ export class Replica {
     this.#erasures.advance(now);
     this.#handle(event, now);
     if (this.#pipeline.mayResume) unlessClosed(() => this.#resumeFromStore());
+    this.#endOldTrouble(now);
     this.#isPaused = !this.#hasRoom || this.#isFailing(now);
     this.#gossip.advance(now.monotonicMs);
     this.#retireIfFarAhead(now);
@@ -203,7 +209,7 @@ export class Replica {
     return this.#catchUp.counts;
   }
 
-  /** Why the last commit failed. Undefined once a commit has succeeded or the store has recovered. */
+  /** Why the last commit failed. Undefined after a successful commit, a recovery of the store, or `troubleMs`. */
   get trouble(): string | undefined {
     return this.#diskFailure?.reason;
   }
@@ -411,6 +417,11 @@ export class Replica {
   /** Whether a commit has failed recently, or it is still unknown what the store contains after that. */
   #isFailing({ monotonicMs }: Now): boolean {
     return this.#pipeline.isHalted || monotonicMs < (this.#diskFailure?.untilMs ?? Number.NEGATIVE_INFINITY);
+  }
+
+  #endOldTrouble({ monotonicMs }: Now): void {
+    if (this.#diskFailure === undefined || this.#pipeline.isHalted) return;
+    if (monotonicMs >= this.#diskFailure.untilMs + troubleMs) this.#diskFailure = undefined;
   }
 
   /** Continues every log where it ends in the store. That includes commits that succeeded after they were dropped. */
