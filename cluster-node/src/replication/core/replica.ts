@@ -40,6 +40,11 @@ export interface ReplicaOptions extends GossipOptions {
 
 /** Time in milliseconds for which publishes are rejected after a failed commit. Then the disk is tried again. */
 const storeRetryMs = 1_000;
+/**
+ * Time in milliseconds after that for which the node still reports the failure. It has to end without a commit, because
+ * a node in trouble may get no more writes. A failure that persists is renewed by the next attempt.
+ */
+const troubleMs = 10_000;
 
 /** Counts since the start, for metrics. */
 export interface ReplicaCounts {
@@ -109,8 +114,7 @@ export class Replica {
     // If a gap has overtaken this node's copy of a log, the entries that this node needs next are pruned. The log's
     // origin then counts as unreachable, because it is no source for their bodies.
     const isReachable = (origin: string): boolean =>
-      !this.#tips.overtaken.has(origin) &&
-      this.#gossip.membership.reachable().some((member) => member.origin === origin);
+      !this.#tips.overtaken.has(origin) && this.#gossip.membership.canPullFrom(origin);
     this.#erasures = new ErasureGuard(options.smallestRetentionMs, isReachable, options.pruneAfterMs);
     this.#tips = new LogTips(hash, verifier, log, this.#erasures);
     this.#clock = new HybridClock();
@@ -146,6 +150,7 @@ export class Replica {
     this.#erasures.advance(now);
     this.#handle(event, now);
     if (this.#pipeline.mayResume) unlessClosed(() => this.#resumeFromStore());
+    this.#endOldTrouble(now);
     this.#isPaused = !this.#hasRoom || this.#isFailing(now);
     this.#gossip.advance(now.monotonicMs);
     this.#retireIfFarAhead(now);
@@ -204,7 +209,7 @@ export class Replica {
     return this.#catchUp.counts;
   }
 
-  /** Why the last commit failed. Undefined once a commit has succeeded or the store has recovered. */
+  /** Why the last commit failed. Undefined after a successful commit, a recovery of the store, or `troubleMs`. */
   get trouble(): string | undefined {
     return this.#diskFailure?.reason;
   }
@@ -412,6 +417,11 @@ export class Replica {
   /** Whether a commit has failed recently, or it is still unknown what the store contains after that. */
   #isFailing({ monotonicMs }: Now): boolean {
     return this.#pipeline.isHalted || monotonicMs < (this.#diskFailure?.untilMs ?? Number.NEGATIVE_INFINITY);
+  }
+
+  #endOldTrouble({ monotonicMs }: Now): void {
+    if (this.#diskFailure === undefined || this.#pipeline.isHalted) return;
+    if (monotonicMs >= this.#diskFailure.untilMs + troubleMs) this.#diskFailure = undefined;
   }
 
   /** Continues every log where it ends in the store. That includes commits that succeeded after they were dropped. */
