@@ -17,6 +17,7 @@ import {
 } from 'graphql';
 import { type CompiledQuery, compileQuery, isCompiledQuery } from 'graphql-jit';
 import type { Plugin } from 'graphql-yoga';
+import { LRUCache } from 'lru-cache';
 
 /**
  * Executions after which an operation is compiled. Compiling takes as long as tens of executions, so it is not worth it
@@ -24,11 +25,20 @@ import type { Plugin } from 'graphql-yoga';
  */
 const worthCompiling = 3;
 
+/** Operations whose code is kept, mostly below 300 KB each. An application has tens; a document can have hundreds. */
+const maxCompiled = 200;
+/** An operation that has lost its code needs this many times as many executions, so that compiling stays rare. */
+const recompileFactor = 10;
+
 /**
  * Fields of the largest operation to compile. The compiler expands every spread of a fragment, so a short document
  * could take exponential time. The cost does not limit that, because `__typename` has none.
  */
 const maxFields = 200;
+/** Variables of the largest operation to compile. One of an input type takes more than 10 KB of code. */
+const maxVariables = 32;
+/** The code repeats an alias several times for each field below it, and a variable for each of its members. */
+const maxNameLength = 100;
 
 /**
  * Texts that may become part of compiled code. The compiler replaces its placeholders, which begin with `__MAGIC_`,
@@ -38,18 +48,21 @@ const plainText = /^[a-zA-Z0-9 ./:*-]*$/;
 
 type Run = CompiledQuery['query'];
 
-/**
- * Executes queries and mutations by graphql-js, and compiles frequent ones to JavaScript, with the same results.
- * Compiled code is removed together with its document in Yoga's cache.
- */
+/** Executes queries and mutations by graphql-js, and compiles frequent ones to JavaScript, with the same results. */
 export function useCompiledQueries(): Plugin {
-  const known = new WeakMap<OperationDefinitionNode, { executions: number; run?: Run | undefined }>();
+  const counts = new WeakMap<OperationDefinitionNode, { executions: number; needed: number }>();
+  const runs = new LRUCache<OperationDefinitionNode, Run>({ max: maxCompiled });
   const compiledFor = (args: ExecutionArgs): Run | undefined => {
     const operation = getOperationAST(args.document, args.operationName);
     if (operation == null) return undefined;
-    const entry = known.getOrInsert(operation, { executions: 0 });
-    if (++entry.executions === worthCompiling) entry.run = compile(args, operation);
-    return entry.run;
+    const known = runs.get(operation);
+    if (known !== undefined) return known;
+    const count = counts.getOrInsert(operation, { executions: 0, needed: worthCompiling });
+    if (++count.executions < count.needed) return undefined;
+    count.needed *= recompileFactor;
+    const run = compile(args, operation);
+    if (run !== undefined) runs.set(operation, run);
+    return run;
   };
   const executeOperation = async (args: ExecutionArgs): Promise<ExecutionResult> => {
     const run = compiledFor(args);
@@ -64,10 +77,26 @@ export function useCompiledQueries(): Plugin {
 /** Returns undefined for an operation that has to stay with graphql-js. */
 function compile(args: ExecutionArgs, operation: OperationDefinitionNode): Run | undefined {
   const { schema, document, operationName } = args;
-  if (expandedFieldsOf(document)(operation.selectionSet) > maxFields) return undefined;
-  if (!compilesFaithfully(args, operation)) return undefined;
+  if (!compilesCheaply(document, operation) || !compilesFaithfully(args, operation)) return undefined;
   const compiled = compileQuery(schema, document, operationName ?? undefined, { disablingCapturingStackErrors: true });
   return isCompiledQuery(compiled) ? compiled.query : undefined;
+}
+
+/** Whether the compiler needs little time and memory for an operation. */
+function compilesCheaply(document: DocumentNode, operation: OperationDefinitionNode): boolean {
+  // Only long documents have no locations. The code repeats their texts with each use of a fragment.
+  if (document.loc === undefined || (operation.variableDefinitions?.length ?? 0) > maxVariables) return false;
+  let isCheap = expandedFieldsOf(document)(operation.selectionSet) <= maxFields;
+  visit(document, {
+    Name({ value }) {
+      if (value.length > maxNameLength) isCheap = false;
+    },
+    // Spreads that end in an empty selection add no fields, however many they are.
+    SelectionSet({ selections }) {
+      if (selections.length === 0) isCheap = false;
+    },
+  });
+  return isCheap;
 }
 
 /** Whether an operation has nothing that graphql-jit executes differently from graphql-js. */
