@@ -1,5 +1,15 @@
 import { type FragmentDefinitionNode, Kind, type SelectionNode, type SelectionSetNode } from 'graphql';
 
+/** A place in a result. Places form a tree, because a text for each path would repeat aliases of any length. */
+interface Place {
+  /** The names of the fields that are selected for it. Fragments for different types can select different ones. */
+  readonly fields: Set<string>;
+  /** The fragments that were expanded in it. */
+  readonly spreads: Set<string>;
+  /** By alias. */
+  readonly below: Map<string, Place>;
+}
+
 /**
  * Returns, by the names of fields, at how many places of a result each is selected. The cost limit has bounded what the
  * fragments expand to.
@@ -9,22 +19,26 @@ export function selectedPlaces(
   fragments: ReadonlyMap<string, FragmentDefinitionNode>,
   isIncluded: (selection: SelectionNode) => boolean = () => true,
 ): ReadonlyMap<string, number> {
-  const places = new Map<string, Set<string>>();
-  const spread = new Set<string>();
-  const collect = (set: SelectionSetNode | undefined, path: string): void => {
+  const counts = new Map<string, number>();
+  const collect = (set: SelectionSetNode | undefined, place: Place): void => {
     for (const selection of set?.selections.filter(isIncluded) ?? []) {
-      if (selection.kind === Kind.INLINE_FRAGMENT) collect(selection.selectionSet, path);
+      if (selection.kind === Kind.INLINE_FRAGMENT) collect(selection.selectionSet, place);
       else if (selection.kind === Kind.FIELD) {
         const { name, alias = name } = selection;
-        const place = `${path}.${alias.value}`;
-        places.getOrInsert(name.value, new Set()).add(place);
-        collect(selection.selectionSet, place);
-      } else if (!spread.has(`${path} ${selection.name.value}`)) {
-        spread.add(`${path} ${selection.name.value}`);
-        collect(fragments.get(selection.name.value)?.selectionSet, path);
+        const below = place.below.getOrInsertComputed(alias.value, newPlace);
+        if (!below.fields.has(name.value)) counts.set(name.value, (counts.get(name.value) ?? 0) + 1);
+        below.fields.add(name.value);
+        collect(selection.selectionSet, below);
+      } else if (!place.spreads.has(selection.name.value)) {
+        place.spreads.add(selection.name.value);
+        collect(fragments.get(selection.name.value)?.selectionSet, place);
       }
     }
   };
-  collect(root, '');
-  return new Map(places.entries().map(([name, paths]) => [name, paths.size]));
+  collect(root, newPlace());
+  return counts;
+}
+
+function newPlace(): Place {
+  return { fields: new Set(), spreads: new Set(), below: new Map() };
 }
