@@ -1,9 +1,10 @@
-import { type DocumentNode, GraphQLError, parse, type Source, specifiedRules, validate } from 'graphql';
+import { type DocumentNode, GraphQLError, parse, type Source, specifiedRules, validate, visit } from 'graphql';
 import type { Plugin } from 'graphql-yoga';
 import { LRUCache } from 'lru-cache';
 import type { BffWebConfig } from '../../config/schema.ts';
 import type { ErrorCode } from '../../errors/catalogue.ts';
 import { type DocumentLimits, limitRules } from './document-limits.ts';
+import { maxRequestErrors } from './graphql-errors.ts';
 
 /** Documents in the cache; an application has tens of them. */
 const maxDocuments = 1_000;
@@ -17,9 +18,8 @@ const maxCharacters = 8 * 1024 * 1024;
 const maxLocated = { characters: 32_768, lines: 1_000 };
 
 /**
- * Parses and validates documents within their limits, and caches the results. It replaces Yoga's cache, which limits
- * only the number of documents, whatever their size, and builds a key from the names of all validation rules for every
- * request.
+ * Parses and validates documents within their limits, and caches them. It replaces Yoga's cache, which limits only the
+ * number of documents, whatever their size, and builds a key from the names of all validation rules for every request.
  */
 export function useDocuments(limits: DocumentLimits & Pick<BffWebConfig, 'maxTokens'>): Plugin {
   const rules = [...specifiedRules, ...limitRules(limits)];
@@ -29,13 +29,18 @@ export function useDocuments(limits: DocumentLimits & Pick<BffWebConfig, 'maxTok
     sizeCalculation: (_document, text) => text.length,
     memoMethod: (text) => parseWithin(limits.maxTokens, text),
   });
-  const validated = new WeakMap<DocumentNode, readonly GraphQLError[]>();
+  const valid = new WeakSet<DocumentNode>();
   const parseCached = (source: string | Source): DocumentNode =>
     parsed.memo(typeof source === 'string' ? source : source.body);
   return {
     onParse: ({ setParseFn }) => setParseFn(parseCached),
     onValidate({ params: { schema, documentAST }, setResult }) {
-      setResult(validated.getOrInsertComputed(documentAST, (document) => validate(schema, document, rules)));
+      if (valid.has(documentAST)) return setResult([]);
+      // Each error can quote most of the document. So errors are not cached, and a long document gets only one.
+      const maxErrors = documentAST.loc === undefined ? 1 : maxRequestErrors;
+      const errors = validate(schema, documentAST, rules, { maxErrors }).slice(0, maxErrors);
+      if (errors.length === 0) valid.add(documentAST);
+      setResult(errors);
     },
   };
 }
@@ -43,7 +48,7 @@ export function useDocuments(limits: DocumentLimits & Pick<BffWebConfig, 'maxTok
 function parseWithin(maxTokens: number, text: string): DocumentNode {
   const noLocation = text.length > maxLocated.characters || text.split(/\r\n|[\n\r]/).length > maxLocated.lines;
   try {
-    return parse(text, { maxTokens, noLocation });
+    return withoutBlockStrings(parse(text, { maxTokens, noLocation }));
   } catch (error) {
     if (!(error instanceof GraphQLError)) throw error;
     if (error.message.includes('tokens. Parsing aborted')) {
@@ -54,4 +59,12 @@ function parseWithin(maxTokens: number, text: string): DocumentNode {
     error.extensions['code'] = 'GRAPHQL_PARSE_FAILED' satisfies ErrorCode;
     throw error;
   }
+}
+
+/**
+ * Makes block strings ordinary ones with the same value. Error messages and keys of subscriptions print parts of a
+ * document, which would indent each line of a block string by its depth.
+ */
+function withoutBlockStrings(document: DocumentNode): DocumentNode {
+  return visit(document, { StringValue: (node) => (node.block === true ? { ...node, block: false } : undefined) });
 }

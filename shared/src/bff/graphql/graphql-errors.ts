@@ -21,7 +21,7 @@ const requestMistakes: ReadonlySet<ErrorCode> = new Set([
 const maxMessage = 1_000;
 
 /** Errors in the response to a request that was not executed. One mistake in a document can cause a hundred. */
-const maxRequestErrors = 10;
+export const maxRequestErrors = 10;
 
 /** Locations of one error. A conflict between fields can involve hundreds. */
 const maxLocations = 10;

@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { buildSchema, type DocumentNode, execute, type GraphQLError, print } from 'graphql';
+import { useDocuments } from './documents.ts';
+
+const schema = buildSchema('input Filter { key: String } type Query { echo(text: String, filter: Filter): String }');
+const plugin = useDocuments({ mode: 'production', maxDepth: 12, maxAliases: 30, maxTokens: 2_000 });
+
+function parsed(text: string): DocumentNode {
+  const documents: DocumentNode[] = [];
+  const setParseFn = (parse: (text: string) => DocumentNode) => documents.push(parse(text));
+  plugin.onParse?.({ setParseFn } as never);
+  return documents[0] ?? assert.fail();
+}
+
+function errorsOf(documentAST: DocumentNode): readonly GraphQLError[] {
+  const errors: GraphQLError[] = [];
+  const setResult = (found: readonly GraphQLError[]) => errors.push(...found);
+  plugin.onValidate?.({ params: { schema, documentAST }, setResult } as never);
+  return errors;
+}
+
+test('the lines of a block string keep their meaning, and are not indented when a document is printed', async () => {
+  const value = `a${'\n'.repeat(900)}b`;
+  const text = `{ ${'... { '.repeat(50)} echo(text: """${value}""") ${'}'.repeat(50)} }`;
+  const document = parsed(text);
+  assert.ok(document.loc !== undefined);
+  assert.ok(print(document).split('\n').length < 200);
+  const { data } = await execute({ schema, document, rootValue: { echo: (args: { text: string }) => args.text } });
+  assert.equal(data?.['echo'], value);
+});
+
+test('validation ends after a few errors, each of which can quote the whole document, and keeps none', () => {
+  const unknown = Array.from({ length: 100 }, (_, i) => `u${i}: 1`).join(' ');
+  const withKey = (key: string) => parsed(`{ echo(filter: { ${unknown} key: "${key}" }) }`);
+  assert.equal(errorsOf(withKey('k')).length, 10);
+  assert.equal(errorsOf(withKey('k'.repeat(40_000))).length, 1);
+  assert.notEqual(errorsOf(withKey('k'))[0], errorsOf(withKey('k'))[0]);
+});
