@@ -193,7 +193,10 @@ export class WorkerRequests implements QueueService {
   }
 
   async abandon(group: string, calls: readonly string[]): Promise<void> {
+    const { driver } = this.#parts;
     await this.#owner.confirmed({ type: 'abandon', group, calls });
+    // If this node is cut off, the next owner may know the leases but not their release. The BFF has to tell it too.
+    if (!driver.queues.mayDeliver(group, driver.now().monotonicMs)) throw noQuorum(driver);
   }
 
   async define(group: string, { skipBeforeMs, ...settings }: GroupSettings, mayLimit: TopicFilter): Promise<void> {
