@@ -199,3 +199,17 @@ describe('a job that expires before the next owner has read it', () => {
     assert.equal(node.deadLetters[0].runMs, receipt.runMs + 1_000);
   });
 });
+
+it('a lease costs no attempt if its release reaches the next owner late', () => {
+  const node = new SingleNode();
+  node.define({ isOrdered: true, maxAttempts: 1 });
+  node.publish({ key: 'ada' });
+  const [receipt] = node.lease();
+  const hold = node.queues.state('jobs').hold(receipt);
+  node.restart();
+  assert.deepEqual(node.lease(), []);
+  const holds = [{ ...hold, token: { ...hold.token, counter: hold.token.counter + 1 }, leaseMs: 0 }];
+  node.append([{ kind: 'record', record: { kind: 'hold', group: 'jobs', replay: noReplay, holds } }]);
+  node.wait(35_000);
+  assert.deepEqual([node.deadLetters, node.lease().map(({ attempt }) => attempt)], [[], [1]]);
+});

@@ -105,6 +105,7 @@ export class InFlight {
     const failures: FailedMessage[] = [];
     for (let ended = this.leases.takeEnded(now.monotonicMs); ended !== undefined; ) {
       if (this.#ports.state.isSettled(ended.position)) this.remove(ended, now);
+      else if (this.#wasReleased(ended)) this.release(ended, now);
       else failures.push(this.failureOf(ended, leaseEndedReason));
       ended = this.leases.takeEnded(now.monotonicMs);
     }
@@ -209,6 +210,12 @@ export class InFlight {
     if (hold === undefined || hold.leaseMs === 0) return [];
     const holds = [{ ...hold, token: nextToken(), heldMs: 0, leaseMs: 0 }];
     return [{ kind: 'hold', group: state.group, replay: state.replay, holds }];
+  }
+
+  /** Whether an earlier owner has released the message, in a record that arrived after this one had read the lease. */
+  #wasReleased({ position, lease }: Message): boolean {
+    const hold = this.#ports.state.hold(position);
+    return hold?.leaseMs === 0 && lease !== undefined && compareTokens(hold.token, lease.token) > 0;
   }
 
   #retry(message: Message, failure: Failure, now: Now): void {
