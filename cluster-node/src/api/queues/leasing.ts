@@ -1,5 +1,7 @@
 import type { LeaseResponse, SettleRequest, WorkResponse } from '@grapevine/shared/contracts/queues/queue-api.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import type { LeaseWait, QueueService } from '../../queues/driver/queue-service.ts';
 import { requireGroupAccess } from './queue-access.ts';
 
@@ -37,7 +39,12 @@ export async function workFor(
   wait: LeaseWait,
 ): Promise<WorkResponse> {
   const { results } = await queues.settle(group, settlements, identity.subject);
-  // The worker has to learn what was settled. Its next request reports the error if that persists.
-  const { jobs } = await leaseFor(queues, identity, group, wait).catch(() => ({ jobs: [] }));
-  return { results, jobs };
+  const call = wait.call ?? toHex(systemRandom.bytes(8));
+  try {
+    const { jobs } = await leaseFor(queues, identity, group, { ...wait, call });
+    return { results, jobs };
+  } catch {
+    // The worker has to learn what was settled. Its next request reports the error if that persists.
+    return { results, jobs: [], lostCall: call };
+  }
 }

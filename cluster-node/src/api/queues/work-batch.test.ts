@@ -82,8 +82,29 @@ test('a call that can be abandoned never covers the jobs of other workers', asyn
     await (await fetch(`${node.url}/v1/works`, { method: 'POST', headers, body: JSON.stringify({ works }) })).text();
   }
   assert.deepEqual(
-    lease.mock.calls.map(({ arguments: [, wait] }) => wait.call),
-    [call, undefined],
+    lease.mock.calls.map(({ arguments: [, wait] }) => wait.call === call),
+    [true, false],
+  );
+});
+
+test('workers whose lease fails get their results, and the call to abandon', async (t) => {
+  const node = new FakeNode('node-1', clusterKeys, [], new Map());
+  await node.start();
+  t.after(() => node.stop());
+  const lease = t.mock.method(MemoryQueues.prototype, 'lease', async () => {
+    throw new GrapevineError('NO_QUORUM', 'The lease is written down, but not confirmed.');
+  });
+  const headers = { 'content-type': 'application/json', ...vouched(), [leaseCallHeader]: '0123456789abcdef' };
+  const post = async (path, body) =>
+    (await fetch(node.url + path, { method: 'POST', headers, body: JSON.stringify(body) })).json();
+  const request = { settlements: [{ outcome: 'done', receipt: `${'a'.repeat(32)}.1.1.1.1` }] };
+  const work = { identity: vouched()[identityHeader], group: 'jobs', request };
+  const alone = await post('/v1/queues/jobs/work', request);
+  const { responses } = await post('/v1/works', { works: [work, work] });
+  const [own, shared] = lease.mock.calls.map(({ arguments: [, wait] }) => wait.call);
+  assert.deepEqual(
+    [alone, ...responses.map(({ body }) => body)].map((body) => workResponseSchema.parse(body)),
+    [own, shared, shared].map((lostCall) => ({ results: ['late'], jobs: [], lostCall })),
   );
 });
 

@@ -61,11 +61,11 @@ async function workForAll(
   requireGroupAccess(identity, group, await queues.topicsOf(group));
   const settlements = run.flatMap((work) => work.settlements);
   const wait = { count: run.length, waitMs: 0, ...sender };
-  const { results, jobs } = await workFor(queues, identity, group, { settlements }, wait);
+  const { results, jobs, lostCall } = await workFor(queues, identity, group, { settlements }, wait);
   let end = 0;
   return run.map(({ settlements: { length } }, i) => {
     end += length;
-    return { status: 200, body: { results: results.slice(end - length, end), jobs: jobs.slice(i, i + 1) } };
+    return { status: 200, body: { results: results.slice(end - length, end), jobs: jobs.slice(i, i + 1), lostCall } };
   });
 }
 

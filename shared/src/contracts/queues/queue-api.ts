@@ -100,7 +100,11 @@ export const settleResponseSchema = z.object({ results: z.array(z.enum(['settled
 export type SettleResponse = z.infer<typeof settleResponseSchema>;
 
 export const workRequestSchema = leaseRequestSchema.extend(settleRequestSchema.shape);
-export const workResponseSchema = leaseResponseSchema.extend(settleResponseSchema.shape);
+export const workResponseSchema = leaseResponseSchema.extend({
+  ...settleResponseSchema.shape,
+  /** Set if leasing has failed. The next owner may know of leases for this call, so the BFF has to abandon it. */
+  lostCall: leaseCallSchema.optional(),
+});
 export type WorkResponse = z.infer<typeof workResponseSchema>;
 
 export const extendRequestSchema = z.strictObject({ receipts: boundedList(receiptSchema, 1, limits.leasedJobs) });

@@ -77,6 +77,20 @@ test('the owner learns which attempt to lease jobs got no response', async (t) =
   assert.deepEqual([abandoned, new Set(calls).size], [[calls[0]], 2]);
 });
 
+test('the owner learns of a lease that has failed after the settlements of its request', async (t) => {
+  const [lostCall, abandoned] = ['0123456789abcdef', []];
+  await using node = await startScriptedNode(async (request, response) => {
+    if (request.url.endsWith('/abandon')) abandoned.push(...(await json(request)).calls);
+    response.end(JSON.stringify({ results: ['settled'], jobs: [], lostCall }));
+  });
+  const client = clientFor([node.url]);
+  t.after(() => client.stop());
+  const settlements = [{ outcome: 'done', receipt: `${'0'.repeat(32)}.1.1.1.1` }];
+  const { results } = await client.call(ada, 'work', { group: 'jobs', settlements, count: 2 });
+  await until('the owner has the report', () => abandoned.length > 0);
+  assert.deepEqual([results, abandoned], [['settled'], [lostCall]]);
+});
+
 test('after an owner has used up the time of a call, the next call may go to any node', async (t) => {
   const notOwner = new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner: 'node-0' } });
   let calls = 0;

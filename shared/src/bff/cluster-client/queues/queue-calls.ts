@@ -3,7 +3,7 @@ import { definedOnly } from '../../../contracts/input/defined-only.ts';
 import type { PublishIfResponse } from '../../../contracts/messages/publish-if.ts';
 import type { Operation } from '../../../contracts/operation.ts';
 import { type OperationName, operations, type RequestOf, type ResponseOf } from '../../../contracts/operations.ts';
-import { leaseCallHeader } from '../../../contracts/queues/queue-api.ts';
+import { leaseCallHeader, type WorkResponse } from '../../../contracts/queues/queue-api.ts';
 import { toHex } from '../../../encoding/bytes.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import { NodeFailure } from '../../../node-calls/node-failure.ts';
@@ -102,7 +102,10 @@ export class QueueCalls {
     const isLarge = hasStacks || settlements.some(({ result }) => result !== undefined);
     const workGroup = name === 'work' && count === 1 && waitMs === 0 && !isLarge ? group : undefined;
     try {
-      return (await this.#search(caller, group, name, request, leases ? { beginAttempt, workGroup } : {})).body;
+      const { body } = await this.#search(caller, group, name, request, leases ? { beginAttempt, workGroup } : {});
+      const lostCall = name === 'work' ? (body as unknown as WorkResponse).lostCall : undefined;
+      if (lostCall !== undefined) reported = this.#lost.report(caller, group, lostCall);
+      return body;
     } catch (error) {
       const isRejected = error instanceof GrapevineError && error.code === 'INVALID_ARGUMENT';
       if (!hasStacks || !isRejected) throw namingGroup(error, group);
