@@ -5,7 +5,10 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import { IndexedLogStore } from '../views/indexed-log-store.ts';
 import { journalNames } from './journal-format.ts';
 import { JournaledKeyValue, readJournaled } from './journaled-key-value.ts';
 import type { Change, KeyValueReader } from './key-value.ts';
@@ -68,6 +71,18 @@ describe('a database behind a journal', () => {
       assert.deepEqual(contentOf(store), before);
       assert.deepEqual(contentOf(crashed), before, 'the database has caught up');
     }
+  });
+
+  test('keeps the digest of a topic if it rejects a commit after a start on a full disk', async (t) => {
+    const [folder, database, origin] = [newFolder(), new MemoryKeyValue(), new OriginLog('a')];
+    const log = await IndexedLogStore.open(await open(database, folder), nodeTreeHash);
+    database.hold();
+    await log.commit([origin.segment([{ topic: 'news' }])]);
+    const full = database.crash();
+    t.mock.method(full, 'write', () => Promise.reject(new Error('no space left')));
+    const restarted = await IndexedLogStore.open(await open(full, folder), nodeTreeHash);
+    await assert.rejects(restarted.commit([origin.segment([{ topic: 'news' }])]), { code: 'DISK_FULL' });
+    assert.deepEqual(restarted.views.topic('news'), log.views.topic('news'));
   });
 
   for (const bytes of [1, 3_000_000]) {

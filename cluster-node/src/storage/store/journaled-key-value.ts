@@ -426,7 +426,9 @@ function requireNewFolder(folder: string): void {
 }
 
 function decodeRecord(payload: Uint8Array): Change[] {
-  return readStored('Journal', () => decodeChanges(payload));
+  // Readers change a `slice` of a value, and that of a Buffer would be the value itself.
+  const bytes = new Uint8Array(payload.buffer, payload.byteOffset, payload.length);
+  return readStored('Journal', () => decodeChanges(bytes));
 }
 
 function ignore(): void {
