@@ -179,6 +179,17 @@ describe('the fork watch', () => {
     );
   });
 
+  it('continues with an open fork while the database is closed', async (t) => {
+    history = historyOf((await storeWith(branch(40, 5, 'another'))).log);
+    await watch.compareWith(peer);
+    watch.start();
+    const range = t.mock.method(own.disk, 'range', () => {
+      throw new GrapevineError('UNAVAILABLE', 'The database is closed.');
+    });
+    await until('it has tried to read', () => range.mock.callCount() > 0);
+    await watch.stop();
+  });
+
   it('rejects a peer that cannot prove its tree', async () => {
     const other = await storeWith(branch(40, 8, 'another'));
     const honest = historyOf(other.log);

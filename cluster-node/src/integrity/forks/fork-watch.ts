@@ -166,10 +166,13 @@ export class ForkWatch implements Stoppable {
 
   #schedule(): void {
     this.#timer = setTimeout(() => {
-      this.#running = this.#compareDue().finally(() => {
-        this.#running = undefined;
-        if (!this.#isStopped) this.#schedule();
-      });
+      this.#running = this.#compareDue()
+        // The database is closed while the store recovers from a failed write.
+        .catch((error: unknown) => this.#parts.logger.warn({ err: error }, 'could not choose peers to compare with'))
+        .finally(() => {
+          this.#running = undefined;
+          if (!this.#isStopped) this.#schedule();
+        });
     }, checkIntervalMs);
   }
 
