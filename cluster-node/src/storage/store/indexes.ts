@@ -77,20 +77,23 @@ export class Indexes {
     this.ids.clear();
     this.keys.clear();
     this.ordinals.load(reader);
-    this.#recent = 0;
+    let [ids, keys] = [0, 0];
     for (const { ordinal, head } of heads) {
       const indexed = checkpoint.get(head.origin) ?? 0;
       for (const [seq, id] of storedLeaves(reader, { origin: head.origin, firstSeq: indexed, endSeq: head.size })) {
         this.ids.add(id, { ordinal, seq });
-        this.#recent += 1;
+        ids += 1;
       }
       for (const [key, bytes] of reader.range('segments', seqsFrom(head.origin, indexed))) {
         for (const entry of readableEntries(head.origin, seqOfKey(key), bytes)) {
           if (entry.idempotencyKey === undefined) continue;
           this.keys.add(hashOfKey(entry.author, entry.idempotencyKey), { ordinal, seq: entry.seq });
+          keys += 1;
         }
       }
     }
+    // A damaged tree can lack the ids of entries with keys.
+    this.#recent = Math.max(ids, keys);
   }
 }
 

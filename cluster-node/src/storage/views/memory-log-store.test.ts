@@ -4,6 +4,8 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { OriginLog, type TestMessage } from '@grapevine/test/fixtures/origin-log.ts';
 import { cutLog } from '../../integrity/forks/cut-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import { recentMessages } from '../store/indexes.ts';
+import { tileKey } from '../store/keys.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import { MemoryKeyValue } from '../store/memory-key-value.fixture.ts';
 import { IndexedLogStore } from './indexed-log-store.ts';
@@ -42,6 +44,17 @@ describe('a log store with pending writes', () => {
     await committed;
     assert.equal(views.locate(idOf(pending, 0))?.seq, 1);
     assert.equal(views.byIdempotencyKey('ann', 'k')?.entry.seq, 1);
+  });
+
+  test('accepts commits after a start with a lost tile of recent messages', async () => {
+    const store = await MemoryLogStore.open(nodeTreeHash);
+    const origin = new OriginLog('a');
+    const keyed = (n: number) => Array.from({ length: 256 }, (_, i) => ({ idempotencyKey: `${n}/${i}` }));
+    for (let n = 0; n < recentMessages / 256; n++) await store.log.commit([origin.segment(keyed(n))]);
+    await store.disk.write([{ table: 'tiles', key: tileKey(origin.id, 0, 0), value: undefined }]);
+    const { log } = await store.crash();
+    await log.commit([origin.segment([{ idempotencyKey: 'last' }])]);
+    assert.equal(log.views.byIdempotencyKey('ann', 'last')?.entry.seq, recentMessages);
   });
 
   test('finds recent messages and accepts commits after its database was closed for a while', async (t) => {
