@@ -14,7 +14,7 @@ import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { originKey, seqKey, tileKey, tileOfKey } from '../../storage/store/keys.ts';
 import { segmentAt } from '../../storage/store/stored-log.ts';
 import { eraseEntries } from '../../storage/views/erasure.ts';
-import { lowerHorizons } from '../../storage/views/horizons.ts';
+import { keepHorizons } from '../../storage/views/horizons.ts';
 
 /** Bytes of segments removed in one step. Commits wait for some milliseconds meanwhile. */
 const stepBytes = 128 * 1024;
@@ -34,6 +34,7 @@ export function requireSegment(reader: KeyValueReader, origin: string, seq: numb
  * needed. Throws `DataDamage` if something cannot be read; `batch` must then be discarded.
  */
 export function cutLog(batch: Batch, indexes: Indexes, hash: TreeHash, origin: string, size: number): boolean {
+  const restoreHorizons = keepHorizons(batch, origin);
   let bytes = 0;
   let end = readHead(batch, origin)?.head.size ?? 0;
   while (end > size && bytes < stepBytes) {
@@ -48,7 +49,7 @@ export function cutLog(batch: Batch, indexes: Indexes, hash: TreeHash, origin: s
   }
   cutTiles(batch, origin, end);
   lowerAgeCursors(batch, origin, end);
-  lowerHorizons(batch, origin, end);
+  restoreHorizons(end);
   // Lookups ignore index records of removed entries. The flush makes a restart read the log from here on.
   indexes.flush(batch);
   return end > size;

@@ -101,6 +101,15 @@ test('neither a cut nor damage leaves a horizon beyond the end of its log', asyn
   assert.deepEqual(missed(1), []);
 });
 
+test('the messages of a rejected branch do not count as expired', async () => {
+  const { log, origin, add, expire, missed } = await openStore();
+  await expire(await add({ topic: value.topic }));
+  await add({});
+  await add(end, { topic: 'news' });
+  await log.maintain((batch, indexes) => cutLog(batch, indexes, hash, origin.id, 2));
+  assert.deepEqual([missed(0), missed(1), missed(0, 'news')], [['messages'], [], []]);
+});
+
 test('the records do not grow with the number of topics', async () => {
   const { add, expire, records } = await openStore();
   for (const part of 'ab') await expire(await add(...Array.from({ length: 250 }, (_, i) => ({ topic: part + i }))));

@@ -19,7 +19,7 @@ import type { Segment } from '../../replication/wire/segment.ts';
 import { hasRemains } from '../notes/remains.ts';
 import type { Batch } from '../store/batch.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
-import { metaKey } from '../store/keys.ts';
+import { metaKey, successor } from '../store/keys.ts';
 import { erasedBy } from './requested-erasures.ts';
 import type { LogEnd } from './stored-heads.ts';
 import { isNewestOfKey } from './topic-state.ts';
@@ -51,13 +51,21 @@ export function noteUnseen(batch: Batch, { origin, firstSeq, records, head }: Se
   if (size > firstSeq) raise(batch, { origin, size }, unknownBucket, historyKinds);
 }
 
-/** Call it for a log that was cut to `size` entries. Otherwise, even the newest token would count as expired. */
-export function lowerHorizons(batch: Batch, origin: string, size: number): void {
-  for (let bucket = 0; bucket <= anyBucket; bucket++) {
-    const key = keyOf(origin, bucket);
-    if (size === 0) batch.delete('meta', key);
-    else update(batch, key, historyKinds, (horizon) => Math.min(horizon, size));
-  }
+/**
+ * Call it before a log is cut, and the result with the size that is left. The entries that are cut off have not
+ * expired, so the earlier horizons come back. They end at that size, or even the newest token would count as expired.
+ */
+export function keepHorizons(batch: Batch, origin: string): (size: number) => void {
+  const range = { from: keyOf(origin, 0), to: successor(keyOf(origin, anyBucket)) };
+  const before = [...batch.range('meta', range)];
+  return (size) => {
+    batch.deleteRange('meta', range);
+    if (size === 0) return;
+    for (const [key, record] of before) {
+      batch.put('meta', key, record);
+      update(batch, key, historyKinds, (horizon) => Math.min(horizon, size));
+    }
+  };
 }
 
 /** Whether a reader of `topics` that has read a log up to `read` may have missed something. */
