@@ -208,7 +208,7 @@ export class OriginScrub {
 const nothingNew: ScrubStep = { findings: [], bytes: 0, sound: undefined, isInconclusive: false };
 
 /** A record that is only removed, because no stretch of the log starts at its key. */
-function strayFinding(origin: string, [key, bytes]: KeyValue, reason: string): Finding {
+export function strayFinding(origin: string, [key, bytes]: KeyValue, reason: string): Finding {
   const at = seqOfKey(key);
   return { kind: 'segment', origin, firstSeq: at, endSeq: at, bytes, reason };
 }

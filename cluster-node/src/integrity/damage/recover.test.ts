@@ -7,8 +7,11 @@ import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
 import type { KeyValue, Table } from '../../storage/store/key-value.ts';
 import { everything, seqKey } from '../../storage/store/keys.ts';
-import type { MemoryKeyValue } from '../../storage/store/memory-key-value.fixture.ts';
+import { MemoryKeyValue } from '../../storage/store/memory-key-value.fixture.ts';
+import { listQuarantined } from '../../storage/store/quarantine.ts';
+import { originsIn } from '../../storage/store/stored-log.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
+import { rebuild } from '../fsck/rebuild.ts';
 import { readDamageHistory } from './damage-history.ts';
 import { recoverLogs } from './recover.ts';
 
@@ -81,6 +84,33 @@ describe('log recovery at startup', () => {
     await sound.write([{ table: 'tiles', key, value: value.with(-1, value.at(-1) ^ 1) }]);
     await recoverLogs(sound, checks, 3);
     assert.deepEqual(readDamageHistory(sound), { records: 2, lastFoundMs: 3 });
+  });
+
+  for (const table of ['heads', 'segments'] as const) {
+    it(`does not take a damaged key of ${table} for another log, nor does a rebuild`, async () => {
+      const [[key, value]] = sound.range(table, everything);
+      await sound.write([
+        { table, key, value: undefined },
+        { table, key: key.with(15, key[15] ^ 1), value },
+      ]);
+      const rebuilt = new MemoryKeyValue();
+      await rebuild(sound, rebuilt, { checks, nowMs: 1, onProgress: () => undefined });
+      await recoverLogs(sound, checks, 1);
+      for (const data of [sound, rebuilt]) {
+        const origins = [alice.id, bob.id].sort();
+        assert.deepEqual([[...originsIn(data, 'heads')], [...originsIn(data, 'segments')]], [origins, origins]);
+        const kept = Array.from(listQuarantined(data), ({ bytes }) => bytes.toHex()).filter((hex) => hex !== '');
+        assert.deepEqual(kept, table === 'segments' ? [value.toHex()] : []);
+        assert.notEqual(readDamageHistory(data).records, 0);
+      }
+    });
+  }
+
+  it('refuses to start if only the ordinal of a log and a damaged head are left', async () => {
+    const [[key, value]] = sound.range('heads', everything);
+    const lost = Array.from(sound.range('segments', everything), ([key]) => ({ table: 'segments', key }));
+    await sound.write([...lost, { table: 'heads', key, value: value.with(3, 9) }]);
+    await assert.rejects(recoverLogs(sound, checks, 0), DataDamage);
   });
 
   it('refuses to start if it cannot determine where a log ends', async () => {

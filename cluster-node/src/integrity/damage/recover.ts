@@ -1,16 +1,16 @@
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
-import type { SignedHead } from '@grapevine/shared/log/head.ts';
+import { originLength, type SignedHead } from '@grapevine/shared/log/head.ts';
 import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import { Batch } from '../../storage/store/batch.ts';
 import { DataDamage, unlessDamaged } from '../../storage/store/damage.ts';
 import { encodeHeadRecord, ordinalOf, readHead } from '../../storage/store/head-record.ts';
 import type { KeyValueReader, KeyValueStore } from '../../storage/store/key-value.ts';
-import { ordinalKey, originKey, seqOfKey, seqsDownFrom } from '../../storage/store/keys.ts';
+import { ordinalKey, originKey, seqOfKey, seqsDownFrom, seqsFrom } from '../../storage/store/keys.ts';
 import type { LogChecks } from '../../storage/store/stored-log.ts';
 import { originsIn, treeOf } from '../../storage/store/stored-log.ts';
 import { applyFinding } from './apply-finding.ts';
 import { readDamageHistory, writeDamageHistory } from './damage-history.ts';
-import { OriginScrub } from './origin-scrub.ts';
+import { OriginScrub, strayFinding } from './origin-scrub.ts';
 import { readSegment } from './read-segment.ts';
 import { nodesIn } from './repairer.ts';
 
@@ -27,6 +27,10 @@ export async function recoverLogs(data: KeyValueStore, checks: LogChecks, nowMs:
   for (const origin of new Set([...originsIn(data, 'heads'), ...originsIn(data, 'segments')])) {
     const head = soundHead(data, origin, checks);
     if (head !== undefined && leadsTo(data, head, checks)) continue;
+    if (isDamagedKey(data, origin, checks)) {
+      await removeRecords(data, origin, nowMs);
+      continue;
+    }
     if (head === undefined) await restoreHead(data, origin, checks, nowMs);
     await scrubLog(data, origin, checks, nowMs);
     const restored = soundHead(data, origin, checks);
@@ -34,6 +38,29 @@ export async function recoverLogs(data: KeyValueStore, checks: LogChecks, nowMs:
     recovered.push(origin);
   }
   return recovered;
+}
+
+/**
+ * Whether `origin` is no log, but what damage has made of the key of a head or a segment: no segment, signature or
+ * ordinal names it.
+ */
+export function isDamagedKey(data: KeyValueReader, origin: string, { verifier }: LogChecks): boolean {
+  for (const [, bytes] of data.range('segments', seqsFrom(origin, 0))) {
+    if (equalBytes(bytes.subarray(1, 1 + originLength), originKey(origin))) return false;
+  }
+  const record = unlessDamaged(() => readHead(data, origin));
+  return (record === undefined || !verifier.verify(record.head)) && ordinalOf(data, origin) === undefined;
+}
+
+/** Removes what is stored under such a key. The log that it belongs to is repaired like any that lacks a record. */
+async function removeRecords(data: KeyValueStore, origin: string, nowMs: number): Promise<void> {
+  const batch = new Batch(data);
+  batch.delete('heads', originKey(origin));
+  for (const record of data.range('segments', seqsFrom(origin, 0))) {
+    applyFinding(batch, strayFinding(origin, record, 'It belongs to another log.'), nowMs);
+  }
+  remember(batch, 1, nowMs);
+  await data.write(batch.changes());
 }
 
 /** The stored head, if its origin signed it and its ordinal refers to that origin. */

@@ -46,7 +46,7 @@ import { applyFinding } from '../damage/apply-finding.ts';
 import { damageHistoryKey } from '../damage/damage-history.ts';
 import { OriginScrub } from '../damage/origin-scrub.ts';
 import type { FoundSegment } from '../damage/read-segment.ts';
-import { recoverLogs } from '../damage/recover.ts';
+import { isDamagedKey, recoverLogs } from '../damage/recover.ts';
 import { unsignedPlace } from '../unsigned-commit.ts';
 
 /**
@@ -82,7 +82,8 @@ export async function rebuild(source: KeyValueReader, target: KeyValueStore, opt
     await copy(target, 'meta', notes, (range) => source.range('meta', range));
   }
   const origins = [...new Set([...originsIn(source, 'heads'), ...originsIn(source, 'segments')])].sort();
-  await target.write(origins.flatMap((origin, ordinal) => originRecords(source, origin, ordinal)));
+  const logs = origins.filter((origin) => !isDamagedKey(source, origin, options.checks));
+  await target.write(logs.flatMap((origin, ordinal) => originRecords(source, origin, ordinal)));
   options.onProgress(0, entriesIn(target));
   for (const origin of origins) {
     await copy(target, 'segments', tilesOf(origin), (range) => source.range('segments', range));
