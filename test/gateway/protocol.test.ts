@@ -247,6 +247,31 @@ describe('slow senders', () => {
       await until('the upstream is freed', () => impatient.web.aborted() === impatient.web.started());
     });
   }
+
+  for (const [where, length, restLength] of [
+    ['the headers', 0, 2],
+    ['a short body', 10, 5],
+    ['a long body', 100_000, 5],
+  ]) {
+    test(`a request is not executed if the rest of ${where} arrives after its 408`, async () => {
+      const next = `GET /web/next HTTP/1.1\r\n${token}${close}\r\n`;
+      // With the token cached, a request is admitted as soon as it is handled.
+      await sendRaw(impatient.port, next);
+      const bytes = `POST /web/late HTTP/1.1\r\n${token}Content-Length: ${length}\r\n\r\n${'x'.repeat(length)}`;
+      const before = impatient.web.received.length;
+      const socket = connect({ port: impatient.port, host: '127.0.0.1', allowHalfOpen: true }).on('error', () => {});
+      socket.write(bytes.slice(0, -restLength));
+      assert.deepEqual(statuses(String(await once(socket, 'data'))), [408]);
+      socket.write(bytes.slice(-restLength));
+      await sendRaw(impatient.port, next);
+      await sendRaw(impatient.port, next);
+      socket.destroy();
+      assert.deepEqual(
+        impatient.web.received.slice(before).map(({ url }) => url),
+        ['/web/next', '/web/next'],
+      );
+    });
+  }
 });
 
 test('pipelined requests are handled in order', async () => {

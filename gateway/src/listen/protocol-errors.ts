@@ -64,5 +64,7 @@ function sendError(socket: Duplex, error: GrapevineError): void {
   const body = JSON.stringify(problemOf(error));
   const headers = { ...problemHeaders(error), 'content-length': Buffer.byteLength(body), connection: 'close' };
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+  // If the parser got the rest of a late request, it would be executed although its client has an error.
+  socket.removeAllListeners('data');
   lingeringClose(socket, `HTTP/1.1 ${error.status} ${STATUS_CODES[error.status]}\r\n${lines.join('')}\r\n${body}`);
 }

@@ -83,8 +83,9 @@ export class RequestContext {
     return this.credential !== undefined && 'session' in this.credential;
   }
 
-  /** Ends the request: the response was sent, or its connection has closed. */
+  /** Ends the request: the response was sent, or its connection has closed. Only the first call has an effect. */
   finish(): void {
+    if (this.finished) return;
     this.finished = true;
     for (const run of this.onFinished) run();
   }

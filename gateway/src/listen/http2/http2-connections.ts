@@ -235,6 +235,8 @@ export class Http2Connections {
     } else if (ms > requestTimeout && !isCall(upload)) {
       const message = 'The request did not arrive completely within the time allowed.';
       this.#onError(new GrapevineError('REQUEST_TIMEOUT', message), request, response);
+      // The stream stays open to discard the rest, which must not complete the request at the upstream.
+      request.context.finish();
     }
   }
 }

@@ -121,6 +121,20 @@ test('a body that stops arriving gets 408', async () => {
   assert.equal(headers[':status'], 408);
 });
 
+for (const length of [10, 100_000]) {
+  test(`a request is not executed if the rest of its ${length} bytes arrives after its 408`, async () => {
+    client = new Http2Client(gateway.url, { authorization });
+    const path = `/web/late-${length}`;
+    const stream = client.open(path, { ':method': 'POST', 'content-length': String(length) });
+    stream.write('x'.repeat(length - 5));
+    const [headers] = await once(stream, 'response');
+    assert.equal(headers[':status'], 408);
+    await new Promise((resolve) => stream.resume().end('xxxxx').once('close', resolve));
+    await client.ask('/web/x');
+    assert.equal(gateway.web.received.filter(({ url }) => url === path).length, 0);
+  });
+}
+
 test('idle connections are closed', async () => {
   const impatient = await startRunningGateway({ idleConnectionMs: 1_000 });
   client = new Http2Client(impatient.url, { authorization: `Bearer ${await impatient.token()}` });

@@ -21,6 +21,7 @@ export function forward(forwarder: Forwarder, clock: Clock): Step {
       const reading = readBody(request, context.maxBodyBytes);
       // Most requests have no body. Each `await` costs about as much as a whole step.
       const body = reading instanceof Promise ? await reading : reading;
+      if (context.finished) return;
       const onInterim = (status: number, headers: IncomingHttpHeaders): void =>
         deliverInterim(status, headers, request, response);
       const forwarding = forwarder.forward(request, body, onInterim);
