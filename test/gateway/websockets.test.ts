@@ -290,6 +290,15 @@ describe('an upstream that', () => {
     assert.match(text, /no$/);
   });
 
+  test('rejects the upgrade with a long page: all of it is forwarded', async () => {
+    const page = `${'x'.repeat(300_000)}end`;
+    gateway.web.upgradeWith(
+      (_request, socket) => void socket.end(`HTTP/1.1 404 Not Found\r\nContent-Length: ${page.length}\r\n\r\n${page}`),
+    );
+    const text = await ask();
+    assert.equal(text.split('\r\n\r\n')[1].length, page.length);
+  });
+
   test('hangs: 504', async () => {
     gateway.web.upgradeWith(() => {});
     assert.deepEqual(statuses(await ask()), [504]);

@@ -29,6 +29,8 @@ export function handleUpgrades(server: EdgeServer, app: EdgeApp): void {
     }
     if (head.length > 0) socket.unshift(head);
     response.shouldKeepAlive = false;
+    // The server no longer does this for the connection, and a long refusal would wait for it.
+    request.socket.on('drain', () => response.emit('drain'));
     response.once('finish', () => lingeringClose(socket));
     request.context.upgrade = socket;
     app(request, response);
