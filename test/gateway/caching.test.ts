@@ -238,6 +238,19 @@ describe('identical reads', () => {
 });
 
 describe('stale responses', () => {
+  test('a refresh ends with a 304 that has the length of a long response', async () => {
+    const path = `${gateway.url}/open/confirmed`;
+    const policy = { 'cache-control': 'max-age=10, stale-while-revalidate=60', etag: '"1"' };
+    const headers = () => ({ ...policy, date: new Date(gateway.clock.wallMs()).toUTCString() });
+    gateway.web.respondWith(response(headers(), 'x'.repeat(100_000)));
+    await ask(path);
+    gateway.clock.advance(11_000);
+    gateway.web.respondWith((_request, sent) => sent.writeHead(304, { ...headers(), 'content-length': 100_000 }).end());
+    await until('it is fresh again', async () => Number((await ask(path)).headers.age) < 10, patientMs);
+    const { upstreams } = await (await fetch(`${gateway.adminUrl}/upstreams`)).json();
+    assert.equal(upstreams.find(({ name }) => name === 'web').instances[0].inFlight, 0);
+  });
+
   test('a refresh is cancelled when its body has become too long to store', async () => {
     const path = `${gateway.url}/open/endless`;
     const policy = { 'cache-control': 'max-age=1, stale-while-revalidate=60' };

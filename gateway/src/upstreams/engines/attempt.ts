@@ -156,6 +156,8 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     this.#status = status;
     this.#headers = headers;
     this.#flow = flow;
+    // It has no body, whatever length it states, so there may be no reader that would let it end.
+    if (status === 304) return;
     const length = headers['content-length'];
     if (length === undefined) {
       // A stream of events or messages may be idle for any time, and its head must not wait for the first one.
