@@ -20,6 +20,7 @@ import type { Readiness } from './observe/readiness.ts';
 import { openGeneration } from './open-generation.ts';
 import type { PreparedChange } from './reload/generation.ts';
 import { createSharedParts } from './shared-parts.ts';
+import type { UpstreamInstance } from './upstreams/health/upstream-instance.ts';
 
 export interface Gateway extends Stoppable {
   readonly port: number;
@@ -53,7 +54,8 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   const certificates = await openCertificates(config, logger, opened);
   watchCertificateExpiry(metrics, certificates.shown, { clock: dependencies.clock, logger });
   const app: EdgeApp = (request, response) => current.handle(request, response);
-  const shared = createSharedParts(dependencies, certificates.upstreams, app);
+  const instancesOf = (name: string): readonly UpstreamInstance[] => current.parts.upstreams.instancesOf(name);
+  const shared = createSharedParts(dependencies, certificates.upstreams, app, instancesOf);
   const { pipelining, drain, fleet, revocations } = shared;
   opened.defer(() => fleet.close());
   let current = await openGeneration(config, dependencies, shared);

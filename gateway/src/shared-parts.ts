@@ -21,7 +21,7 @@ import { Pipelining } from './listen/steps/pipelining.ts';
 import { GatewayMetrics } from './observe/gateway-metrics.ts';
 import type { Step } from './request/request-context.ts';
 import { Discovery } from './upstreams/choice/discovery.ts';
-import { UpstreamFleet } from './upstreams/choice/upstream-fleet.ts';
+import { type FleetPorts, UpstreamFleet } from './upstreams/choice/upstream-fleet.ts';
 
 export type SharedParts = Readonly<ReturnType<typeof createSharedParts>>;
 
@@ -38,6 +38,7 @@ export function createSharedParts(
   { clock, random, logger, metrics, rotateAfterMs }: GatewayDependencies,
   tls: MutualTls | undefined,
   currentApp: EdgeApp,
+  currentInstances: FleetPorts['currentInstances'],
 ) {
   return {
     pipelining: new Pipelining(),
@@ -45,7 +46,7 @@ export function createSharedParts(
     waitingSockets: new WaitingSockets(),
     currentApp,
     requestMetrics: new GatewayMetrics(metrics),
-    fleet: new UpstreamFleet({ clock, random, tls }),
+    fleet: new UpstreamFleet({ clock, random, tls, currentInstances }),
     discovery: new Discovery(logger),
     cellKeys: new CellKeys({ rotateAfterMs, clock, logger }),
     signInKeys: new KeyFiles({ rotateAfterMs: signInRotateAfterMs, clock, logger }),

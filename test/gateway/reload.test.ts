@@ -46,9 +46,9 @@ function replace(text: string): void {
   renameSync(`${file}.new`, file);
 }
 
-async function start(workers: number, more = ''): Promise<void> {
+async function start(workers: number, more = '', environment = {}): Promise<void> {
   writeFileSync(file, section(upstreams[0], more));
-  gateway = await startWorkers(workers, {}, ['--config', file]);
+  gateway = await startWorkers(workers, environment, ['--config', file]);
   ports = await readyPorts(gateway);
 }
 
@@ -390,4 +390,21 @@ describe('with two workers', () => {
     process.kill(survivor, 'SIGKILL');
     await until('the new one answers', async () => (await ask(new Agent()).catch(() => '')) === '1', patientMs);
   });
+});
+
+test('an instance that was removed, and still serves a stream, is no substitute for the last one', async (t) => {
+  await start(1, '  healthCheck: {timeoutMs: 60000}\n', { GRAPEVINE_GATEWAY__HEALTH_CHECK__INTERVAL_MS: '100' });
+  t.after(stop);
+  const stream = await fetch(`http://127.0.0.1:${ports.http}/web/events`, { headers: { authorization } });
+  stream.text().catch(() => {});
+  const last = await startRecordingUpstream();
+  t.after(() => last.stop());
+  last.respondWith(({ url }, response) => response.writeHead(url === '/readyz' ? 500 : 200).end('last'));
+  replace(section(last, '  healthCheck: {timeoutMs: 60000}\n'));
+  assert.equal((await reload()).status, 200);
+  const { breaker } = await until('it fails its checks', async () => {
+    const shown = await (await fetch(`http://127.0.0.1:${ports.admin}/upstreams`)).json();
+    return shown.upstreams.find(({ name }) => name === 'web').instances.find(({ state }) => state === 'unhealthy');
+  });
+  assert.deepEqual([await ask(), breaker], ['last', 'closed']);
 });

@@ -22,10 +22,11 @@ export interface GatewayIdentity {
 
 export interface FleetPorts extends GroupPorts {
   readonly tls: MutualTls | undefined;
+  /** Returns the instances that get new requests. Those of earlier configurations stay open for their streams. */
+  readonly currentInstances: (upstream: string) => readonly UpstreamInstance[];
 }
 
 interface Member {
-  readonly upstream: string;
   readonly instance: UpstreamInstance;
   readonly check: HealthCheck | undefined;
 }
@@ -71,12 +72,10 @@ export class UpstreamFleet {
     const ports = { clock, random, tls, hasSubstitute, idleTimeouts: this.#idleTimeouts, signIdentity: identity?.sign };
     const instance = new UpstreamInstance(url, options, ports);
     const check = probe === 'none' ? undefined : new HealthCheck(instance, probe, healthCheck, ports);
-    return { upstream, instance, check };
+    return { instance, check };
   }
 
   #hasSubstitute(name: string, url: string): boolean {
-    return [...this.#members.values()].some(
-      ({ upstream, instance }) => upstream === name && instance.url !== url && instance.health.isInUse,
-    );
+    return this.#ports.currentInstances(name).some((instance) => instance.url !== url && instance.health.isInUse);
   }
 }

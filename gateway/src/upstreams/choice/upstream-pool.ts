@@ -1,5 +1,5 @@
 import type { NamedUpstream } from '@grapevine/shared/config/all-upstreams.ts';
-import type { InstanceStatus } from '../health/upstream-instance.ts';
+import type { InstanceStatus, UpstreamInstance } from '../health/upstream-instance.ts';
 import type { InstanceSource, OpenUpstream } from './discovery.ts';
 import type { FleetOptions, GatewayIdentity, UpstreamFleet } from './upstream-fleet.ts';
 import { type GroupOptions, type GroupPorts, type RetryCounts, UpstreamGroup } from './upstream-group.ts';
@@ -71,6 +71,11 @@ export class UpstreamPool implements Disposable {
     const group = this.#groups.get(name);
     if (group === undefined) throw new Error(`there is no upstream ${name}`);
     return group;
+  }
+
+  /** Returns none for an upstream that this configuration does not have. */
+  instancesOf(name: string): readonly UpstreamInstance[] {
+    return this.#groups.get(name)?.instances ?? [];
   }
 
   status(): readonly UpstreamStatus[] {

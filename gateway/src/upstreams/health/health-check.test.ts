@@ -68,13 +68,14 @@ test('an upstream that is checked by gRPC is healthy only while it reports SERVI
 test('an instance that was frozen recovers, even if its checks take half a second', async (t) => {
   const upstream = await startRecordingUpstream();
   upstream.respondWith((_request, response) => void setTimeout(() => response.end(), 500));
-  const fleet = new UpstreamFleet({ clock: systemClock, random: systemRandom, tls: undefined });
+  const currentInstances = () => [substitute];
+  const fleet = new UpstreamFleet({ clock: systemClock, random: systemRandom, tls: undefined, currentInstances });
   t.after(() => fleet.close());
   t.after(() => upstream.stop());
   const { gateway } = configSchema.parse({ gateway: { healthCheck: { intervalMs: 100, timeoutMs: 60_000 } } });
   const options = { ...gateway, connectMs: 60_000, maxInFlight: 1, probe: 'none' };
-  // Its substitute, which gets no requests.
-  fleet.acquire('shop', `http://localhost:${upstream.port}`, options);
+  // It gets no requests.
+  const substitute = fleet.acquire('shop', `http://localhost:${upstream.port}`, options).value;
   const { life, health } = fleet.acquire('shop', upstream.url, { ...options, probe: { path: '/' } }).value;
   health.passesChecks = false;
   life.declareFrozen();
