@@ -67,9 +67,7 @@ export class Comparison {
    * then stay for ever, so an entry that it has missed cannot be one of them.
    */
   get isReconciled(): boolean {
-    const { store, replica, pruneAfterSeconds } = this.#parts;
-    const prunes = pruneAfterSeconds !== undefined || hasEverPruned(store.flushed);
-    return replica.overtaken.size === 0 && !(prunes && hasMissed(store.flushed, Number.POSITIVE_INFINITY));
+    return !this.#hasToCompare(this.#parts.store.flushed, Number.POSITIVE_INFINITY);
   }
 
   /**
@@ -77,10 +75,10 @@ export class Comparison {
    * dispute it is not, and its rules must keep its disk from filling.
    */
   mayHaveLeftovers(reader: KeyValueReader): boolean {
-    const { replica, members, pruneAfterSeconds = Number.POSITIVE_INFINITY } = this.#parts;
+    const { members, pruneAfterSeconds = Number.POSITIVE_INFINITY } = this.#parts;
     if (this.#leftovers.disputed > 0 || members.isAlone) return false;
     const dueMs = Math.max(keptSinceMs(reader), members.clock.wallMs() - pruneAfterSeconds * 1_000);
-    return replica.overtaken.size > 0 || hasMissed(reader, dueMs);
+    return this.#hasToCompare(reader, dueMs);
   }
 
   /** The stretch of a log in which this node may lack messages by mistake; undefined if there is none. */
@@ -146,6 +144,13 @@ export class Comparison {
     if (hasNewHoles(store.flushed) || takenHoles(store.flushed).length > 0) await this.#holeSearch.round(tally, stop);
     this.#holes = tally;
     return !tally.isEmpty;
+  }
+
+  /** Whether a log is overtaken, or this node may have missed an erasure that was written at `untilMs` or before. */
+  #hasToCompare(reader: KeyValueReader, untilMs: number): boolean {
+    const { replica, pruneAfterSeconds } = this.#parts;
+    const prunes = pruneAfterSeconds !== undefined || hasEverPruned(reader);
+    return replica.overtaken.size > 0 || (prunes && hasMissed(reader, untilMs));
   }
 
   async #overcome(gap: Gap, tally: Tally, stop: AbortSignal): Promise<void> {

@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import { advanceKeptSince } from '../notes/kept-since.ts';
+import { beginComparison } from '../notes/missed-entries.ts';
+import { RetentionRules } from '../retention/rules.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
+import { Comparison } from './comparison.ts';
+
+test('an interrupted comparison suspends the rules by size and by key only if it is going to continue', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const stateAfterRestart = (pruneAfterSeconds) => {
+    const comparison = new Comparison({
+      pruneAfterSeconds,
+      rules: new RetentionRules([]),
+      store: log,
+      members: { clock: new ManualClock(), isAlone: false, newRollCall: () => undefined },
+      replica: { overtaken: new Map() },
+    });
+    return { continues: !comparison.isReconciled, suspends: comparison.mayHaveLeftovers(log.flushed) };
+  };
+  await log.maintain(beginComparison);
+  assert.deepEqual(stateAfterRestart(60), { continues: true, suspends: true });
+  assert.deepEqual(stateAfterRestart(undefined), { continues: false, suspends: false });
+  await advanceKeptSince(log, 100_000, 60_000);
+  assert.deepEqual(stateAfterRestart(undefined), { continues: true, suspends: true });
+});
