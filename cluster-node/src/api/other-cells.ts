@@ -27,7 +27,8 @@ const noOrigin = /^(0+|f+)$/;
 
 /**
  * Throws `INVALID_CURSOR` for a consistency token or cursor that names only logs of which this node has never heard. A
- * read would otherwise wait for them in vain, or continue at a place that means nothing here.
+ * read would otherwise wait for them in vain, or continue at a place that means nothing here. Throws `NOT_YET`
+ * instead while this node may lack logs of its own cell.
  */
 export async function rejectOtherCells(
   service: NodeFacade,
@@ -43,6 +44,9 @@ export async function rejectOtherCells(
     await service.waitFor(place, newNodeMs);
     if (!isForeign(service, place)) continue;
     const what = isCursor ? 'cursor' : 'consistency token';
+    if (mayLackLogs(service)) {
+      throw new GrapevineError('NOT_YET', `Node ${service.name} does not know the logs of this ${what} yet.`);
+    }
     const message = `This ${what} is from another cell: it names no log that ${service.name} of the cell ${cell} knows.`;
     throw new GrapevineError('INVALID_CURSOR', message);
   }
@@ -60,6 +64,12 @@ function placesIn(operation: OperationName, request: Readonly<Record<string, unk
 function vectorOfCursor(cursor: string): Vector {
   const { origin, seq } = decodeCursor(splitCursor(cursor).position);
   return new Map(noOrigin.test(origin) ? [] : [[origin, seq + 1]]);
+}
+
+/** For example, a node that has started with an empty folder lacks even the log of its own earlier origin. */
+function mayLackLogs(service: NodeFacade): boolean {
+  const self = service.members().find(({ name }) => name === service.name);
+  return service.unready() !== undefined || self?.catchingUp === true;
 }
 
 function isForeign(service: NodeFacade, place: Vector): boolean {
