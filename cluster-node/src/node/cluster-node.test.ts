@@ -7,6 +7,7 @@ import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
+import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { eraseHandler } from '../api/messages/erase-handler.ts';
 import { createRepairs, createScrubber } from '../integrity/damage/scrubber.fixture.ts';
@@ -24,6 +25,7 @@ import { spokenVersions } from '../replication/wire/version.ts';
 import { localBodies } from '../storage/archive/bodies.ts';
 import { VersionEraser } from '../storage/retention/version-eraser.ts';
 import { MemoryLogStore } from '../storage/views/memory-log-store.fixture.ts';
+import { schemaRecord } from '../storage/views/schema-record.ts';
 import { ClusterNode } from './cluster-node.ts';
 
 const maxDatagramBytes = 1_400;
@@ -494,4 +496,20 @@ describe("an end user's erasure", () => {
     near.node.driver.applySeeds([addresses[1]]);
     await until('the versions are gone', () => nodes.every((one) => `${bodiesAt(one)}` === 'another key'));
   });
+});
+
+it('checks a message against the first schema if that arrives while the publish waits', async () => {
+  for (const write of ['publish', 'admit']) {
+    const [{ node, store }] = await startNodes(1);
+    await until(() => node.unready() === undefined);
+    const record = schemaRecord('operator', { pattern: 'a', version: 1, schema: { type: 'number' } });
+    const { entries } = new OriginLog('other').segment([record]);
+    node.admission = {
+      prepare: () => eventLoopRound().then(() => store.log.schemas.load(entries)),
+      admit: () => undefined,
+    };
+    const request = publishRequestSchema.parse({ messages: [{ topic: 'a', body: '"text"' }] });
+    const written = write === 'publish' ? node.publish('ann', request) : node.admit('ann', request.messages[0]);
+    await assert.rejects(written, { code: 'SCHEMA_MISMATCH' }, write);
+  }
 });

@@ -124,20 +124,23 @@ export class ClusterNode implements NodeFacade, Stoppable {
 
   async publish(author: string, request: Publication): Promise<PublishOutcome> {
     this.#requireWritable();
-    if (this.schemas.loading !== undefined) await this.schemas.loading;
     const { admission } = this;
     const preparing = admission?.prepare(request.messages);
     if (preparing !== undefined) await preparing;
-    if (!request.messages.some(namesJobAuthor)) return await this.#publisher.publish(author, request, admission);
-    const messages = await Promise.all(request.messages.map((message) => withoutFalseAuthor(this, message)));
+    const messages = request.messages.some(namesJobAuthor)
+      ? await Promise.all(request.messages.map((message) => withoutFalseAuthor(this, message)))
+      : request.messages;
+    // This wait comes last, because the cluster's first schema can arrive during the others.
+    if (this.schemas.loading !== undefined) await this.schemas.loading;
     return await this.#publisher.publish(author, { ...request, messages }, admission);
   }
 
   /** Applies the rules of `publish` to a new message that is written later, with `append`. Throws like `publish`. */
   async admit(author: string, message: Draft): Promise<AdmittedDraft> {
-    await this.schemas.loading;
     await this.admission?.prepare([message]);
-    return this.#publisher.admit(author, await withoutFalseAuthor(this, message), this.admission);
+    const checked = await withoutFalseAuthor(this, message);
+    if (this.schemas.loading !== undefined) await this.schemas.loading;
+    return this.#publisher.admit(author, checked, this.admission);
   }
 
   async erase(
