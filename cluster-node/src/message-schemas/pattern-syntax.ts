@@ -19,8 +19,9 @@ export class PatternError extends Error {}
 
 const escapes = String.raw`\\[pP]\{[^}]*\}|\\u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2}|\\k<|\\.`;
 const characterClass = String.raw`\[\^?(?:\[:\^?\w+:\]|\\.|[^\]\\])*\]`;
-/** RE2's quoted text, an escape, a character class, the start of a lookaround, or one character. */
-const tokenPattern = new RegExp(String.raw`\\Q.*?(?:\\E|$)|${escapes}|${characterClass}|\(\?<?[=!]|.`, 'gs');
+const count = String.raw`\{\d+(?:,\d*)?\}`;
+/** RE2's quoted text, an escape, a character class, a count, the start of a lookaround, or one character. */
+const tokenPattern = new RegExp(String.raw`\\Q.*?(?:\\E|$)|${escapes}|${characterClass}|${count}|\(\?<?[=!]|.`, 'gs');
 const escapePattern = new RegExp(escapes, 'gs');
 
 /**
@@ -105,6 +106,8 @@ function translated(tokens: readonly string[]): TranslatedPattern {
       source += `(?<${name}>)`;
       i = end;
     } else if (token.startsWith('[')) source += token.replace(escapePattern, escapeInClass);
+    // RE2 takes a count with leading zeros for text.
+    else if (token.startsWith('{')) source += token.replace(/\b0+\B/g, '');
     else if (sets.has(token)) source += `[${sets.get(token)}]`;
     else source += token === '.' ? dot : escapeAnywhere(token);
   }

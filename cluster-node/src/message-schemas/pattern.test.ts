@@ -50,3 +50,11 @@ test("patterns can use RE2's syntax", () => {
 test('a lookahead that reads the rest of the text at every position runs out of steps', () => {
   assert.equal(matches('(?=.*x)', 'a'.repeat(10_000)), 'too many steps');
 });
+
+test('counts can have leading zeros, as in JavaScript', () => {
+  for (const source of ['^a{02}$', '^a{01,002}$', '^a{00,02}$', '^\\u{0061}{02,}$', '^[{02}a]{2}$']) {
+    const texts = ['', 'a', 'aa', 'aaa', 'a{02}', '00'];
+    const own = new RegExp(source, 'u');
+    for (const text of texts) assert.equal(matches(source, text), own.test(text), `${source} ${text}`);
+  }
+});
