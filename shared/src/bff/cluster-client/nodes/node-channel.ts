@@ -64,6 +64,11 @@ export class NodeChannel {
   readonly works: RequestCombiner;
   /** `undefined` for a seed until a membership contains it. */
   nodeName: string | undefined;
+  /**
+   * Whether the node that responds at this URL is listed with another one. A seed can be a host name of a member, or a
+   * load balancer. The membership says nothing about such a channel.
+   */
+  isAlias = false;
   state: MemberState = 'alive';
   /** Whether the node is far behind, so that its responses would lack many messages. */
   catchingUp = false;

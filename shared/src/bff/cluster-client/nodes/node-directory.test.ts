@@ -111,3 +111,21 @@ test('the last node gets the calls although it reaches no majority', async (t) =
   const { chosenAfter } = directoryOf(t, (name) => (name === 'a' ? 'a' : assert.fail('it is down')));
   assert.equal(await chosenAfter(3), 'a');
 });
+
+test('a seed that is another address of a member is used only if the members cannot be', async (t) => {
+  const seed = 'http://127.0.0.1:9';
+  const members = [
+    { name: 'a', http: 'http://127.0.0.1:1', state: 'alive', catchingUp: true },
+    { name: 'b', http: 'http://127.0.0.1:2', state: 'alive' },
+  ];
+  const fetchMembers = async ({ url }) => ({ self: url === members[1].http ? 'b' : 'a', members, forgotten: [] });
+  const random = new SeededRandom(1);
+  const directory = new NodeDirectory({ seeds: [seed], clock: new ManualClock(), random, fetchMembers });
+  t.after(() => directory.stop());
+  await directory.refresh();
+  const chosen = (...avoid) => [...new Set(Array.from({ length: 40 }, () => directory.choose(new Set(avoid)).url))];
+  assert.deepEqual(chosen(), [members[1].http], 'the node behind the seed is catching up');
+  assert.deepEqual(chosen(members[1].http), [members[0].http]);
+  for (const name of 'ab') directory.byName(name).health.failed();
+  assert.deepEqual(chosen(), [seed]);
+});

@@ -110,8 +110,9 @@ export class NodeDirectory {
 
   /**
    * Returns the less loaded of two random nodes that are not in `avoid` ("power of two choices": Mitzenmacher, 2001);
-   * `undefined` if all are in `avoid`. Prefers live nodes that did not fail recently, among these the ones that reach a
-   * majority, and then the ones that are not catching up. If there are none, chooses from the others.
+   * `undefined` if all are in `avoid`. Prefers live nodes that did not fail recently, among these the ones that are no
+   * aliases, then those that reach a majority, and then those that are not catching up. If there are none, chooses from
+   * the others.
    *
    * With `operation`, prefers among the best nodes those at which it has not failed and is not slow.
    *
@@ -128,7 +129,8 @@ export class NodeDirectory {
     // to another node, so they avoid only hosts that are `away`.
     const there = allowed.filter(({ host }) => !(affinity === undefined ? host.doubtful : host.away));
     const alive = there.filter(({ state, health }) => state === 'alive' && health.usable);
-    const connected = preferring(alive, ({ isCutOff }) => !isCutOff);
+    const direct = preferring(alive, ({ isAlias }) => !isAlias);
+    const connected = preferring(direct, ({ isCutOff }) => !isCutOff);
     const upToDate = connected.filter(({ catchingUp }) => !catchingUp);
     const best = [upToDate, connected, there].find((some) => some.length > 0) ?? allowed;
     const candidates = operation === undefined ? best : preferring(best, ({ health }) => health.suits(operation));
@@ -191,6 +193,7 @@ export class NodeDirectory {
   async #reportOf(channel: NodeChannel): Promise<MembersResponse> {
     const report = await this.#options.fetchMembers(channel);
     channel.isCutOff = !reachesMajority(report);
+    channel.isAlias = report.members.some(({ name, http }) => name === report.self && httpOrigin(http) !== channel.url);
     return report;
   }
 
@@ -242,6 +245,7 @@ export class NodeDirectory {
     for (const [url, member] of named) {
       const channel = this.#channels.get(url) ?? this.#open(url);
       channel.nodeName = member.name;
+      channel.isAlias = false;
       channel.state = member.state;
       channel.catchingUp = member.catchingUp ?? false;
     }
