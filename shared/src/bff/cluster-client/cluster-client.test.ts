@@ -403,6 +403,19 @@ test('an erased message is reported as erased while other nodes do not respond',
   await assert.rejects(under.client.erase(ada, { ids: ['f'.repeat(64)] }), GrapevineError);
 });
 
+test('an erasure finds a message that its token covers, although the first nodes lack it', async () => {
+  await using under = await startClient(4);
+  const [holder] = under.cluster.nodes;
+  holder.connected = false;
+  // It is then asked last.
+  holder.catchUp = { from: 'node-2', entries: 0, of: 1, bytesPerSecond: 0 };
+  const { id } = holder.replica.publish('ada', { ...draft, contentType: 'text/plain', headers: {} }).held.message;
+  const erase = (id) => under.client.erase(ada, { ids: [id], consistency: holder.replica.token(), waitMs: 0 });
+  await erase(id);
+  assert.ok(holder.replica.erased.has(id));
+  await assert.rejects(erase('f'.repeat(64)), withCode('NOT_FOUND'));
+});
+
 test('a call ends at the deadline of the caller, if that is earlier than the timeout', async () => {
   await using hanging = await startScriptedNode(() => undefined);
   // Longer than the test may take: only the caller's own deadline can end the call.
