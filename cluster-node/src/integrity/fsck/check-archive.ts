@@ -1,10 +1,19 @@
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import { isAllErased } from '../../replication/wire/segment.ts';
 import type { Archive, StoredObject } from '../../storage/archive/archive.ts';
 import { isArchiveFailure } from '../../storage/archive/archive-failure.ts';
 import { decodeObject, recordIn } from '../../storage/archive/objects.ts';
-import { waitsForExpiryPass } from '../../storage/notes/archived-remains.ts';
-import { type ArchivedObject, blockEntries, blockStart, objectsOf } from '../../storage/store/archive-blocks.ts';
+import { waitsForExpiryPass, waitsForRemoval } from '../../storage/notes/archived-remains.ts';
+import {
+  type ArchivedObject,
+  blockEntries,
+  blockStart,
+  isOfLargeMessage,
+  objectNamed,
+  objectsOf,
+} from '../../storage/store/archive-blocks.ts';
+import { unlessDamaged } from '../../storage/store/damage.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { seqOfKey, seqsFrom } from '../../storage/store/keys.ts';
 import { originsIn } from '../../storage/store/stored-log.ts';
@@ -22,21 +31,33 @@ const maxAttempts = 3;
  */
 export async function checkArchive(
   data: KeyValueReader,
-  archive: Pick<Archive, 'get'>,
+  archive: Pick<Archive, 'get' | 'names'>,
   hash: TreeHash,
   problems: Problems,
 ): Promise<void> {
-  for (const origin of originsIn(data, 'segments')) {
+  const read = <Result>(what: string, call: () => Promise<Result>): Promise<Result | 'unreadable'> =>
+    withRetries(call).catch((error: unknown) => {
+      problems.addError(what, error);
+      return 'unreadable' as const;
+    });
+  const check = async (object: ArchivedObject): Promise<void> => {
+    const found = await read(`Object ${object.name}`, () => archive.get(object.name));
+    if (found !== 'unreadable') checkObject(data, object, found, hash, problems);
+  };
+  const origins = [...originsIn(data, 'segments')];
+  for (const origin of origins) {
     for (const start of storedBlocks(data, origin)) {
       const objects = problems.attempt(`Archive of ${origin}/${start}`, () => objectsOf(data, origin, start));
-      for (const object of objects ?? []) {
-        const found = await getWithRetries(archive, object.name).catch((error: unknown) => {
-          problems.addError(`Object ${object.name}`, error);
-          return 'unreadable' as const;
-        });
-        if (found !== 'unreadable') checkObject(data, object, found, hash, problems);
-      }
+      for (const object of objects ?? []) await check(object);
     }
+  }
+  // Once a message is erased, only the archive shows that it was large and had an object of its own.
+  const names = await read('List of objects', () => archive.names());
+  for (const name of names === 'unreadable' ? [] : names) {
+    if (!origins.some((origin) => name.startsWith(`${origin}/large/`))) continue;
+    // Damaged segments were reported with their blocks.
+    const object = unlessDamaged(() => objectNamed(data, name));
+    if (object?.segments.every(isAllErased) === true) await check(object);
   }
 }
 
@@ -52,11 +73,13 @@ function* storedBlocks(data: KeyValueReader, origin: string): Generator<number> 
 
 function checkObject(
   data: KeyValueReader,
-  { name, segments }: ArchivedObject,
+  object: ArchivedObject,
   found: StoredObject | undefined,
   hash: TreeHash,
   problems: Problems,
 ): void {
+  const { name, segments } = object;
+  const waits = isOfLargeMessage(object) ? waitsForRemoval : waitsForExpiryPass;
   const { segments: stored, isDamaged } = decodeObject(found);
   const lost: string[] = [];
   for (const segment of segments) {
@@ -65,7 +88,7 @@ function checkObject(
       if (record.kind === 'entry') continue;
       const isStored = recordIn(stored, segment, seq, record.leafHash, hash) !== undefined;
       if (record.kind === 'archived' && !isStored) lost.push(toHex(record.leafHash));
-      if (record.kind === 'erased' && isStored && !waitsForExpiryPass(data, segment, seq)) {
+      if (record.kind === 'erased' && isStored && !waits(data, segment, seq)) {
         problems.add(
           `Entry ${segment.origin}/${seq}: object ${name} of the archive still has the body of an erased entry.`,
         );
@@ -83,10 +106,10 @@ function checkObject(
   }
 }
 
-async function getWithRetries(archive: Pick<Archive, 'get'>, name: string): Promise<StoredObject | undefined> {
+async function withRetries<Result>(call: () => Promise<Result>): Promise<Result> {
   for (let attempt = 1; ; attempt++) {
     try {
-      return await archive.get(name);
+      return await call();
     } catch (error) {
       if (attempt === maxAttempts || !isArchiveFailure(error)) throw error;
     }

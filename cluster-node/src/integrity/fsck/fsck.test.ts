@@ -134,7 +134,7 @@ describe('fsck of any store', () => {
     for (const value of [head.with(5, 4), head.subarray(1)]) {
       const [data, problems] = [sound.copy(), new Problems()];
       await data.write([{ table: 'heads', key, value }]);
-      await checkArchive(data, { get: assert.fail }, nodeTreeHash, problems);
+      await checkArchive(data, { get: assert.fail, names: async () => [] }, nodeTreeHash, problems);
       assert.equal(problems.list().length, 1);
     }
   });

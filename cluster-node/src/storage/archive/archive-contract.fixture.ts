@@ -19,6 +19,7 @@ export function archiveContract(name: string, open: () => Archive): void {
       assert.ok(second !== undefined);
       assert.deepEqual(second.bytes, Uint8Array.of(1, 2));
       assert.equal(await archive.get('a/2'), undefined);
+      assert.ok((await archive.names()).includes('a/1'));
       await assert.rejects(archive.delete('a/1', first), { code: 'ARCHIVE_UNAVAILABLE' });
       await archive.delete('a/1', second);
       await archive.purge('a/1');

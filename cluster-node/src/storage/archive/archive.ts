@@ -16,6 +16,8 @@ export interface Archive {
   put(name: string, bytes: Uint8Array, replaces: StoredObject | undefined): Promise<void>;
   /** Returns an object; undefined if there is none. One whose content is lost has no bytes, and can be replaced. */
   get(name: string): Promise<StoredObject | undefined>;
+  /** Returns the names of all objects. It may include deleted ones. */
+  names(): Promise<string[]>;
   /** Deletes the object that the caller has read. Rejects if another caller has changed it since. */
   delete(name: string, read: StoredObject): Promise<void>;
   /**

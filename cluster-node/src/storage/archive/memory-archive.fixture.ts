@@ -33,6 +33,11 @@ export class MemoryArchive implements Archive {
     return this.objects.get(name);
   }
 
+  async names(): Promise<string[]> {
+    this.#requireUp();
+    return [...this.objects.keys()];
+  }
+
   async delete(name: string, read: StoredObject): Promise<void> {
     this.#requireUp();
     this.requests += 1;

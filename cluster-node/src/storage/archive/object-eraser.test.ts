@@ -86,6 +86,29 @@ test('large messages, requests for expired ones, and notes of release 0.3.0 take
   );
 });
 
+test('a check finds the object of an erased large message, unless the node is going to erase it', async () => {
+  const archive = new MemoryArchive();
+  const node = await archivingNode({ archive });
+  const { log, own } = node;
+  const large = range(0, 3).map((seq) => own.segment([{ body: `large-${seq}`.padEnd(90_000) }]));
+  await log.commit([...large, own.segment(notes(own, 253))]);
+  await node.run();
+  const backup = new Map(archive.objects);
+  const check = async () => {
+    const problems = new Problems();
+    await checkArchive(node.disk, archive, nodeTreeHash, problems);
+    return problems.list().map((problem) => /\/(\d+): .* body of an erased entry/.exec(problem)?.[1] ?? problem);
+  };
+  await node.erase(0);
+  await node.expire(1);
+  assert.deepEqual(await check(), ['0']);
+  // The note of the expired one stays until the pass after that of the request.
+  for (const _ of range(0, 2)) await node.run(5_000);
+  assert.deepEqual(await check(), []);
+  for (const [name, object] of backup) archive.objects.set(name, object);
+  assert.deepEqual(await check(), ['0', '1']);
+});
+
 test('storing and erasing take turns', async () => {
   const archive = new MemoryArchive();
   const node = await archivingNode({ archive, options: {} });

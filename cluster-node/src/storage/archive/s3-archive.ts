@@ -55,6 +55,10 @@ export class S3Archive implements Archive {
     return found?.bytes.length === 0 ? undefined : found;
   }
 
+  names(): Promise<string[]> {
+    return this.#bucket.names();
+  }
+
   delete(name: string, read: StoredObject): Promise<void> {
     return this.put(name, noBytes, read);
   }

@@ -7,6 +7,7 @@ import { hash, randomBytes } from 'node:crypto';
 import {
   GetObjectCommand,
   HeadObjectCommand,
+  ListObjectsV2Command,
   NoSuchKey,
   NotFound,
   PutObjectCommand,
@@ -104,6 +105,24 @@ export class S3Bucket {
         });
       return found === undefined ? undefined : { version: writtenOf(found).version, label: found.Metadata?.[labelKey] };
     });
+  }
+
+  /** Returns the names of all objects and tombstones. */
+  async names(): Promise<string[]> {
+    const { bucket, prefix } = this.options;
+    const names: string[] = [];
+    let next: string | undefined;
+    do {
+      const command: ListObjectsV2Command = new ListObjectsV2Command({
+        Bucket: bucket,
+        Prefix: prefix,
+        ...(next === undefined ? {} : { ContinuationToken: next }),
+      });
+      const page = await this.call((abortSignal) => this.#client.send(command, { abortSignal }));
+      for (const { Key = '' } of page.Contents ?? []) names.push(Key.slice(prefix.length));
+      next = page.NextContinuationToken;
+    } while (next);
+    return names;
   }
 
   /** Whether a read of the key names a version. */

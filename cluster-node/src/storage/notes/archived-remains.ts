@@ -78,6 +78,11 @@ export function waitsForExpiryPass(reader: KeyValueReader, { origin, firstSeq }:
   return has(keyOf(expiryPrefix, { origin, seq: blockStart(firstSeq) })) && !has(keyOf(urgentPrefix, { origin, seq }));
 }
 
+/** Whether a large message has only expired, and its own object has yet to be removed. */
+export function waitsForRemoval(reader: KeyValueReader, { origin }: Segment, seq: number): boolean {
+  return urgentAt(reader, { origin, seq })?.isRequested === false;
+}
+
 export function* urgentNotes(reader: KeyValueReader, after: NotePlace | undefined): Generator<UrgentNote> {
   for (const [place, value] of notes(reader, urgentPrefix, after)) yield decodeUrgent(place, value);
 }
