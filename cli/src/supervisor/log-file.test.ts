@@ -32,6 +32,6 @@ test('returns the last line of this run that is not a log record', async () => {
   assert.equal(lastPlainLine(path, start), 'node-1: the disk is full');
   await writeFile(path, '\nTypeError: no\n    at x\n  code: 1\n}\n\nNode.js v26.10.0\n', { flag: 'a' });
   assert.equal(lastPlainLine(path, start), 'TypeError: no');
-  await writeFile(path, 'cut\n');
-  assert.equal(lastPlainLine(path, 1_000_000), undefined, 'a log that was truncated since');
+  await writeFile(path, 'node-1: out of memory\n');
+  assert.equal(lastPlainLine(path, 1_000_000), 'node-1: out of memory', 'a log that was rotated since');
 });

@@ -48,12 +48,14 @@ export function lastPlainLine(path: string, start: number): string | undefined {
   const descriptor = openSync(path, 'r');
   try {
     const { size } = fstatSync(descriptor);
-    const from = Math.max(Math.min(start, size), size - tailBytes);
+    // A log that is shorter than at the start was rotated, so all of it is from this run.
+    const first = start > size ? 0 : start;
+    const from = Math.max(first, size - tailBytes);
     const bytes = new Uint8Array(size - from);
     readSync(descriptor, bytes, 0, bytes.length, from);
     const lines = new TextDecoder().decode(bytes).split('\n');
     // The first line is incomplete if it begins before the part that was read.
-    if (from > start) lines.shift();
+    if (from > first) lines.shift();
     return lines.findLast((line) => !notPlainLine.test(line));
   } finally {
     closeSync(descriptor);
