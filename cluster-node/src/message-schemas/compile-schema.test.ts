@@ -12,6 +12,14 @@ function checked(schema, ...values) {
   });
 }
 
+test('a shortened reason or warning has no half of a surrogate pair', () => {
+  for (const name of ['', 'x'].map((start) => start + '🍇'.repeat(200))) {
+    const texts = [...checked({ additionalProperties: false }, { [name]: 1 }), ...warningsOf({ format: name })];
+    assert.equal(texts.length, 2);
+    for (const text of texts) assert.ok(text.includes('…') && text.isWellFormed(), text);
+  }
+});
+
 test('names the place and the reason of the first mismatch', () => {
   const order = {
     type: 'object',

@@ -37,5 +37,5 @@ function* causesOf(failure: Failure, pointer: string): Generator<Mismatch, undef
 }
 
 function brief(text: string): string {
-  return text.length > maxShown ? `${text.slice(0, maxShown)}…` : text;
+  return text.length > maxShown ? `${text.slice(0, maxShown).toWellFormed()}…` : text;
 }

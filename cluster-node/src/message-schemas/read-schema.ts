@@ -285,7 +285,7 @@ const maxShown = 60;
 
 function brief(value: unknown): string {
   const text = JSON.stringify(value);
-  return text.length > maxShown ? `${text.slice(0, maxShown)}…` : text;
+  return text.length > maxShown ? `${text.slice(0, maxShown).toWellFormed()}…` : text;
 }
 
 function invalid(pointer: string, problem: string): GrapevineError {

@@ -33,6 +33,12 @@ test('an error before execution that does not come from GraphQL is unexpected to
   assert.equal(reported.length, 1);
 });
 
+test('a shortened message has no half of a surrogate pair', () => {
+  const long = new GraphQLError(`x${'🍇'.repeat(1_000)}`, { extensions: { code: 'GRAPHQL_VALIDATION_FAILED' } });
+  const message = presentErrors({ errors: [long] }, report).errors?.[0]?.message ?? '';
+  assert.ok(message.endsWith('…') && message.isWellFormed());
+});
+
 const response = 'application/graphql-response+json';
 const statuses: readonly (readonly [string, ExecutionResult['data'], ResultType, number])[] = [
   // Nothing was executed.

@@ -110,7 +110,7 @@ function presentError(error: GraphQLError, report: ReportError): GraphQLError {
 }
 
 function brief(message: string): string {
-  return message.length > maxMessage ? `${message.slice(0, maxMessage)}…` : message;
+  return message.length > maxMessage ? `${message.slice(0, maxMessage).toWellFormed()}…` : message;
 }
 
 function codeOf(error: GraphQLError): ErrorCode {
