@@ -57,14 +57,22 @@ test('reflection returns the schema, with the files that it imports', async () =
   assert.equal(unknown.case, 'errorResponse');
 });
 
+test('a request with another HTTP method gets the allowed ones in Allow', async () => {
+  for (const [name, allowed] of Object.entries({ PublishIf: 'POST', List: 'POST, GET' })) {
+    const response = await fetch(`${service.url}/grapevine.v1.Messages/${name}`, { method: 'PUT' });
+    assert.deepEqual([response.status, response.headers.get('allow')], [405, allowed]);
+  }
+});
+
 test('metrics count calls by method and result', async () => {
   await service.messages('gRPC').publish({ message: { topic: 'a', body: 'x' } });
   await service
     .messages('gRPC')
     .publish({ message: { topic: 'a b', body: 'x' } })
     .catch(() => {});
+  await fetch(`${service.url}/grapevine.v1.Messages/Publish`, { method: 'PUT' });
   const metrics = await (await fetch(`${service.url}/metrics`)).text();
-  for (const code of ['OK', 'InvalidArgument']) {
+  for (const code of ['OK', 'InvalidArgument', 'Unimplemented']) {
     assert.match(
       metrics,
       new RegExp(`rpc_duration_seconds_count\\{.*method="grapevine.v1.Messages/Publish",code="${code}"\\} 1`),

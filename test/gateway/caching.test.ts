@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { request as httpRequest, type ServerResponse } from 'node:http';
 import { after, before, beforeEach, describe, test } from 'node:test';
+import { memoryPoints } from '@grapevine/gateway/limit/point-store.ts';
 import { ask, type FullResponse } from '@grapevine/gateway/testing/ask.ts';
 import { sendRaw } from '@grapevine/gateway/testing/raw-connection.ts';
 import type { RequestHandler } from '@grapevine/gateway/testing/recording-upstream.ts';
@@ -237,6 +238,19 @@ describe('identical reads', () => {
 });
 
 describe('stale responses', () => {
+  test('a refresh ends with a 304 that has the length of a long response', async () => {
+    const path = `${gateway.url}/open/confirmed`;
+    const policy = { 'cache-control': 'max-age=10, stale-while-revalidate=60', etag: '"1"' };
+    const headers = () => ({ ...policy, date: new Date(gateway.clock.wallMs()).toUTCString() });
+    gateway.web.respondWith(response(headers(), 'x'.repeat(100_000)));
+    await ask(path);
+    gateway.clock.advance(11_000);
+    gateway.web.respondWith((_request, sent) => sent.writeHead(304, { ...headers(), 'content-length': 100_000 }).end());
+    await until('it is fresh again', async () => Number((await ask(path)).headers.age) < 10, patientMs);
+    const { upstreams } = await (await fetch(`${gateway.adminUrl}/upstreams`)).json();
+    assert.equal(upstreams.find(({ name }) => name === 'web').instances[0].inFlight, 0);
+  });
+
   test('a refresh is cancelled when its body has become too long to store', async () => {
     const path = `${gateway.url}/open/endless`;
     const policy = { 'cache-control': 'max-age=1, stale-while-revalidate=60' };
@@ -449,4 +463,44 @@ test('while the breaker is open, only responses with stale-if-error are sent', a
   assert.equal((await ask(`${gateway.url}/open/never-kept`)).status, 503);
   assert.equal(gateway.web.started(), begun);
   await gateway.stop();
+});
+
+test('a cached response has the id of its own request, although the upstream has echoed the first', async () => {
+  gateway.web.respondWith(response({ 'cache-control': 'max-age=60', 'x-request-id': 'first-request' }, 'x'));
+  for (const id of ['first-request', 'second-request']) {
+    const { headers } = await ask(`${gateway.url}/open/echoed-id`, { headers: { 'x-request-id': id } });
+    assert.equal(headers['x-request-id'], id);
+  }
+});
+
+test('a client that disconnects while its cost is charged does not hold up the waiting ones', async (t) => {
+  let charging: (() => void)[] | undefined;
+  const open = (...rate) => {
+    const store = memoryPoints.open(...rate);
+    const take = async (...wanted) => {
+      if (charging !== undefined) await new Promise((resolve) => charging.push(resolve));
+      return store.take(...wanted);
+    };
+    return { take };
+  };
+  const settings = { routes, cache: { joinMs: 30_000 } };
+  const gateway = await startRunningGateway(settings, undefined, undefined, { ...memoryPoints, open });
+  t.after(() => gateway.stop());
+  gateway.web.respondWith(hold);
+  const [url, headers] = [`${gateway.url}/closed/costly`, { authorization: `Bearer ${await gateway.token()}` }];
+  const leader = httpRequest(url, { headers }).on('error', () => {});
+  leader.end();
+  await waitForHeld(1);
+  const other = ask(url, { headers });
+  await until('it waits', async () => /in_flight 2/.test(await (await fetch(`${gateway.adminUrl}/metrics`)).text()));
+  charging = [];
+  held[0].writeHead(200, { 'cache-control': 'public, max-age=60', 'grapevine-cost': '999999' }).flushHeaders();
+  await until('the cost is charged', () => charging.length > 0, patientMs);
+  leader.socket.resetAndDestroy();
+  await until('it has left', () => gateway.logs.some(({ status }) => status === 499), patientMs);
+  for (const resume of charging) resume();
+  charging = undefined;
+  gateway.web.respondWith(response({}, 'its own'));
+  held[0].end('x'.repeat(300_000));
+  assert.equal((await other).body.length, 300_000);
 });

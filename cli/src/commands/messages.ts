@@ -5,7 +5,8 @@ import type { Command } from 'commander';
 import { z } from 'zod';
 import { gatewayFor } from '../calls/gateway-client.ts';
 import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
-import { type Context, untilStopped } from '../context.ts';
+import { CommandError } from '../command-error.ts';
+import { type Context, stopSignal } from '../context.ts';
 import { messageLine } from '../terminal/message-line.ts';
 import { printableJson } from '../terminal/printable.ts';
 import { wholeNumber } from '../terminal/whole-number.ts';
@@ -27,10 +28,17 @@ const messageSchema = z.looseObject({
 const pageSchema = z.object({
   messages: z.object({
     edges: z.array(z.object({ node: messageSchema })),
-    pageInfo: z.object({ hasNextPage: z.boolean(), endCursor: z.string().nullable() }),
+    pageInfo: z.object({
+      hasNextPage: z.boolean(),
+      hasPreviousPage: z.boolean(),
+      startCursor: z.string().nullable(),
+      endCursor: z.string().nullable(),
+    }),
     consistencyToken: z.string(),
   }),
 });
+type Page = z.output<typeof pageSchema>['messages'];
+type ReadPage = (bounds: object) => Promise<Page>;
 
 export function addMessages(program: Command, context: Context): void {
   const command = program
@@ -50,9 +58,14 @@ Examples:
   grapevine messages orders/eu --key order-17 --json | jq .body`,
     );
   addTargetOptions(command);
-  command.action((topic: string, options: MessagesOptions) =>
-    untilStopped(context.host, (stop) => printAll(context, topic, options, stop)),
-  );
+  command.action(async (topic: string, options: MessagesOptions) => {
+    using stop = stopSignal(context.host);
+    await printAll(context, topic, options, stop).catch((error: unknown) => {
+      if (!stop.aborted) throw error;
+      // A script must not take a part of the topic for all of it.
+      if (context.stdout.isClosed !== true) throw new CommandError('stopped before the last message.');
+    });
+  });
 }
 
 async function printAll(context: Context, topic: string, options: MessagesOptions, stop: AbortSignal): Promise<void> {
@@ -61,17 +74,37 @@ async function printAll(context: Context, topic: string, options: MessagesOption
   const { last, key, newestPerKey } = options;
   const filter = key === undefined ? undefined : { key };
   const document = filter === undefined ? placedDocuments().page : documents.filteredPage;
-  let position: { readonly after?: string | null; readonly consistencyToken?: string } = {};
-  while (!stop.aborted) {
-    const bounds = last === undefined ? { first: limits.pageSize } : { last };
-    const variables = { topic, filter, newestPerKey, ...bounds, ...position };
-    const { messages } = await client.graphql(pageSchema, document, variables);
-    const { edges, pageInfo, consistencyToken } = messages;
-    for (const { node } of edges) print(context, node, options);
-    if (last !== undefined || !pageInfo.hasNextPage) return;
+  const read: ReadPage = async (bounds) => {
+    stop.throwIfAborted();
+    return (await client.graphql(pageSchema, document, { topic, filter, newestPerKey, ...bounds })).messages;
+  };
+  const pages = last === undefined ? allPages(read) : await newestPages(read, last);
+  for await (const { edges } of pages) for (const { node } of edges) print(context, node, options);
+}
+
+async function* allPages(read: ReadPage): AsyncGenerator<Page> {
+  for (let position: object = {}; ; ) {
+    const page = await read({ first: limits.pageSize, ...position });
+    yield page;
+    if (!page.pageInfo.hasNextPage) return;
     // With the token, the next page includes everything that this one covered.
-    position = { after: pageInfo.endCursor, consistencyToken };
+    position = { after: page.pageInfo.endCursor, consistencyToken: page.consistencyToken };
   }
+}
+
+/** Returns the pages with the newest `count` messages, oldest first. A page can be short although more precede it. */
+async function newestPages(read: ReadPage, count: number): Promise<Page[]> {
+  const pages: Page[] = [];
+  let position: object = {};
+  for (let last = count; last > 0; ) {
+    const page = await read({ last, ...position });
+    pages.unshift(page);
+    const { hasPreviousPage, startCursor } = page.pageInfo;
+    if (!hasPreviousPage || startCursor === null) break;
+    last -= page.edges.length;
+    position = { before: startCursor, consistencyToken: page.consistencyToken };
+  }
+  return pages;
 }
 
 function print(

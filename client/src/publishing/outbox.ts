@@ -140,10 +140,12 @@ export class Outbox {
   }
 
   async #store(draft: Draft): Promise<void> {
-    this.#lastPlace = Math.max(this.#lastPlace + 1, Date.now() * 1_000);
-    const place = String(this.#lastPlace).padStart(placeDigits, '0');
     const prefix = await this.#prefix();
     if (prefix === undefined) throw new GrapevineError('SIGNED_OUT', 'No user has signed in.');
+    // The clock may have been set back since an earlier page stored its messages.
+    this.#lastPlace ||= Number.parseInt((await this.#keys()).at(-1)?.slice(prefix.length) ?? '0', 10);
+    this.#lastPlace = Math.max(this.#lastPlace + 1, Date.now() * 1_000);
+    const place = String(this.#lastPlace).padStart(placeDigits, '0');
     await this.#learnUser();
     const plain = await this.#plain(draft);
     // The key at the end tells apart what two tabs store in the same moment.
@@ -286,7 +288,7 @@ export class Outbox {
     if (keys.some(authorIn)) await learnUser();
     const author = this.#author;
     // Without a token, the user may be any of those whose marks begin with what is known.
-    const isOpen = !author || this.#api.credentials.ready === undefined;
+    const isOpen = this.#api.credentials.ready === undefined;
     return keys.filter((key) => includes(authorIn(key), author) || (isOpen && includes(author, authorIn(key))));
   }
 

@@ -177,6 +177,24 @@ test('a client recovers from a lost message although each read is aborted early'
   assert.deepEqual([...new Set(outcomes)], ['AbortError', 'GrapevineError', 'page']);
 });
 
+test('a read waits for a node that is behind, although an aborted read did so long ago', async (context) => {
+  const { server, client, pass } = start(context);
+  await client.messages('news');
+  server.fault = 'NOT_YET';
+  const abort = new AbortController();
+  const aborted = assert.rejects(client.messages('news', { signal: abort.signal }), { name: 'AbortError' });
+  await pass(1);
+  abort.abort();
+  await aborted;
+  await pass(60);
+  const read = assert.doesNotReject(client.messages('news'));
+  read.catch(() => undefined);
+  await pass(1);
+  server.fault = undefined;
+  await pass(5);
+  await read;
+});
+
 test('ready waits for the end of an outage without a loop, and rejects if the subscription is refused', async (context) => {
   const { server, client, pass } = start(context);
   server.fault = 'UNAVAILABLE';
@@ -311,4 +329,27 @@ test('a damaged token of copies does not affect other reads', async (context) =>
     client.expirations('news', () => [], { since });
     await Promise.all([client.messages('sports'), pass(31)]);
   }
+});
+
+test('a subscription keeps the filter of its call', async (context) => {
+  const { server, client, pass } = start(context);
+  const filter = { headers: { region: 'eu' } };
+  void client.subscribe('news', { filter }).next();
+  filter.headers.region = 'us';
+  await pass(1);
+  assert.deepEqual(server.subscribers[0].variables.filter, { headers: { region: 'eu' } });
+  assert.throws(() => client.subscribe('news', { filter: { headers: new Map([['region', 'eu']]) } }), TypeError);
+});
+
+test('a state from a snapshot in JSON drops the keys that expire', async (context) => {
+  const { server, client, pass } = start(context);
+  const message = { id: '1', topic: 'cards', key: 'a', body: 'old', headers: {}, createdAt: new Date(0) };
+  const snapshot = JSON.parse(JSON.stringify({ messages: [message], consistencyToken: present }));
+  const state = await client.state('cards', { snapshot });
+  void state.changes().next();
+  await pass(1);
+  const oldest = server.subscribers.find(({ query }) => query.includes('oldestMessage'));
+  oldest.send('next', { data: { event: { id: null, createdAt: null } } });
+  await pass(2);
+  assert.equal(state.messages.size, 0);
 });

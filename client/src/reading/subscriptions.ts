@@ -1,5 +1,6 @@
 import { GrapevineError } from '../client-error.ts';
 import { documents, failingIfExpired } from '../documents.ts';
+import { jsonText } from '../json-text.ts';
 import { type Message, type MessageData, messageFrom } from '../message.ts';
 import type { MessageFilter } from '../message-filter.ts';
 import { oneByOne } from '../publishing/one-by-one.ts';
@@ -137,7 +138,9 @@ export class Subscriptions {
     { since, signal, ...options }: SubscribeOptions,
   ): Subscription<Item> {
     void this.#streams.requireSocket();
+    // Copies, because the application can change its objects before the first attempt, or between two.
     const topics = [selected].flat();
+    options.filter &&= JSON.parse(jsonText(options.filter));
     const ended = endedBy(signal);
     this.#open.add(ended);
     whenAborted(ended.signal, () => {
@@ -205,7 +208,7 @@ export class Subscriptions {
         );
         for await (const results of stream) {
           attempt = 0;
-          since = results[results.length - 1]?.event.consistencyToken ?? since;
+          since = results.at(-1)?.event.consistencyToken ?? since;
           coverage.advance(signal, since);
           yield opened(
             this.#api,
@@ -213,9 +216,8 @@ export class Subscriptions {
           );
         }
       } catch (error) {
-        if (signal.aborted || !(error instanceof GrapevineError)) throw error;
+        if (signal.aborted || !isRetryable(error)) throw error;
         wasRefused = error.code !== 'CONNECTION_FAILED';
-        if (!error.retryable) throw error;
         if (wasRefused) connection.fails(signal, error);
         await (wasRefused ? this.#api.pause(pauseMs(attempt++, error), signal) : this.#streams.reconnected(signal));
       }

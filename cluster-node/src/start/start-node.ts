@@ -42,9 +42,9 @@ export async function startNode(config: Config, logger: Logger): Promise<Started
   opened.defer(() => tracing?.stop());
   const data = await openData(startup);
   const network = await openNetwork(startup, data);
-  const node = startReplication(startup, data, network);
-  const ended = endWhenRetired(startup, node);
   const stopping = new AbortController();
+  const node = startReplication(startup, data, network, stopping.signal);
+  const ended = endWhenRetired(startup, node);
   const members = watchMembers(startup, data, network, node, stopping.signal);
   const queues = startQueues(startup, data, network, node, () => members.clock.usualMs());
   const comparison = startComparison(startup, data, node, members);
@@ -100,6 +100,7 @@ function startQueues(
   if (queues === undefined) return undefined;
   const { driver } = queues;
   const depthLimits = new DepthLimits({
+    origin: node.origin,
     reading: (topic) => (driver.hasStarted ? driver.queues.known.groups.reading(topic) : []),
     store: store.log.flushed,
     clock: systemClock,

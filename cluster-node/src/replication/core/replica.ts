@@ -22,6 +22,7 @@ import { LogTips } from './log-tips.ts';
 import type { Membership } from './membership.ts';
 import type { CorePorts, LogReader, Now } from './ports.ts';
 import type { ReceivedSegments } from './puller.ts';
+import { unlessClosed } from './unless-closed.ts';
 import { Writer } from './writer.ts';
 
 export interface ReplicaOptions extends GossipOptions {
@@ -39,6 +40,11 @@ export interface ReplicaOptions extends GossipOptions {
 
 /** Time in milliseconds for which publishes are rejected after a failed commit. Then the disk is tried again. */
 const storeRetryMs = 1_000;
+/**
+ * Time in milliseconds after that for which the node still reports the failure. It has to end without a commit, because
+ * a node in trouble may get no more writes. A failure that persists is renewed by the next attempt.
+ */
+const troubleMs = 10_000;
 
 /** Counts since the start, for metrics. */
 export interface ReplicaCounts {
@@ -108,8 +114,7 @@ export class Replica {
     // If a gap has overtaken this node's copy of a log, the entries that this node needs next are pruned. The log's
     // origin then counts as unreachable, because it is no source for their bodies.
     const isReachable = (origin: string): boolean =>
-      !this.#tips.overtaken.has(origin) &&
-      this.#gossip.membership.reachable().some((member) => member.origin === origin);
+      !this.#tips.overtaken.has(origin) && this.#gossip.membership.canPullFrom(origin);
     this.#erasures = new ErasureGuard(options.smallestRetentionMs, isReachable, options.pruneAfterMs);
     this.#tips = new LogTips(hash, verifier, log, this.#erasures);
     this.#clock = new HybridClock();
@@ -144,7 +149,9 @@ export class Replica {
     this.#hasSeenStoredHeads = true;
     this.#erasures.advance(now);
     this.#handle(event, now);
-    this.#isPaused = !this.#hasRoom || (this.#diskFailure !== undefined && now.monotonicMs < this.#diskFailure.untilMs);
+    if (this.#pipeline.mayResume) unlessClosed(() => this.#resumeFromStore());
+    this.#endOldTrouble(now);
+    this.#isPaused = !this.#hasRoom || this.#isFailing(now);
     this.#gossip.advance(now.monotonicMs);
     this.#retireIfFarAhead(now);
     this.#commit(now);
@@ -202,7 +209,7 @@ export class Replica {
     return this.#catchUp.counts;
   }
 
-  /** Why the last commit failed. Undefined once a commit has succeeded or the store has recovered. */
+  /** Why the last commit failed. Undefined after a successful commit, a recovery of the store, or `troubleMs`. */
   get trouble(): string | undefined {
     return this.#diskFailure?.reason;
   }
@@ -258,9 +265,11 @@ export class Replica {
         break;
       case 'committed':
         this.#committed(event.commitId, now.monotonicMs);
+        this.#pipeline.ended(event.commitId);
         break;
       case 'commit-failed':
         this.#commitFailed(event.commitId, event.reason, now);
+        this.#pipeline.ended(event.commitId);
         break;
       case 'foreign-version':
         this.#foreignVersion(event, now);
@@ -370,7 +379,7 @@ export class Replica {
       this.#reject([ticket], 'superseded', supersededBy(superseded));
     } else if (this.#retired !== undefined) {
       this.#reject([ticket], 'superseded', this.#retired);
-    } else if (this.#diskFailure !== undefined && now.monotonicMs < this.#diskFailure.untilMs) {
+    } else if (this.#diskFailure !== undefined && this.#isFailing(now)) {
       this.#reject([ticket], 'store-refuses', this.#diskFailure.reason);
     } else if (acks > 1 && this.#acks.isFull) {
       this.#reject([ticket], 'queue-full', tooManyWait);
@@ -401,9 +410,27 @@ export class Replica {
     const lost = this.#pipeline.failed();
     this.#diskFailure = { reason, untilMs: now.monotonicMs + storeRetryMs };
     this.#catchUp.abandon(now.monotonicMs);
-    this.#tips.rollBack();
     this.#gossip.reset();
     this.#reject(lost, 'store-failed', reason);
+  }
+
+  /** Whether a commit has failed recently, or it is still unknown what the store contains after that. */
+  #isFailing({ monotonicMs }: Now): boolean {
+    return this.#pipeline.isHalted || monotonicMs < (this.#diskFailure?.untilMs ?? Number.NEGATIVE_INFINITY);
+  }
+
+  #endOldTrouble({ monotonicMs }: Now): void {
+    if (this.#diskFailure === undefined || this.#pipeline.isHalted) return;
+    if (monotonicMs >= this.#diskFailure.untilMs + troubleMs) this.#diskFailure = undefined;
+  }
+
+  /** Continues every log where it ends in the store. That includes commits that succeeded after they were dropped. */
+  #resumeFromStore(): void {
+    const grown = this.#log.heads().filter(({ origin, size }) => size > this.flushed.size(origin));
+    this.#tips.rollBack();
+    this.#pipeline.resume();
+    for (const head of grown) this.flushed.replace(head.origin, head);
+    if (grown.length > 0) this.#effects.push({ type: 'advanced' });
   }
 
   #logReplaced(origin: string): void {

@@ -238,3 +238,26 @@ test('says pruned if no node has the proof, and keeps the head until that is acc
   const accepted = await prunedAt(['a', 'b'], both(7), { accept: [origin.id] });
   assert.deepEqual([summaryOf(accepted), sizesOf(accepted)], ['passed', [7]]);
 });
+
+test('a node cannot take back entries that only it had when the audit began', async () => {
+  for (const left of [[], [log(1, other)]]) {
+    const nodes = { a: [log(3)], b: [log(2, other)] };
+    const onPause = () => Object.assign(nodes, { a: [log(3), ...left], b: [log(3), ...left] });
+    const { verdict, findings } = await signedAudit(nodes, undefined, { onPause });
+    assert.deepEqual([verdict, findings[0].node], ['incomplete', 'b']);
+    assert.match(findings[0].reason, new RegExp(`fewer entries of the log ${other.id}`));
+  }
+});
+
+test('the next audit accepts the state of one whose time has a fraction', async () => {
+  const second = await audit({ a: 'down' }, await audit({ a: [log(3)] }), { nowMs: 0.5 });
+  assert.equal(summaryOf(await audit({ a: [log(3)] }, second)), 'passed');
+});
+
+test('a list that is an object with a length is malformed, in a statement and in the state', async () => {
+  const list = { length: { toString: 1 } };
+  const statement = async (...request) => ({ ...(await signing(both(3)).statement(...request)), heads: list });
+  const { findings } = await audit({ a: [log(3)] }, undefined, {}, { statement });
+  assert.deepEqual(findings, [{ kind: 'unreachable', node: 'a', reason: 'Its response is malformed.' }]);
+  await assert.rejects(audit({ a: [] }, undefined, { state: { version: 1, logs: [], keys: list } }), AuditStateError);
+});
