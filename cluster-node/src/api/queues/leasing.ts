@@ -6,7 +6,7 @@ import type { LeaseWait, QueueService } from '../../queues/driver/queue-service.
 import { requireGroupAccess } from './queue-access.ts';
 
 /** How the sender of a request for jobs can give it up: by naming its call, or by disconnecting. */
-export type Sender = Pick<LeaseWait, 'call' | 'signal'>;
+export type Sender = Pick<LeaseWait, 'calls' | 'signal'>;
 
 /**
  * Leases jobs for a worker. The group may get other topics while the request waits for its owner, so the jobs
@@ -39,9 +39,9 @@ export async function workFor(
   wait: LeaseWait,
 ): Promise<WorkResponse> {
   const { results } = await queues.settle(group, settlements, identity.subject);
-  const call = wait.call ?? toHex(systemRandom.bytes(8));
+  const [call = toHex(systemRandom.bytes(8)), ...others] = wait.calls ?? [];
   try {
-    const { jobs } = await leaseFor(queues, identity, group, { ...wait, call });
+    const { jobs } = await leaseFor(queues, identity, group, { ...wait, calls: [call, ...others] });
     return { results, jobs };
   } catch {
     // The worker has to learn what was settled. Its next request reports the error if that persists.

@@ -3,6 +3,8 @@ import type { queueOperations } from '@grapevine/shared/contracts/operations.ts'
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { addedSettings } from '@grapevine/shared/contracts/queues/group-settings.ts';
 import { leaseCallHeader, leaseCallSchema } from '@grapevine/shared/contracts/queues/queue-api.ts';
+import { leaseCallsHeader } from '@grapevine/shared/contracts/queues/work-batch.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
 import type { QueueService } from '../../queues/driver/queue-service.ts';
 import type { Exchange, Handlers } from '../dispatcher.ts';
@@ -44,7 +46,7 @@ export function queueHandlers(
       return result;
     };
   return {
-    workBatch: ({ works }, exchange) => workForEach(queues, batches, works, senderOf(exchange)),
+    workBatch: ({ works }, exchange) => workForEach(queues, batches, works, batchSenderOf(exchange, works.length)),
     work: inGroup(({ group, settlements, count, waitMs }, exchange) =>
       workFor(queues, exchange.identity, group, { settlements }, { count, waitMs, ...senderOf(exchange) }),
     ),
@@ -66,7 +68,7 @@ export function queueHandlers(
     })),
     async leaseDeadLetter({ group, id }, exchange) {
       requireGroupAccess(exchange.identity, group, [group]);
-      return await queues.control.leaseDeadLetter(group, id, senderOf(exchange).call);
+      return await queues.control.leaseDeadLetter(group, id, senderOf(exchange).calls?.[0]);
     },
     abandon: inGroup(({ group, calls }) => queues.abandon(group, calls)),
     removeGroup: inGroup(({ group }) => queues.remove(group)),
@@ -108,6 +110,19 @@ export function queueHandlers(
 
 function senderOf({ request: { headers, socket } }: Exchange): Sender {
   const header = headers[leaseCallHeader];
-  const call = header === undefined ? undefined : parseInput(leaseCallSchema, header, leaseCallHeader);
-  return { call, signal: closeSignal(socket) };
+  const calls = header === undefined ? undefined : [parseInput(leaseCallSchema, header, leaseCallHeader)];
+  return { calls, signal: closeSignal(socket) };
+}
+
+/** The sender of a batch has a call for each of its requests, or none. */
+function batchSenderOf(exchange: Exchange, requests: number): Sender {
+  const { calls: first, signal } = senderOf(exchange);
+  const header = exchange.request.headers[leaseCallsHeader];
+  // BFFs of release 0.4.0 name only the call of the first worker. If it is abandoned, the others must keep their jobs.
+  if (header === undefined) return { calls: requests === 1 ? first : undefined, signal };
+  const calls = String(header).split(',');
+  if (calls.length !== requests) {
+    throw new GrapevineError('INVALID_ARGUMENT', `${leaseCallsHeader}: expected an id for each request.`);
+  }
+  return { calls: calls.map((call) => parseInput(leaseCallSchema, call, leaseCallsHeader)), signal };
 }

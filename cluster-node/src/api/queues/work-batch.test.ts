@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ada, startClient } from '@grapevine/shared/bff/cluster-client/cluster-client.fixture.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { publishBatchResponseSchema } from '@grapevine/shared/contracts/messages/publish-batch.ts';
 import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
@@ -8,11 +9,13 @@ import {
   leaseResponseSchema,
   workResponseSchema,
 } from '@grapevine/shared/contracts/queues/queue-api.ts';
+import { leaseCallsHeader } from '@grapevine/shared/contracts/queues/work-batch.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { FakeNode } from '@grapevine/test/fixtures/fake-node.ts';
 import { MemoryQueues } from '@grapevine/test/fixtures/memory-queues.ts';
 import { clusterKeys, vouched } from '@grapevine/test/fixtures/node-http.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
 import { workForEach } from './work-batch.ts';
 
 test('workers that share a request get the results and the next job of their own group', async (t) => {
@@ -69,6 +72,28 @@ test('workers that share a request get the results and the next job of their own
   }
 });
 
+test('each worker that gets no response to a shared request abandons the call of its own job', async (t) => {
+  await using started = await startClient(1);
+  const stall = Promise.withResolvers();
+  using _resume = { [Symbol.dispose]: () => stall.resolve({ jobs: [] }) };
+  const lease = t.mock.method(MemoryQueues.prototype, 'lease', () => stall.promise);
+  const abandon = t.mock.method(MemoryQueues.prototype, 'abandon');
+  const settlements = [{ outcome: 'done', receipt: `${'a'.repeat(32)}.1.1.1.1` }];
+  const workers = [new AbortController(), new AbortController()].map((stop) => {
+    const response = started.client.call({ ...ada, signal: stop.signal }, 'work', { group: 'jobs', settlements });
+    return { stop, ended: Promise.allSettled([response]) };
+  });
+  await until('the node leases jobs', () => lease.mock.callCount() > 0);
+  const [, { count, calls }] = lease.mock.calls[0].arguments;
+  assert.equal(count, 2);
+  for (const [i, { stop, ended }] of workers.entries()) {
+    stop.abort();
+    assert.equal((await ended)[0].status, 'rejected');
+    await until('the node has the report', () => abandon.mock.callCount() > i);
+    assert.deepEqual(abandon.mock.calls[i].arguments, ['jobs', [calls[i]]]);
+  }
+});
+
 test('a call that can be abandoned never covers the jobs of other workers', async (t) => {
   const node = new FakeNode('node-1', clusterKeys, [], new Map());
   await node.start();
@@ -82,7 +107,7 @@ test('a call that can be abandoned never covers the jobs of other workers', asyn
     await (await fetch(`${node.url}/v1/works`, { method: 'POST', headers, body: JSON.stringify({ works }) })).text();
   }
   assert.deepEqual(
-    lease.mock.calls.map(({ arguments: [, wait] }) => wait.call === call),
+    lease.mock.calls.map(({ arguments: [, wait] }) => wait.calls.includes(call)),
     [true, false],
   );
 });
@@ -95,17 +120,28 @@ test('workers whose lease fails get their results, and the call to abandon', asy
     throw new GrapevineError('NO_QUORUM', 'The lease is written down, but not confirmed.');
   });
   const headers = { 'content-type': 'application/json', ...vouched(), [leaseCallHeader]: '0123456789abcdef' };
-  const post = async (path, body) =>
-    (await fetch(node.url + path, { method: 'POST', headers, body: JSON.stringify(body) })).json();
+  const post = async (path, body, more = {}) =>
+    (
+      await fetch(node.url + path, { method: 'POST', headers: { ...headers, ...more }, body: JSON.stringify(body) })
+    ).json();
   const request = { settlements: [{ outcome: 'done', receipt: `${'a'.repeat(32)}.1.1.1.1` }] };
   const work = { identity: vouched()[identityHeader], group: 'jobs', request };
   const alone = await post('/v1/queues/jobs/work', request);
   const { responses } = await post('/v1/works', { works: [work, work] });
-  const [own, shared] = lease.mock.calls.map(({ arguments: [, wait] }) => wait.call);
+  const [own, shared] = lease.mock.calls.map(({ arguments: [, wait] }) => wait.calls[0]);
   assert.deepEqual(
     [alone, ...responses.map(({ body }) => body)].map((body) => workResponseSchema.parse(body)),
     [own, shared, shared].map((lostCall) => ({ results: ['late'], jobs: [], lostCall })),
   );
+  const postNamed = (calls) => post('/v1/works', { works: [work, work] }, { [leaseCallsHeader]: calls.join() });
+  const calls = ['a'.repeat(16), 'b'.repeat(16)];
+  assert.deepEqual(
+    (await postNamed(calls)).responses.map(({ body }) => body.lostCall),
+    calls,
+  );
+  for (const invalid of [[], [calls[0]], [calls[0], 'x'], [...calls, calls[0]]]) {
+    assert.equal((await postNamed(invalid)).code, 'INVALID_ARGUMENT');
+  }
 });
 
 test('neighbouring requests of one caller for one group are served as one, with at most 100 settlements', async () => {

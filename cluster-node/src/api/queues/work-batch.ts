@@ -22,29 +22,30 @@ const singleWorkSchema = body.extend({ count: z.literal(1).default(1), waitMs: z
 
 interface SingleWork extends SettleRequest {
   readonly group: string;
+  /** The id by which its worker can abandon it. */
+  readonly call: string | undefined;
 }
 
-/** Does the work of one or more workers. BFFs combine their requests like publishes. */
+/** Does the work of one or more workers. BFFs combine their requests like publishes. `calls` has the id of each. */
 export async function workForEach(
   queues: QueueService,
   options: RequestBatchOptions,
   works: RequestOf<'workBatch'>['works'],
-  { call, signal }: Sender,
+  { calls, signal }: Sender,
 ): Promise<ResponseOf<'workBatch'>> {
-  // The call is that of the first worker. If it is abandoned, the others must keep their jobs.
-  const sender = { call: works.length === 1 ? call : undefined, signal };
-  const route: BatchRoute<(typeof works)[number], SingleWork> = {
+  const requests = works.map((work, i) => ({ ...work, call: calls?.[i] }));
+  const route: BatchRoute<(typeof requests)[number], SingleWork> = {
     path,
-    decode(identity, { group, request }) {
+    decode(identity, { group, request, call }) {
       requireScope(identity, scope);
       const name = parseInput(groupNameSchema, group, 'group');
-      return { group: name, settlements: parseInput(singleWorkSchema, request, 'request').settlements };
+      return { group: name, call, settlements: parseInput(singleWorkSchema, request, 'request').settlements };
     },
     canJoin: (run, next) =>
       run[0].group === next.group && settlementsIn(run) + next.settlements.length <= limits.leasedJobs,
-    serve: (identity, run) => workForAll(queues, identity, run, sender),
+    serve: (identity, run) => workForAll(queues, identity, run, signal),
   };
-  return { responses: await respondToEach(options, route, works) };
+  return { responses: await respondToEach(options, route, requests) };
 }
 
 /**
@@ -55,17 +56,19 @@ async function workForAll(
   queues: QueueService,
   identity: Identity,
   run: Run<SingleWork>,
-  sender: Sender,
+  signal: AbortSignal,
 ): Promise<RequestOutcome[]> {
   const [{ group }] = run;
   requireGroupAccess(identity, group, await queues.topicsOf(group));
   const settlements = run.flatMap((work) => work.settlements);
-  const wait = { count: run.length, waitMs: 0, ...sender };
+  const calls = run.flatMap(({ call }) => call ?? []);
+  const wait = { count: run.length, waitMs: 0, calls, signal };
   const { results, jobs, lostCall } = await workFor(queues, identity, group, { settlements }, wait);
   let end = 0;
-  return run.map(({ settlements: { length } }, i) => {
+  return run.map(({ settlements: { length }, call }, i) => {
     end += length;
-    return { status: 200, body: { results: results.slice(end - length, end), jobs: jobs.slice(i, i + 1), lostCall } };
+    const body = { results: results.slice(end - length, end), jobs: jobs.slice(i, i + 1) };
+    return { status: 200, body: lostCall === undefined ? body : { ...body, lostCall: call ?? lostCall } };
   });
 }
 

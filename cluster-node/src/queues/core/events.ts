@@ -105,8 +105,11 @@ export type QueueEvent =
       readonly group: string;
       readonly count: number;
       readonly timeoutMs: number;
-      /** An id of 16 hexadecimal digits, to which `abandon` can refer. */
-      readonly call?: string | undefined;
+      /**
+       * Ids of 16 hexadecimal digits, to which `abandon` can refer: one for all messages, or one for each if several
+       * workers share the request. It is refused if any of them is abandoned before it has its messages.
+       */
+      readonly calls?: readonly string[] | undefined;
     }
   /**
    * The responses to the `lease` events with these call ids have reached no worker, and never will, so their messages

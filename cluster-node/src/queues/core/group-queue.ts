@@ -16,7 +16,8 @@ interface Want {
   readonly ticket: number;
   readonly count: number;
   readonly deadlineMs: number;
-  readonly call?: string | undefined;
+  /** The id for each message, or one for all. */
+  readonly calls: readonly string[];
 }
 
 /** Requests of workers that can wait for messages of one group. */
@@ -86,8 +87,11 @@ export class GroupQueue {
   abandon(ticket: number, calls: readonly string[], now: Now): void {
     const { state, epoch, effects } = this.ports;
     const isAbandoned = (call: string | undefined): boolean => call !== undefined && calls.includes(call);
-    const promised = Array.from(this.#promised, ([ticket, [first]]) => ({ ticket, call: first?.lease?.call }));
-    for (const want of [...this.#wants, ...promised].filter(({ call }) => isAbandoned(call))) {
+    const promised = Array.from(this.#promised, ([ticket, messages]) => ({
+      ticket,
+      calls: messages.map(({ lease }) => lease?.call),
+    }));
+    for (const want of [...this.#wants, ...promised].filter((one) => one.calls.some(isAbandoned))) {
       this.cancel(want.ticket, now);
       effects.refuse(want.ticket, 'abandoned');
     }
@@ -186,7 +190,7 @@ export class GroupQueue {
       while (messages.length < count) {
         const message = this.waiting.take(now);
         if (message === undefined) break;
-        messages.push(this.inFlight.reserve(message, want.call, now));
+        messages.push(this.inFlight.reserve(message, want.calls[messages.length] ?? want.calls[0], now));
       }
       if (messages.length === 0) return;
       this.#wants.shift();

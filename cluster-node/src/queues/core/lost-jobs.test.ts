@@ -4,7 +4,7 @@ import { SingleNode } from './queues.fixture.ts';
 
 const call = '0123456789abcdef';
 const send = (node, event) => node.request({ ticket: node.nextTicket(), group: 'jobs', ...event });
-const leaseIn = (node, call, timeoutMs = 0) => send(node, { type: 'lease', count: 1, timeoutMs, call });
+const leaseIn = (node, call, timeoutMs = 0) => send(node, { type: 'lease', count: 1, timeoutMs, calls: [call] });
 const attempts = (node) => node.lease(10).map(({ attempt }) => attempt);
 
 describe('a call whose response has reached no worker', () => {
@@ -18,6 +18,23 @@ describe('a call whose response has reached no worker', () => {
       node.lease(10).map(({ seq, attempt }) => [seq, attempt]),
       [[lost.seq, 1]],
     );
+  });
+
+  it('returns only its own job of a request that several workers share, also at the next owner', () => {
+    for (const restarts of [false, true]) {
+      const node = new SingleNode();
+      node.define({ isOrdered: true });
+      node.publish({ key: 'ada' }, { key: 'bob' }, { key: 'eve' });
+      const calls = ['a'.repeat(16), call, 'b'.repeat(16)];
+      const [, lost] = send(node, { type: 'lease', count: 3, timeoutMs: 0, calls }).deliveries;
+      if (restarts) node.restart();
+      send(node, { type: 'abandon', calls: [call] });
+      assert.deepEqual(
+        node.lease(10).map(({ seq, attempt }) => [seq, attempt]),
+        [[lost.seq, 1]],
+      );
+      assert.equal(send(node, { type: 'lease', count: 3, timeoutMs: 0, calls }).why, 'abandoned');
+    }
   });
 
   it('gets no job if it still waits, or arrives later', () => {

@@ -173,10 +173,10 @@ export class OwnedSlot {
     const { ticket, group } = request;
     switch (request.type) {
       case 'lease': {
-        const { count, timeoutMs, call } = request;
+        const { count, timeoutMs, calls = [] } = request;
         if (this.#checkpoints.isQuiet(queue.state, now.monotonicMs)) this.#write(queue.state, [], [], () => {});
-        if (abandoned.has(call)) effects.refuse(ticket, 'abandoned');
-        else queue.want({ ticket, count, deadlineMs: now.monotonicMs + timeoutMs, call });
+        if (calls.some((call) => abandoned.has(call))) effects.refuse(ticket, 'abandoned');
+        else queue.want({ ticket, count, deadlineMs: now.monotonicMs + timeoutMs, calls });
         break;
       }
       case 'abandon':

@@ -33,8 +33,11 @@ export interface LeaseWait {
   readonly waitMs: number;
   /** Aborted when the worker has disconnected. */
   readonly signal: AbortSignal;
-  /** The id of the request, to which `abandon` can refer. */
-  readonly call?: string | undefined;
+  /**
+   * The id of the request, to which `abandon` can refer. If workers share the request, it has an id for each of them,
+   * and the jobs are in the order of these.
+   */
+  readonly calls?: readonly string[] | undefined;
 }
 
 /** Whether a caller may see a group, which reads these topics. */

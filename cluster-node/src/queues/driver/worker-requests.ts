@@ -118,25 +118,32 @@ export class WorkerRequests implements QueueService {
     return (exists ? undefined : ifNew) ?? state?.rules.topics ?? [group];
   }
 
-  async lease(group: string, { count, waitMs, signal, call }: LeaseWait, principal: string): Promise<LeaseResponse> {
+  async lease(
+    group: string,
+    { count, waitMs, signal, calls = [] }: LeaseWait,
+    principal: string,
+  ): Promise<LeaseResponse> {
     const deadlineMs = performance.now() + waitMs;
     const leftMs = (): number => Math.max(0, deadlineMs - performance.now());
     const signals = [signal, this.#stop.signal];
     for (;;) {
       const timeoutMs = (): number => (this.#parts.driver.isWorthWaiting(group) ? leftMs() : 0);
-      const request = (): QueueRequest => ({ type: 'lease', group, count, timeoutMs: timeoutMs(), call });
+      const request = (): QueueRequest => ({ type: 'lease', group, count, timeoutMs: timeoutMs(), calls });
       const response = await this.#activity.waitFor(group, principal, this.#owner.request(request, waitMs, signals));
       if (response.type !== 'leased') return { jobs: [] };
       const { deliveries } = response;
       this.#parts.driver.jobChanges.noteJobs(group, deliveries);
       const topics = this.#parts.driver.queues.state(group)?.rules.topics ?? [];
       const stored = await this.#messages.read(topics, deliveries);
-      const fitting = signal.aborted ? 0 : stored.length;
-      this.#release(group, deliveries.slice(fitting));
-      const jobs = deliveries
-        .slice(0, fitting)
-        .map((delivery, i) => this.#jobOf(group, delivery, stored[i]))
-        .filter((job) => job !== undefined);
+      const jobs: Job[] = [];
+      let used = 0;
+      for (const delivery of deliveries.slice(0, signal.aborted ? 0 : stored.length)) {
+        const job = this.#jobOf(group, delivery, stored[used++]);
+        if (job !== undefined) jobs.push(job);
+        // After a gap, a job would go to another worker than the one that can abandon it.
+        else if (calls.length > 1) break;
+      }
+      this.#release(group, deliveries.slice(used));
       if (jobs.length > 0 || leftMs() === 0 || signals.some(({ aborted }) => aborted)) return { jobs };
       // Thousands of messages in a row may be unreadable, so other work of the node continues between the tries.
       await nextTurn();

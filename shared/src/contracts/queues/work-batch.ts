@@ -1,6 +1,12 @@
 import { z } from 'zod';
 import { limits } from '../limits.ts';
 
+/**
+ * Has the `leaseCallHeader` of each request of a batch, in their order and separated by commas. They are not members of
+ * the body, because nodes of release 0.4.0 reject unknown members.
+ */
+export const leaseCallsHeader = 'x-grapevine-lease-calls';
+
 /** The response has the form of `publishBatchResponseSchema`, and is sent once all requests have theirs. */
 export const workBatchSchema = z.strictObject({
   works: z
