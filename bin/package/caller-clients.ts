@@ -13,8 +13,9 @@ export interface CallerClientOptions extends IdentityVerifierOptions, Pick<Conne
  * `actsForCaller`. That function rejects like the one of `identityVerifier`. A client need not be closed, unless it
  * subscribes or has an outbox.
  *
- *     const clientFor = callerClients({ gateway: 'http://127.0.0.1:8080', upstream: 'shop' });
- *     const { messages } = await (await clientFor(request)).messages('rooms/lobby');
+ * @example
+ * const clientFor = callerClients({ gateway: 'http://127.0.0.1:8080', upstream: 'shop' });
+ * const { messages } = await (await clientFor(request)).messages('rooms/lobby');
  */
 export function callerClients({
   gateway,

@@ -29,15 +29,30 @@ export interface TestServer extends AsyncDisposable {
   readonly consoleUrl: string;
   /** Its temporary folder, with the logs in `logs/`. Commands take it as `--data-dir`. */
   readonly dataDir: string;
-  /** Signs a token. Throws after `stop`. */
+  /**
+   * Signs a token. Throws after `stop`.
+   *
+   * @example
+   * const token = await server.token({ subject: 'ada', scope: 'messages:read:rooms/*' });
+   */
   token(options?: TokenOptions): Promise<string>;
-  /** Ends the server and removes its data, as `await using` and any end of this process do. */
+  /**
+   * Ends the server and removes its data, as `await using` and any end of this process do.
+   *
+   * @example
+   * const server = await startGrapevine();
+   * after(() => server.stop());
+   */
   stop(): Promise<void>;
 }
 
 /**
  * Starts Grapevine on free ports and a temporary folder, and resolves when it takes requests. Rejects with the reason,
  * for example an invalid configuration. The server does not keep this process alive.
+ *
+ * @example
+ * await using server = await startGrapevine();
+ * const ada = connect({ url: server.url, token: await server.token({ subject: 'ada' }) });
  */
 export async function startGrapevine(options: TestServerOptions = {}): Promise<TestServer> {
   warnOfUnknown(options, 'config', 'nodes');

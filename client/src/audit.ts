@@ -33,18 +33,34 @@ export class Audit {
     this.#api = api;
   }
 
-  /** All members of the cluster, including those that are down. */
+  /**
+   * All members of the cluster, including those that are down.
+   *
+   * @example
+   * const alive = (await grapevine.audit.nodes()).filter(({ state }) => state === 'alive');
+   */
   async nodes(): Promise<readonly AuditNode[]> {
     return (await this.#get<{ readonly items: readonly AuditNode[] }>('')).items;
   }
 
-  /** The members and all heads of a node, which it signs together with `nonce`: 32 random hexadecimal digits. */
+  /**
+   * The members and all heads of a node, which it signs together with `nonce`: 32 random hexadecimal digits.
+   *
+   * @example
+   * const statement = await grapevine.audit.statement('node-1', randomBytes(16).toString('hex'));
+   */
   async statement(node: string, nonce: string): Promise<unknown> {
     type Data = { readonly nodeStatement: unknown };
     return (await this.#api.graphql<Data>(documents.statement, { node, nonce }, retries)).nodeStatement;
   }
 
-  /** The newest heads of up to 100 logs at a node. Pass `next` as `after` for the following ones. */
+  /**
+   * The newest heads of up to 100 logs at a node. Pass `next` as `after` for the following ones.
+   *
+   * @example
+   * const { items, next } = await grapevine.audit.heads('node-1');
+   * if (next !== null) show(await grapevine.audit.heads('node-1', next));
+   */
   heads(node: string, after?: string): Promise<{ readonly items: readonly LogHead[]; readonly next: string | null }> {
     return this.#get(
       `/${encodeURIComponent(node)}/heads${after === undefined ? '' : `?after=${encodeURIComponent(after)}`}`,
@@ -53,6 +69,9 @@ export class Audit {
 
   /**
    * The root of the first `from` entries of a log at a node, and the proof that its first `to` entries begin with them.
+   *
+   * @example
+   * const { root, path } = await grapevine.audit.proof('node-1', newer.origin, older.size, newer.size);
    */
   proof(
     node: string,
@@ -63,7 +82,12 @@ export class Audit {
     return this.#get(`${logPath(node, origin)}/proof?from=${from}&to=${to}`);
   }
 
-  /** The newest head of a log as a C2SP checkpoint that the node signs, and the node's key. */
+  /**
+   * The newest head of a log as a C2SP checkpoint that the node signs, and the node's key.
+   *
+   * @example
+   * const { note, verifierKey } = await grapevine.audit.checkpoint('node-1', head.origin);
+   */
   checkpoint(node: string, origin: string): Promise<{ readonly note: string; readonly verifierKey: string }> {
     return this.#get(`${logPath(node, origin)}/checkpoint`);
   }

@@ -53,7 +53,15 @@ export type ErrorCode =
   | 'PAYLOAD_TOO_LARGE'
   | (string & {});
 
-/** What a failed call throws. */
+/**
+ * What a failed call throws.
+ *
+ * @example
+ * await grapevine.publish('rooms/lobby', 'Hello').catch((error) => {
+ *   if (error instanceof GrapevineError && error.code === 'FORBIDDEN') show('You cannot write here.');
+ *   else throw error;
+ * });
+ */
 export class GrapevineError extends Error {
   override readonly name = 'GrapevineError';
   /** A code of the error catalogue, or `CONNECTION_FAILED` when no response arrived. */

@@ -179,7 +179,12 @@ export interface EraseOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Opens nothing yet: connections are made when they are needed. */
+/**
+ * Opens nothing yet: connections are made when they are needed.
+ *
+ * @example
+ * const grapevine = connect({ url: 'https://grapevine.example.org', token: () => fetchToken() });
+ */
 export function connect(options: ConnectOptions): Grapevine {
   return new Grapevine(options);
 }
@@ -216,6 +221,9 @@ export class Grapevine {
   /**
    * Like the option `onConnection`, for listeners that come and go. Calls `listener` at once with the current state.
    * Returns a function that ends this.
+   *
+   * @example
+   * const stop = grapevine.watchConnection((error) => show(error ? 'Offline' : 'Online'));
    */
   watchConnection(listener: (error: GrapevineError | undefined) => void): () => void {
     return this.#api.connection.watch(listener);
@@ -224,6 +232,9 @@ export class Grapevine {
   /**
    * Calls `listener` when this client may read or do other things than before: its token has other claims, it has a
    * valid one again, or its user is gone. Read again then, as the hooks do. Returns a function that ends this.
+   *
+   * @example
+   * const stop = grapevine.watchToken(() => grapevine.topics().then(show, console.error));
    */
   watchToken(listener: () => void): () => void {
     return this.#api.credentials.watch(listener);
@@ -232,6 +243,11 @@ export class Grapevine {
   /**
    * Retries now, and replaces connections that do not respond within 2 s. Pages do this by themselves when the user
    * comes back. In React Native, call it when the app becomes active or the network changes.
+   *
+   * @example
+   * AppState.addEventListener('change', (state) => {
+   *   if (state === 'active') grapevine.reconnect();
+   * });
    */
   reconnect(): void {
     if (this.#closing.signal.aborted) return;
@@ -242,6 +258,9 @@ export class Grapevine {
   /**
    * Publishes text, bytes (`Uint8Array` or `Blob`), or another value as JSON. Retries safely: the message is stored
    * once. Calls that are made at the same time share requests, and each has its own result.
+   *
+   * @example
+   * const { id } = await grapevine.publish('orders/eu', { item: 'lamp', count: 2 });
    */
   async publish<Name extends string>(
     topic: Name,
@@ -258,9 +277,9 @@ export class Grapevine {
    * Like `publish`, but only if the newest message of the key is still `newest`. Throws `KEY_CHANGED` otherwise, and
    * later reads of this client include the change. After an error that is `retryable`, the message may be stored.
    *
-   * ```ts
-   * await grapevine.publishIf('names', user, { key: 'ada', newest: null });
-   * ```
+   * @example
+   * // Takes the name only if it is still free.
+   * await grapevine.publishIf('names', { userId: 7 }, { key: 'ada', newest: null });
    */
   async publishIf<Name extends string>(
     topic: Name,
@@ -276,9 +295,8 @@ export class Grapevine {
    * key and calls `change` again, for up to 30 s. So `change` should have no other effects. An empty text deletes the
    * key.
    *
-   * ```ts
+   * @example
    * await grapevine.update<number>('stock', 'lamp', (old) => (old?.body ?? 0) + 1);
-   * ```
    */
   update<Body = unknown, Name extends string = string>(
     topic: Name,
@@ -302,6 +320,13 @@ export class Grapevine {
   /**
    * Publishes up to 100 messages in one request. They keep their order. One that is refused does not affect the others:
    * its result has the error. Only `QUEUE_FULL` also applies to the later ones of its topic. Retries safely.
+   *
+   * @example
+   * const results = await grapevine.publishAll([
+   *   { topic: 'orders/eu', body: { item: 'lamp' } },
+   *   { topic: 'orders/us', body: { item: 'desk' } },
+   * ]);
+   * const refused = results.filter(({ error }) => error !== undefined);
    */
   async publishAll<const Names extends readonly string[]>(
     messages: Publications<Names>,
@@ -323,6 +348,11 @@ export class Grapevine {
    * Messages of a topic that are published after `ready`, or by this client after this call, each exactly once.
    * Reconnects by itself and continues at any node. Ends with the loop, or with `signal`. Also takes a pattern or a
    * list: `subscribe('rooms/*', { filter: { author: 'ada' } })`.
+   *
+   * @example
+   * for await (const { author, body } of grapevine.subscribe<string>('rooms/lobby')) {
+   *   show(`${author}: ${body}`);
+   * }
    */
   subscribe<Body = unknown, const Name extends Topics = Topics>(
     topics: Name,
@@ -333,8 +363,10 @@ export class Grapevine {
   }
 
   /**
-   * Messages of topics that are erased after `ready`, so that you can remove your copies:
-   * `for await (const { id } of grapevine.erasures('orders/eu')) hide(id);`
+   * Messages of topics that are erased after `ready`, so that you can remove your copies.
+   *
+   * @example
+   * for await (const { id } of grapevine.erasures('orders/eu')) copies.delete(id);
    */
   erasures(topics: Topics, options: Omit<SubscribeOptions, 'filter'> = {}): Subscription<Erasure> {
     warnOfUnknown(options, 'since', 'signal', 'newestPerKey', 'failIfExpired');
@@ -344,6 +376,11 @@ export class Grapevine {
   /**
    * The ids of your copies of a topic's messages that retention has removed, until `signal` is aborted. Pass the token
    * of copies that another client has read as `since`.
+   *
+   * @example
+   * for await (const ids of grapevine.expirations('orders/eu', () => copies.values())) {
+   *   for (const id of ids) copies.delete(id);
+   * }
    */
   expirations(
     topic: string,
@@ -358,6 +395,10 @@ export class Grapevine {
   /**
    * A page of a topic. It includes everything that this client published before. With `filter: { key }`, it is the
    * history of that key.
+   *
+   * @example
+   * const newest = await grapevine.messages('rooms/lobby', { last: 50 });
+   * const older = await grapevine.messages('rooms/lobby', { last: 50, before: newest.startCursor });
    */
   async messages<Body = unknown, Name extends string = string, Options = PageOptions>(
     topic: Name,
@@ -371,7 +412,13 @@ export class Grapevine {
     );
   }
 
-  /** How many messages of a topic follow a position, for example for a badge with the number of unread ones. */
+  /**
+   * How many messages of a topic follow a position, for example for a badge with the number of unread ones.
+   *
+   * @example
+   * const { count, exact } = await grapevine.count('rooms/lobby', { after: page.endCursor });
+   * show(exact ? `${count}` : `${count}+`);
+   */
   async count(topic: string, { signal, ...position }: CountOptions = {}): Promise<MessageCount> {
     warnOfUnknown(position, 'after', 'since');
     return this.#reads.read(
@@ -382,6 +429,10 @@ export class Grapevine {
 
   /**
    * The message with this id; undefined if there is none that this client may read. Throws `ERASED` if it was erased.
+   *
+   * @example
+   * const order = await grapevine.message<{ item: string }>(id);
+   * show(order?.body.item);
    */
   async message<Body = unknown>(
     id: string,
@@ -394,6 +445,9 @@ export class Grapevine {
    * Erases a message on all nodes, for good, and returns how many have the erasure on disk. Later reads of this client
    * do not return the message. With `messages:post`, the earlier versions of its key are erased too. Retries safely.
    * Throws `NOT_FOUND` if there is none that this client may erase.
+   *
+   * @example
+   * await grapevine.erase(message.id, { allVersions: true });
    */
   async erase(id: string, options: EraseOptions = {}): Promise<{ readonly heldBy: number }> {
     warnOfUnknown(options, 'allVersions', 'acks', 'signal');
@@ -409,6 +463,10 @@ export class Grapevine {
   /**
    * The state of a topic: the newest message of each key. Reads all of it, 100 messages at a time. `changes` of the
    * result keeps it up to date.
+   *
+   * @example
+   * const stock = await grapevine.state<number>('stock');
+   * const lamps = stock.messages.get('lamp')?.body ?? 0;
    */
   async state<Body = unknown, Name extends string = string>(
     topic: Name,
@@ -425,7 +483,12 @@ export class Grapevine {
     return new TopicState(source, options.snapshot ?? (await readState(source.page, options.signal)));
   }
 
-  /** The names of all topics that this client may read. */
+  /**
+   * The names of all topics that this client may read.
+   *
+   * @example
+   * const rooms = (await grapevine.topics()).filter((name) => name.startsWith('rooms/'));
+   */
   async topics({ signal }: Pick<PageOptions, 'signal'> = {}): Promise<readonly string[]> {
     type Edge = { readonly cursor: string; readonly node: { readonly name: string } };
     type Data = { readonly topics: { readonly edges: readonly Edge[]; readonly pageInfo: { hasNextPage: boolean } } };
@@ -441,6 +504,10 @@ export class Grapevine {
   /**
    * The proof that a message is in its origin's signed log, for `verifyMessageProof` of `grapevine/verifier`. It is
    * JSON and stays valid, so a publisher can keep it as a receipt. Null if there is no such message.
+   *
+   * @example
+   * const { id } = await grapevine.publish('contracts', 'Ada sells her lamp to Bob.');
+   * await save('receipt.json', JSON.stringify(await grapevine.proof(id)));
    */
   proof(id: string): Promise<unknown> {
     return readProof((document) => this.#read(document, { id }, undefined));
@@ -454,6 +521,9 @@ export class Grapevine {
   /**
    * Sends a small JSON value that is not stored, such as "is typing". The current readers of the topic get it at most
    * once. Over the server's limit, signals are paced, and those that newer ones displace throw `RATE_LIMITED`.
+   *
+   * @example
+   * await grapevine.signal('rooms/lobby', { isTyping: true });
    */
   signal(topic: string, body: unknown, { signal }: Pick<PageOptions, 'signal'> = {}): Promise<void> {
     return sendSignal(this.#transports, this.#signalPace, topic, body, signal);
@@ -462,19 +532,35 @@ export class Grapevine {
   /**
    * The signals of a topic from `ready` on. Reconnects by itself, and misses those in between. Ends with the loop, or
    * with `signal`.
+   *
+   * @example
+   * for await (const { author, body } of grapevine.signals<{ isTyping: boolean }>('rooms/lobby')) {
+   *   if (body.isTyping) show(`${author} is typing`);
+   * }
    */
   signals<Body = unknown>(topic: string, { signal }: Pick<PageOptions, 'signal'> = {}): Subscription<Signal<Body>> {
     void this.#streams.requireSocket();
     return readSignals(this.#transports, topic, endedBy(this.#closing.signal, signal));
   }
 
-  /** Who is in a topic. With a `state`, this client is a member until it leaves. */
+  /**
+   * Who is in a topic. With a `state`, this client is a member until it leaves.
+   *
+   * @example
+   * const presence = await grapevine.presence('rooms/lobby', { state: { status: 'here' } });
+   * show(presence.members.map(({ author }) => author));
+   */
   presence<State = unknown>(topic: string, options: PresenceOptions<State> = {}): Promise<Presence<State>> {
     warnOfUnknown(options, 'state', 'signal');
     return Presence.open(this.#transports, topic, options.state, endedBy(this.#closing.signal, options.signal));
   }
 
-  /** An outbox for messages that are written offline. */
+  /**
+   * An outbox for messages that are written offline.
+   *
+   * @example
+   * const outbox = grapevine.outbox({ onRefused: ({ error }) => show(error.message) });
+   */
   outbox(options: OutboxOptions = {}): Outbox {
     warnOfUnknown(options, 'storage', 'name', 'onRefused');
     const outbox = new Outbox(this.#api, options);
@@ -485,6 +571,10 @@ export class Grapevine {
   /**
    * The work queue of a group. Each message goes to one of its workers. A group that was not defined reads the topic
    * with its own name, so publish to `invoices` and work on `queue('invoices')`.
+   *
+   * @example
+   * const queue = grapevine.queue('invoices');
+   * await queue.add({ orderId: 42 });
    */
   queue<Group extends string>(
     group: Group,
@@ -494,14 +584,22 @@ export class Grapevine {
   }
 
   /**
-   * Makes all gateways reject credentials and end their streams, such as `revoke({ subject: 'mallory' })`. This cannot
-   * be undone. Needs the scope `cluster:revoke`. Retries safely.
+   * Makes all gateways reject credentials and end their streams. This cannot be undone. Needs the scope
+   * `cluster:revoke`. Retries safely.
+   *
+   * @example
+   * await grapevine.revoke({ subject: 'mallory' });
    */
   revoke(target: RevocationTarget, { signal }: Pick<PageOptions, 'signal'> = {}): Promise<Revoked> {
     return revoke(this.#api, target, this.#call(signal));
   }
 
-  /** The newest revocations that apply; with `id`, those of that principal or token id. */
+  /**
+   * The newest revocations that apply; with `id`, those of that principal or token id.
+   *
+   * @example
+   * const { items } = await grapevine.revocations({ id: 'mallory' });
+   */
   revocations({ id, signal }: { readonly id?: string; readonly signal?: AbortSignal } = {}): Promise<RevocationList> {
     return listRevocations(this.#api, id, this.#call(signal));
   }
@@ -510,12 +608,21 @@ export class Grapevine {
    * Asks the function for tokens now, for example because the user's permissions have changed. Later calls use the new
    * token, and subscriptions continue with it. If the function fails, this throws, and the old token stays in use. If
    * it returns a token of another user, this throws `UNAUTHENTICATED`, and the client stops.
+   *
+   * @example
+   * await fetch('/api/rooms/design/join', { method: 'POST' });
+   * await grapevine.renewToken();
    */
   async renewToken(): Promise<void> {
     this.#streams.switchToken(await this.#api.credentials.renew());
   }
 
-  /** Ends all subscriptions, leaves all topics, stops sending from outboxes, and lets workers finish their jobs. */
+  /**
+   * Ends all subscriptions, leaves all topics, stops sending from outboxes, and lets workers finish their jobs.
+   *
+   * @example
+   * process.once('SIGTERM', () => grapevine.close());
+   */
   close(): void {
     this.#closing.abort();
     this.#api.connection.close();

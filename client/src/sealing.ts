@@ -12,9 +12,17 @@ export interface Encryption {
   /**
    * Decrypts a body that did not come through a client, such as that of a webhook. `topic` is where it was published.
    * Throws `DecryptionFailed`.
+   *
+   * @example
+   * const { body } = await sealed.open<{ name: string }>('patients/eu', await request.text());
    */
   open<Body = unknown>(topic: string, text: string): Promise<Pick<Message<Body>, 'body' | 'bytes' | 'contentType'>>;
-  /** Decrypts the `stack` of a failed attempt of a group's job. Throws `DecryptionFailed`. */
+  /**
+   * Decrypts the `stack` of a failed attempt of a group's job. Throws `DecryptionFailed`.
+   *
+   * @example
+   * console.error(await sealed.openStack('invoices', stack));
+   */
   openStack(group: string, text: string): Promise<string>;
   /** What the client uses to encrypt and decrypt. Applications do not use it. */
   readonly sealing: object;

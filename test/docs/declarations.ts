@@ -61,10 +61,11 @@ export function findDeclaration(file: ts.SourceFile, name: string): Declaration 
   return undefined;
 }
 
-/** The text of the documentation comment before a node, without its frame. */
-export function commentOf(node: ts.Node): string {
+/** The two parts of the documentation comment before a node. Each is empty if it is missing. */
+export function commentOf(node: ts.Node): { readonly description: string; readonly example: string } {
   const comment = ts.getJSDocCommentsAndTags(node).findLast(ts.isJSDoc)?.getText() ?? '';
-  return comment.replace(/^\/\*\*|\*\/$|^ +\*(?!\/) ?/gm, '').trim();
+  const [description = '', example = ''] = comment.replace(/^\/\*\*|\*\/$|^ +\*(?!\/) ?/gm, '').split(/^@example$/m);
+  return { description: description.trim(), example: example.trim() };
 }
 
 function declarationsIn(statement: ts.Statement): readonly Declaration[] {

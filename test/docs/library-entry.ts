@@ -19,7 +19,7 @@ export function shownOf({ declaration, members, bases }: Entry): readonly ts.Nod
 export function entryText(entry: Entry, link: (to: Declaration) => string): string {
   const { name, declaration, members, bases } = entry;
   // A method of an interface without a comment is only a row.
-  const methods = members.filter(isMethod).filter((one) => ts.isClassElement(one) || commentOf(one) !== '');
+  const methods = members.filter(isMethod).filter((one) => ts.isClassElement(one) || commentOf(one).description !== '');
   const isRow = (node: ts.Node): boolean => !methods.some((method) => method === node);
   const titleOf = (method: ts.SignatureDeclaration): string =>
     method.name === undefined ? `new ${name}` : `${name}.${method.name.getText()}`;
@@ -33,17 +33,23 @@ export function entryText(entry: Entry, link: (to: Declaration) => string): stri
   return blocks(
     `### ${code(name)}`,
     codeBlock('ts', signatureOf(declaration, bases)),
-    prose(commentOf(declaration)),
+    commentText(declaration),
     table(['property', 'type', 'description'], members.filter(isRow).map(rowOf)),
     typesIn(shownOf(entry).filter(isRow)),
     index.length > mostWithoutIndex ? `**Methods:** ${index.join(', ')}` : '',
     ...methods.flatMap((method) => [
       `#### ${code(titleOf(method))}`,
       codeBlock('ts', signatureOf(method)),
-      prose(commentOf(method)),
+      commentText(method),
       typesIn([method]),
     ]),
   );
+}
+
+function commentText(node: ts.Node): string {
+  const { description, example } = commentOf(node);
+  const language = /<\/|\/>/.test(example) ? 'tsx' : 'ts';
+  return blocks(prose(description), example === '' ? '' : 'Example:', codeBlock(language, example));
 }
 
 function rowOf(member: ts.ClassElement | ts.TypeElement): readonly string[] {
@@ -54,7 +60,7 @@ function rowOf(member: ts.ClassElement | ts.TypeElement): readonly string[] {
   return [
     code(isOptional ? `${name}?` : name),
     code(isOptional ? type.replace(/ \| undefined$/, '') : type),
-    prose(commentOf(member)),
+    prose(commentOf(member).description),
   ];
 }
 

@@ -8,6 +8,7 @@ import { root } from '../runner/test-files.ts';
 import { commandsPage } from './commands-page.ts';
 import { configSections, optionsOf } from './config-sections.ts';
 import { configurationPage } from './configuration-page.ts';
+import { examplesIn } from './library-examples.ts';
 import { libraryPage } from './library-page.ts';
 
 const pages = { configuration: configurationPage(), commands: commandsPage(), library: libraryPage() };
@@ -28,8 +29,22 @@ test('the reference of the library has every module that the package exports', (
 test('every function and method of the library has a description', () => {
   const calls = [...pages.library.matchAll(/^#+ `(\S+)`\n\n```ts\n(?:function )?\w+[<(][^`]*```\n\n(.*)/gm)];
   assert.ok(calls.length > 50);
-  const undescribed = calls.filter(([, , next]) => /^(#|See \[)/.test(next)).map(([, name]) => name);
+  const undescribed = calls.filter(([, , next]) => /^(#|See \[|Example:)/.test(next)).map(([, name]) => name);
   assert.deepEqual(undescribed, [], 'add comments to these');
+});
+
+test('every function and method of the library has an example of at most five lines, which uses it', () => {
+  const calls = pages.library.split(/^(?=#+ `)/m).flatMap((section) => {
+    const [, title, name] = /^#+ `(\S+)`\n\n```ts\n(?:function )?(\w+)[<(]/.exec(section) ?? [];
+    return name === undefined ? [] : [{ title, name, example: examplesIn(section)[0] ?? '' }];
+  });
+  assert.ok(calls.length > 80);
+  const lacking = calls.filter(({ name, example }) => !example.includes(name) || example.split('\n').length > 5);
+  assert.deepEqual(
+    lacking.map(({ title }) => title),
+    [],
+    'add @example to the comments of these',
+  );
 });
 
 test('every argument and option of a command has a description', () => {

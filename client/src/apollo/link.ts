@@ -11,6 +11,10 @@ import { ResumedSubscription } from './resumed-subscription.ts';
  * `messageAdded` and `messageErased` start at their `since`, or else after the page that a query has read of the same
  * topic, or else at the present. They continue after their last event whenever the connection was lost. Only errors
  * that a retry cannot solve reach the application.
+ *
+ * @example
+ * const socket = createClient({ url: 'wss://grapevine.example.org/graphql', connectionParams });
+ * const link = ApolloLink.from([new ApolloLink(resumeSubscriptions(socket, Observable)), httpLink]);
  */
 export function resumeSubscriptions(
   socket: SocketClient,

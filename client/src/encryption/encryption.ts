@@ -36,7 +36,13 @@ export interface EncryptionOptions {
 
 const topicPattern = /^(?=.)[\w.:/-]*\*?$/;
 
-/** Returns the option `encryption` for `connect`. Throws `TypeError` for invalid options, and without WebCrypto. */
+/**
+ * Returns the option `encryption` for `connect`. Throws `TypeError` for invalid options, and without WebCrypto.
+ *
+ * @example
+ * const sealed = encryption({ topics: ['patients/*'], keys: { first: keyInBase64 }, keyId: 'first' });
+ * const grapevine = connect({ url: 'https://grapevine.example.org', token, encryption: sealed });
+ */
 export function encryption(options: EncryptionOptions): Encryption {
   warnOfUnknown(options, 'topics', 'keys', 'keyId');
   const { topics, keys, keyId } = options;

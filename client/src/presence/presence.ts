@@ -92,6 +92,11 @@ export class Presence<State = unknown> {
   /**
    * The changes from this call on; for a slow reader, several as one. Ends after `leave`. Throws an error that a retry
    * cannot solve.
+   *
+   * @example
+   * for await (const { joined } of presence.changes()) {
+   *   for (const { author } of joined) show(`${author} has joined`);
+   * }
    */
   changes(): AsyncGenerator<PresenceChange<State>, void> {
     return this.#changesSince(this.#list, this.count);
@@ -100,6 +105,9 @@ export class Presence<State = unknown> {
   /**
    * Replaces the state of this client. It can be called for every move of a mouse: up to eight changes a second are
    * sent, and of several calls that wait, only the last one. After an error, the earlier state stays.
+   *
+   * @example
+   * await presence.update({ status: 'away' });
    */
   async update(state: State): Promise<void> {
     const json = asJson(state);
@@ -115,7 +123,12 @@ export class Presence<State = unknown> {
     await done;
   }
 
-  /** Leaves the topic, and ends `changes`. */
+  /**
+   * Leaves the topic, and ends `changes`.
+   *
+   * @example
+   * addEventListener('pagehide', () => presence.leave());
+   */
   leave(): void {
     this.#ended.abort();
   }

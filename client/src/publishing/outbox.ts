@@ -95,7 +95,12 @@ export class Outbox {
     void this.#send();
   }
 
-  /** Resolves once the message is stored on this device. It is sent in the background. */
+  /**
+   * Resolves once the message is stored on this device. It is sent in the background.
+   *
+   * @example
+   * await outbox.publish('rooms/lobby', 'Written in a tunnel');
+   */
   async publish<Name extends string>(topic: Name, body: BodyFor<Name>, options: PublishOptions = {}): Promise<void> {
     // Reading a `Blob` or writing to the storage takes time, in which a later message must not be sent.
     const earlier = this.#storing;
@@ -106,7 +111,12 @@ export class Outbox {
     await storing;
   }
 
-  /** The messages that wait to be sent, oldest first, including those of other tabs. */
+  /**
+   * The messages that wait to be sent, oldest first, including those of other tabs.
+   *
+   * @example
+   * for (const { topic, body } of await outbox.waiting()) show({ topic, body });
+   */
   async waiting(): Promise<readonly UnsentMessage[]> {
     const texts = await Promise.all((await this.#keys()).map((key) => this.#storage.getItem(key)));
     return Promise.all(
@@ -116,24 +126,43 @@ export class Outbox {
 
   /**
    * Calls `listener` for each message that this tab stores, sends or finds refused. Returns a function that ends this.
+   *
+   * @example
+   * const stop = outbox.watch(({ state, message }) => show(`${message.topic}: ${state}`));
    */
   watch(listener: (change: OutboxChange) => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
   }
 
-  /** How many messages wait to be sent, including those of other tabs. */
+  /**
+   * How many messages wait to be sent, including those of other tabs.
+   *
+   * @example
+   * show(`${await outbox.size()} messages are not sent yet.`);
+   */
   async size(): Promise<number> {
     return (await this.#keys()).length;
   }
 
-  /** Resolves when everything has been sent, or the outbox is closed. */
+  /**
+   * Resolves when everything has been sent, or the outbox is closed.
+   *
+   * @example
+   * await outbox.flushed();
+   * await grapevine.session.signOut();
+   */
   async flushed(): Promise<void> {
     await this.#storing;
     while (!this.#closed.signal.aborted && (await this.size()) > 0) await this.#send();
   }
 
-  /** Stops sending. What is stored is sent by the next outbox with the same storage. */
+  /**
+   * Stops sending. What is stored is sent by the next outbox with the same storage.
+   *
+   * @example
+   * outbox.close();
+   */
   close(): void {
     this.#closed.abort();
     this.#waiting?.abort();

@@ -39,7 +39,12 @@ export class JobHandle<Result = unknown, Progress = unknown> {
     this.#wasAdded = wasAdded;
   }
 
-  /** Throws `NOT_FOUND` if the group has no such job that this client may see, and `NO_GROUP` if it was removed. */
+  /**
+   * Throws `NOT_FOUND` if the group has no such job that this client may see, and `NO_GROUP` if it was removed.
+   *
+   * @example
+   * const { state, attempts } = await job.status();
+   */
   async status({ signal }: JobWaitOptions = {}): Promise<NarrowedJobStatus<Result, Progress>> {
     return this.#known((await this.#send<{ readonly job: JobStatusData }>(documents.job, signal)).job);
   }
@@ -47,6 +52,9 @@ export class JobHandle<Result = unknown, Progress = unknown> {
   /**
    * Yields the status and its changes, and ends after the final one. It can leave out a status that lasts only briefly.
    * Throws like `status`.
+   *
+   * @example
+   * for await (const { state, progress } of job.updates()) show({ state, progress });
    */
   async *updates(options: JobWaitOptions = {}): AsyncGenerator<NarrowedJobStatus<Result, Progress>, void> {
     warnOfUnknown(options, 'signal');
@@ -70,6 +78,10 @@ export class JobHandle<Result = unknown, Progress = unknown> {
    * Resolves with what the worker has returned; with `undefined` if it returned nothing, or neither the job nor its
    * group asked for a result. Throws `JobFailed` if the job is dead, cancelled or erased, and otherwise like `status`.
    * It waits through failures of the connection and of nodes.
+   *
+   * @example
+   * const job = await queue.add<string>({ orderId: 42 });
+   * const url = await job.result({ signal: AbortSignal.timeout(60_000) });
    */
   async result(options: JobWaitOptions = {}): Promise<Result> {
     // `updates` throws unless it has yielded a final status.
@@ -83,6 +95,9 @@ export class JobHandle<Result = unknown, Progress = unknown> {
    * Cancels the job: if it waits, it never runs, and if it runs, its `signal` is aborted. Returns true even if it was
    * cancelled before, and false if it has ended in another way. Throws like `status`, and `FORBIDDEN` for an author if
    * the group does not have the name of the job's topic, or for an end user if it lacks `keepResults`.
+   *
+   * @example
+   * if (!(await job.cancel())) show('The job has already ended.');
    */
   async cancel({ signal }: JobWaitOptions = {}): Promise<boolean> {
     type Data = { readonly cancelJob: Pick<JobStatusData, 'state'> };

@@ -28,11 +28,22 @@ export interface Job<Body = unknown, Progress = unknown> extends Message<Body> {
    * Shows the readers of the job how far it is: any value with at most 1 KiB of JSON, or it throws. Frequent calls are
    * cheap, because only the latest value is sent. It is not stored, and a failure to send it is ignored. Awaiting it
    * lets the worker extend leases and notice cancellations.
+   *
+   * @example
+   * await queue.work(async (job) => {
+   *   await job.progress({ step: 'printing' });
+   *   return printInvoice(42);
+   * });
    */
   progress(value: Progress): Promise<void>;
 }
 
-/** Throw it in a job that no further attempt can complete. The message moves to the dead-letter topic, `GROUP.dead`. */
+/**
+ * Throw it in a job that no further attempt can complete. The message moves to the dead-letter topic, `GROUP.dead`.
+ *
+ * @example
+ * if (response.status === 404) throw new JobRejected('There is no such order.');
+ */
 export class JobRejected extends Error {
   override readonly name = 'JobRejected';
 }
@@ -40,6 +51,9 @@ export class JobRejected extends Error {
 /**
  * Throw it in a job to choose when it is tried again: within a day, or immediately if `delayMs` is negative. After
  * other errors, the time grows with each attempt.
+ *
+ * @example
+ * if (response.status === 429) throw new RetryLater('The printer is busy.', 30_000);
  */
 export class RetryLater extends Error {
   override readonly name: string = 'RetryLater';
@@ -55,7 +69,12 @@ export class RetryLater extends Error {
   }
 }
 
-/** Like `RetryLater`, but uses no attempt: for a job that has not failed, and only has to wait. */
+/**
+ * Like `RetryLater`, but uses no attempt: for a job that has not failed, and only has to wait.
+ *
+ * @example
+ * if (!(await isPaid(42))) throw new JobPostponed('The order is not paid yet.', 60_000);
+ */
 export class JobPostponed extends RetryLater {
   override readonly name = 'JobPostponed';
 }

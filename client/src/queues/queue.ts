@@ -135,7 +135,12 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
     this.#closed = closed;
   }
 
-  /** Publishes a job that keeps its result. It needs only a scope to publish, and retries and throws like `publish`. */
+  /**
+   * Publishes a job that keeps its result. It needs only a scope to publish, and retries and throws like `publish`.
+   *
+   * @example
+   * const job = await queue.add({ orderId: 42 }, { delayMs: 60_000, idempotencyKey: 'invoice-42' });
+   */
   async add<Result extends JobResult = JobResult, Progress extends JobProgress = JobProgress>(
     body: JobBody,
     { topic = this.#group, ...options }: AddOptions = {},
@@ -148,14 +153,24 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
     return new JobHandle(this.#parts, this.#group, id, true);
   }
 
-  /** Returns the job with the id of a message, without a request. */
+  /**
+   * Returns the job with the id of a message, without a request.
+   *
+   * @example
+   * const { state } = await queue.job(id).status();
+   */
   job<Result extends JobResult = JobResult, Progress extends JobProgress = JobProgress>(
     id: string,
   ): JobHandle<Result, Progress> {
     return new JobHandle(this.#parts, this.#group, id, false);
   }
 
-  /** Changes how the group works. Topics, filter and order cannot change once it has delivered messages. */
+  /**
+   * Changes how the group works. Topics, filter and order cannot change once it has delivered messages.
+   *
+   * @example
+   * await queue.define({ topics: ['orders/eu'], ordered: true, maxAttempts: 5 });
+   */
   async define(settings: GroupSettings, { signal }: Pick<WorkOptions, 'signal'> = {}): Promise<void> {
     // The API takes 0 for a setting that was left out, or for no limit.
     for (const name of ['maxAttempts', 'maxInFlight', 'maxDepth'] as const) {
@@ -179,17 +194,31 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
   /**
    * Ends the group: its messages are not delivered any more, and retention can erase them. `work` then throws
    * `NO_GROUP` until the group is defined again. It starts as a new one.
+   *
+   * @example
+   * await grapevine.queue('old-invoices').remove();
    */
   async remove(): Promise<void> {
     await this.#call('Remove', {});
   }
 
-  /** Delivers again every message that was published since a time. */
+  /**
+   * Delivers again every message that was published since a time.
+   *
+   * @example
+   * await queue.replay(new Date(Date.now() - 60 * 60_000));
+   */
   async replay(since: Date): Promise<void> {
     await this.#call('Replay', { fromMs: msOf(since) });
   }
 
-  /** Returns up to `limit` (default 20, at most 100) jobs that failed for good and were not redriven or discarded. */
+  /**
+   * Returns up to `limit` (default 20, at most 100) jobs that failed for good and were not redriven or discarded.
+   *
+   * @example
+   * const { deadLetters } = await queue.deadLetters({ limit: 50 });
+   * for (const { id, reason } of deadLetters) show({ id, reason });
+   */
   async deadLetters(
     part: { readonly limit?: number; readonly after?: string | undefined } = {},
   ): Promise<DeadLetterPage> {
@@ -200,6 +229,10 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
   /**
    * Publishes one dead letter again, and returns the new job. Throws `NOT_FOUND` if it was redriven or discarded
    * before.
+   *
+   * @example
+   * const { deadLetters } = await queue.deadLetters();
+   * for (const letter of deadLetters) await queue.redrive(letter.id);
    */
   async redrive<Result extends JobResult = JobResult, Progress extends JobProgress = JobProgress>(
     letterId: string,
@@ -208,12 +241,22 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
     return this.job(id);
   }
 
-  /** Takes one dead letter off the list without redriving it. Throws like `redrive`. */
+  /**
+   * Takes one dead letter off the list without redriving it. Throws like `redrive`.
+   *
+   * @example
+   * await queue.discard(letter.id);
+   */
   async discard(letterId: string): Promise<void> {
     await this.#call('DiscardDeadLetter', { id: letterId });
   }
 
-  /** Returns the topics and limits of the group, and how many of its jobs are unsettled, retrying or dead. */
+  /**
+   * Returns the topics and limits of the group, and how many of its jobs are unsettled, retrying or dead.
+   *
+   * @example
+   * const { depth, retrying, deadLetters } = await queue.inspect();
+   */
   async inspect({ signal }: Pick<WorkOptions, 'signal'> = {}): Promise<GroupReport> {
     const report = (await this.#call('Inspect', { limit: 1 }, signal)) as GroupFigures;
     const oldestMs = Number(report.oldestMs);
@@ -235,6 +278,9 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
    * repeated later if it throws; `JobRejected` gives it up. A job may take hours, and is never delivered again once it
    * is settled, but can be repeated if this process dies. Returns after `signal` or `close()`; throws `GrapevineError`
    * for errors that retries cannot solve, such as `FORBIDDEN`.
+   *
+   * @example
+   * await queue.work<{ orderId: number }>((job) => printInvoice(job.body.orderId), { concurrency: 10 });
    */
   async work<Body extends Received<JobBody> = Received<JobBody>>(
     handle: (job: Job<Body, JobProgress>) => JobResult | PromiseLike<JobResult>,

@@ -12,7 +12,14 @@ export interface GrapevineProviderProps {
 
 const context = createContext<Stores | undefined>(undefined);
 
-/** Gives the hooks below it their client, and the data that they share. It closes neither the client nor the outbox. */
+/**
+ * Gives the hooks below it their client, and the data that they share. It closes neither the client nor the outbox.
+ *
+ * @example
+ * <GrapevineProvider client={grapevine} outbox={outbox}>
+ *   <App />
+ * </GrapevineProvider>
+ */
 export function GrapevineProvider({ client, outbox, children }: GrapevineProviderProps): ReactElement {
   const stores = useMemo(() => new Stores(client, outbox), [client, outbox]);
   useEffect(() => stores.start(), [stores]);
@@ -25,7 +32,13 @@ export function useStores(): Stores {
   return stores;
 }
 
-/** The client of the provider, for calls in event handlers. */
+/**
+ * The client of the provider, for calls in event handlers.
+ *
+ * @example
+ * const grapevine = useGrapevine();
+ * return <button onClick={() => grapevine.erase(message.id)}>Erase</button>;
+ */
 export function useGrapevine(): Grapevine {
   return useStores().client;
 }

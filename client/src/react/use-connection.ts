@@ -7,6 +7,10 @@ import { useStore } from './use-store.ts';
 /**
  * Whether calls, subscriptions and the outbox work, and the error if they do not. It is `SIGNED_OUT` when the user's
  * session has ended.
+ *
+ * @example
+ * const { isOnline } = useConnection();
+ * return isOnline ? null : <p>You are offline.</p>;
  */
 export function useConnection(): { readonly isOnline: boolean; readonly error: GrapevineError | undefined } {
   const client = useGrapevine();

@@ -5,7 +5,13 @@ import { useGrapevine } from './provider.ts';
 import { following } from './store.ts';
 import { useStore } from './use-store.ts';
 
-/** The state, progress and result of a job, live. `status` is undefined until it is known, and without an `id`. */
+/**
+ * The state, progress and result of a job, live. `status` is undefined until it is known, and without an `id`.
+ *
+ * @example
+ * const { status } = useJob<string, number>('exports', id);
+ * return status?.state === 'done' ? <a href={status.result}>Download</a> : <progress value={status?.progress} />;
+ */
 export function useJob<Result = unknown, Progress = unknown, Group extends string = string>(
   group: Group,
   id: string | undefined,

@@ -62,6 +62,11 @@ const unread: WindowValue<never> = {
  * The newest messages of a topic, live, and older ones on request. A message replaces the earlier one with its key, in
  * its place. After every 500 live messages, only the newest 500 stay, and `loadOlder` reads the others again. Without a
  * topic, it reads nothing.
+ *
+ * @example
+ * const { messages, send } = useMessages<string>('rooms/lobby');
+ * const greet = () => send('Hello');
+ * return messages.map(({ id, author, body }) => <p key={id}>{author}: {body}</p>);
  */
 export function useMessages<Body = unknown, Name extends string = string>(
   topic: Name | undefined,

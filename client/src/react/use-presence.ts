@@ -21,6 +21,10 @@ const noMembers = { members: [], count: 0, presence: undefined };
 /**
  * Who is in a topic, live. With a `state`, which need not be memoized, the component is a member while it is mounted.
  * Without a topic, it reads nothing.
+ *
+ * @example
+ * const { members } = usePresence('rooms/lobby', { status: 'here' });
+ * return members.map(({ id, author, state }) => <li key={id}>{author} is {state.status}</li>);
  */
 export function usePresence<State = unknown>(topic: string | undefined, state?: State): Members<State> {
   const client = useGrapevine();

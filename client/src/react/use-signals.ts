@@ -18,6 +18,10 @@ type Listeners<Body> = Set<{ readonly current: (signal: Signal<Body>) => void }>
 /**
  * Calls `listener` for each signal of a topic, also for this client's own. It need not be memoized. If it throws, the
  * error is logged and later signals still arrive. Without a topic, it reads nothing.
+ *
+ * @example
+ * const { send } = useSignals<'typing'>('rooms/lobby', ({ author }) => show(`${author} is typing`));
+ * return <input onChange={() => send('typing')} />;
  */
 export function useSignals<Body = unknown>(
   topic: string | undefined,

@@ -45,6 +45,11 @@ const unread: StateValue<never> = { state: undefined, refused: [] };
 /**
  * The newest message of each key of a topic, live, with this client's waiting writes. Without a topic, it reads
  * nothing.
+ *
+ * @example
+ * const { state, set } = useTopicState<boolean>('settings');
+ * const isDark = state?.get('dark')?.body ?? false;
+ * return <input type="checkbox" checked={isDark} onChange={() => set('dark', !isDark)} />;
  */
 export function useTopicState<Body = unknown, Name extends string = string>(
   topic: Name | undefined,

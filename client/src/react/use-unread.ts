@@ -7,6 +7,10 @@ import { useStore } from './use-store.ts';
 /**
  * How many new messages others have written in a topic, without edits and deleted messages. Live, and 0 until it is
  * known or without a topic.
+ *
+ * @example
+ * const { count, exact } = useUnread('rooms/lobby', { since: lastReadPosition, reader: 'ada' });
+ * return <span>{exact ? count : `${count}+`}</span>;
  */
 export function useUnread(
   topic: string | undefined,

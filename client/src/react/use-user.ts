@@ -12,7 +12,13 @@ interface SignedInUser {
 
 const loading: SignedInUser = { user: undefined, isLoading: true };
 
-/** Who is signed in at the gateway. Only for a client without a token. */
+/**
+ * Who is signed in at the gateway. Only for a client without a token.
+ *
+ * @example
+ * const { user, isLoading } = useUser();
+ * return isLoading ? null : <p>Hello, {user?.claims.name ?? 'guest'}</p>;
+ */
 export function useUser(): SignedInUser {
   const { session } = useGrapevine();
   const { value = loading } = useStore<SignedInUser>(

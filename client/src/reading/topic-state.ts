@@ -60,7 +60,13 @@ export class TopicState<Body = unknown> {
     return this.#messages;
   }
 
-  /** The state as plain data, for the option `snapshot` of `state`, or `initial` of `useTopicState`. */
+  /**
+   * The state as plain data, for the option `snapshot` of `state`, or `initial` of `useTopicState`.
+   *
+   * @example
+   * const stock = await grapevine.state<number>('stock');
+   * const copy = await grapevine.state('stock', { snapshot: stock.snapshot() });
+   */
   snapshot(): StateSnapshot<Body> {
     return { messages: [...this.#messages.values()], consistencyToken: this.#readAt };
   }
@@ -71,6 +77,10 @@ export class TopicState<Body = unknown> {
    *
    * If the newest message of a key is erased, the previous one comes again. A key of which no message is left, after an
    * erasure or by retention, comes as its last message with `endsKey` and an empty body.
+   *
+   * @example
+   * const stock = await grapevine.state<number>('stock');
+   * for await (const { key, body, endsKey } of stock.changes()) show(endsKey ? `${key} is gone` : `${key}: ${body}`);
    */
   async *changes({ signal }: { readonly signal?: AbortSignal } = {}): AsyncGenerator<LiveMessage<Body>, void> {
     const ended = endedBy(this.#source.closing, signal);

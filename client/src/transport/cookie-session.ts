@@ -39,18 +39,33 @@ export interface SignOutOptions {
 export interface Session {
   /**
    * Who is signed in; undefined if there is no session. While the gateway is unreachable, it is the last known user.
+   *
+   * @example
+   * const user = await grapevine.session.user();
+   * show(user?.claims.name ?? 'Guest');
    */
   user(): Promise<User | undefined>;
   /**
    * Calls `listener` as soon as it is known who is signed in, and whenever that changes. Returns a function that ends
    * this.
+   *
+   * @example
+   * const stop = grapevine.session.watch((user) => show(user?.claims.name ?? 'Guest'));
    */
   watch(listener: (user: User | undefined) => void): () => void;
-  /** Leaves the page for the provider's. */
+  /**
+   * Leaves the page for the provider's.
+   *
+   * @example
+   * if ((await grapevine.session.user()) === undefined) grapevine.session.signIn({ returnTo: '/rooms/lobby' });
+   */
   signIn(options?: SignInOptions): void;
   /**
    * Ends the session in all tabs, and revokes it. If this throws, `user` tells whether the browser is still signed in.
    * Throws `SIGNED_OUT` if another user has signed in since, whose session stays.
+   *
+   * @example
+   * await grapevine.session.signOut({ atProvider: true });
    */
   signOut(options?: SignOutOptions): Promise<void>;
 }

@@ -8,6 +8,10 @@ import { randomNonce } from './nonce.ts';
  * Audits the cluster behind `source`. Trusts only `options`, and the keys that it finds if these name none. Waits about
  * 3 s for nodes that lag. A node that fails is a finding; throws if not even the list of nodes can be read, and throws
  * `AuditStateError`.
+ *
+ * @example
+ * const report = await auditLogs(grapevine.audit, { state: lastReport?.state, nowMs: Date.now() });
+ * show(report.verdict, report.findings);
  */
 export function auditLogs(source: AuditSource, options: AuditOptions): Promise<AuditReport> {
   const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));

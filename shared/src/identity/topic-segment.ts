@@ -3,6 +3,9 @@
  * becomes `:` and two hexadecimal digits. Different values give different results, and no result contains `/`, `.`, `*`
  * or a space. Throws a `TypeError` for empty text and unpaired surrogates. Stored topic names depend on this encoding,
  * and the client library has the same function.
+ *
+ * @example
+ * const inbox = `users/${topicSegment('ada@example.org')}/inbox`; // users/ada:40example:2eorg/inbox
  */
 export function topicSegment(value: string): string {
   if (!hasTopicSegment(value)) throw new TypeError('Expected text that is not empty and has no unpaired surrogates.');

@@ -49,6 +49,10 @@ const keysMaxAgeMs = 60_000;
  * Returns a function that verifies the identity which the gateway has added to a request. That function rejects with an
  * `IdentityError`, also for requests on public routes, which have no identity. Create it once: it caches the gateway's
  * keys.
+ *
+ * @example
+ * const identify = identityVerifier({ gateway: 'http://127.0.0.1:8080', upstream: 'shop' });
+ * const { subject, scopes } = await identify(request);
  */
 export function identityVerifier({
   gateway,

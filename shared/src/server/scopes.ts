@@ -10,9 +10,10 @@ export type ScopeValue = string | number;
  * encoded with `topicSegment`, so that they cannot widen a scope or add another; a list gives one scope for each of its
  * values.
  *
- *     scopes`messages:read:rooms/${rooms} messages:post:users/${user.id}/*`
- *
  * Throws a `TypeError` for an invalid scope or value, and a `RangeError` if a topic or the whole text gets too long.
+ *
+ * @example
+ * const scope = scopes`messages:read:rooms/${['lobby', 'design']} messages:post:users/${user.id}/*`;
  */
 export function scopes(
   parts: TemplateStringsArray,

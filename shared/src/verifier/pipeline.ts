@@ -57,7 +57,13 @@ export class SentMessages {
   #leaves: Uint8Array[] = [];
   #number = 0;
 
-  /** Throws `RangeError` for an invalid id, and beyond 10,000 messages since the last checkpoint. */
+  /**
+   * Throws `RangeError` for an invalid id, and beyond 10,000 messages since the last checkpoint.
+   *
+   * @example
+   * await grapevine.publish('orders/eu', order, { key: 'order-7' });
+   * sent.add({ id: 'order-7', body: order });
+   */
   add({ id, body }: PipelineMessage): void {
     const name = encoder.encode(id);
     if (name.length < 1 || name.length > maxIdBytes) {
@@ -69,7 +75,12 @@ export class SentMessages {
     this.#leaves.push(leafOf(name, body));
   }
 
-  /** Returns the checkpoint of the messages since the last one, if any. Send it after them, on the same way. */
+  /**
+   * Returns the checkpoint of the messages since the last one, if any. Send it after them, on the same way.
+   *
+   * @example
+   * await grapevine.publish('orders/eu', sent.checkpoint());
+   */
   checkpoint(): Uint8Array {
     const leaves = this.#leaves;
     this.#leaves = [];
@@ -84,14 +95,25 @@ export class ReceivedMessages {
   #nextNumber: number | undefined = 0;
   #lastHash: Uint8Array = new Uint8Array();
 
-  /** Accepts any message that was received. */
+  /**
+   * Accepts any message that was received.
+   *
+   * @example
+   * if (message.key !== undefined) received.add({ id: message.key, body: message.body });
+   */
   add({ id, body }: PipelineMessage): void {
     // One message or byte more than a producer can send is enough to show a difference.
     if (this.#leaves.length > maxCheckpointMessages) return;
     this.#leaves.push(leafOf(encoder.encode(id).subarray(0, maxIdBytes + 1), body));
   }
 
-  /** Compares a checkpoint with the messages since the last one, and forgets them. Never throws. */
+  /**
+   * Compares a checkpoint with the messages since the last one, and forgets them. Never throws.
+   *
+   * @example
+   * const result = message.bytes && received.compare(message.bytes);
+   * if (result?.valid === false) show(result.problem, result.reason);
+   */
   compare(checkpoint: Uint8Array): PipelineResult {
     const [received, expected] = [this.#leaves, this.#nextNumber];
     this.#leaves = [];

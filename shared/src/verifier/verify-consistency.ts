@@ -24,6 +24,11 @@ export type ProvenFork = ProvenGrowth;
  * - `position`: the heads are not of the same origin, or not in this order.
  * - `public-key`, `signature`: a head is not signed by its origin.
  * - `path`: the path is wrong, or the newer log does not begin with the older one. `verifyForkProof` tells these apart.
+ *
+ * @example
+ * const { path } = await grapevine.audit.proof('node-1', newer.origin, older.size, newer.size);
+ * const result = verifyConsistencyProof({ older, newer, path });
+ * if (!result.valid) show(result.step, result.reason);
  */
 export function verifyConsistencyProof(document: unknown): ProvenGrowth | Refused {
   return refusable(() => {
@@ -36,6 +41,10 @@ export function verifyConsistencyProof(document: unknown): ProvenGrowth | Refuse
  * Verifies `{older, newer, root, path}`, the evidence of a fork: the newer log provably had `root` at the size of the
  * older head, which has another root. Only the key of the origin can produce such evidence. Never throws, and has the
  * steps of `verifyConsistencyProof`.
+ *
+ * @example
+ * const result = verifyForkProof(JSON.parse(evidence));
+ * if (result.valid) show(`${result.older.origin} has signed two histories.`);
  */
 export function verifyForkProof(document: unknown): ProvenFork | Refused {
   return refusable(() => {

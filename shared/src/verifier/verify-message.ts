@@ -68,6 +68,10 @@ export interface ProvenMessage {
  * - `history`: the head is not proven to belong to the audited log.
  * - `message`: a field of the expected message differs from the signed one.
  * - `erasure`: the proof of the erasure is invalid, or is for another message.
+ *
+ * @example
+ * const result = verifyMessageProof(await grapevine.proof(message.id), { id: message.id, message });
+ * if (!result.valid) show(result.step, result.reason);
  */
 export function verifyMessageProof(document: unknown, expected?: Expectations): ProvenMessage | Refused;
 /** As a callback of `map`, which also passes an index. */

@@ -1,7 +1,12 @@
 /** The property `audit` of the client library. Its responses are not trusted. */
 export interface AuditSource {
   nodes(): Promise<unknown>;
-  /** Without it, nodes cannot sign, and `allowUnsigned` is the default. */
+  /**
+   * Without it, nodes cannot sign, and `allowUnsigned` is the default.
+   *
+   * @example
+   * const statement = await source.statement?.('node-1', randomBytes(16).toString('hex'));
+   */
   statement?(node: string, nonce: string): Promise<unknown>;
   heads(node: string, after?: string): Promise<unknown>;
   proof(node: string, origin: string, from: number, to: number): Promise<unknown>;
