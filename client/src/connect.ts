@@ -39,7 +39,7 @@ import {
   Subscriptions,
 } from './reading/subscriptions.ts';
 import { readProof } from './reading/proofs.ts';
-import { documents } from './documents.ts';
+import { documents } from './documents/documents.ts';
 import { Audit, type AuditNode, type LogHead } from './audit.ts';
 import type { Session, SignInOptions, SignOutOptions } from './transport/cookie-session.ts';
 import { type Copies, type PublishAllOptions, type Published, publishDrafts } from './publishing/publishing.ts';

@@ -1,4 +1,4 @@
-import { documents } from './documents.ts';
+import { documents } from './documents/documents.ts';
 import type { Api, CallOptions } from './transport/api.ts';
 import { requireValidDates } from './valid-dates.ts';
 

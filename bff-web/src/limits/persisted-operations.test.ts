@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { documents } from '@grapevine/client/documents.ts';
+import { documents } from '@grapevine/client/documents/documents.ts';
 import { parse, print } from 'graphql';
 import { startWeb, type WebUnderTest } from '../web.fixture.ts';
 import { PersistedOperations } from './persisted-operations.ts';

@@ -1,4 +1,4 @@
-import { documents } from '@grapevine/client/documents.ts';
+import { documents } from '@grapevine/client/documents/documents.ts';
 import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { jobAuthorHeader } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { type Command, InvalidArgumentError } from 'commander';

@@ -1,4 +1,4 @@
-import { documents, placedDocuments } from '@grapevine/client/documents.ts';
+import { documents, placedDocuments } from '@grapevine/client/documents/documents.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import type { Command } from 'commander';

@@ -1,4 +1,4 @@
-import { documents } from '@grapevine/client/documents.ts';
+import { documents } from '@grapevine/client/documents/documents.ts';
 import { type Command, Option } from 'commander';
 import { z } from 'zod';
 import { gatewayFor } from '../calls/gateway-client.ts';

@@ -1,4 +1,4 @@
-import { documents, placedDocuments } from '@grapevine/client/documents.ts';
+import { documents, placedDocuments } from '@grapevine/client/documents/documents.ts';
 import { anyTopicOf } from '@grapevine/client/reading/selection.ts';
 import { namedTopics, parseSelection } from '@grapevine/shared/contracts/messages/selection.ts';
 import type { Command } from 'commander';

@@ -1,5 +1,5 @@
 import { parse, print } from 'graphql';
-import { present } from '../document-texts.ts';
+import { present } from '../documents/texts.ts';
 import type { Forward, Observer, Operation, Result, SocketClient, Variables } from './link-types.ts';
 import { type ResumableSubscription, tokenAt, withEventTokens } from './position-fields.ts';
 import { changed, type ReadPages } from './read-pages.ts';

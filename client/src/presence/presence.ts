@@ -1,4 +1,4 @@
-import { documents } from '../documents.ts';
+import { documents } from '../documents/documents.ts';
 import { randomKey } from '../message.ts';
 import { pause, reasonOf } from '../transport/retry.ts';
 import { endedBy } from '../transport/when-aborted.ts';

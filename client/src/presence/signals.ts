@@ -1,5 +1,5 @@
 import { GrapevineError } from '../client-error.ts';
-import { documents } from '../documents.ts';
+import { documents } from '../documents/documents.ts';
 import { jsonText } from '../json-text.ts';
 import { asSubscription } from '../reading/as-subscription.ts';
 import type { Subscription } from '../reading/subscriptions.ts';

@@ -1,5 +1,5 @@
 import { GrapevineError } from '../client-error.ts';
-import { documents } from '../documents.ts';
+import { documents } from '../documents/documents.ts';
 import type { Api } from '../transport/api.ts';
 import { retryForMs } from '../transport/retry.ts';
 import { warnOfUnknown } from '../unknown-options.ts';

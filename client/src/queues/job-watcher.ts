@@ -1,4 +1,4 @@
-import { documents } from '../documents.ts';
+import { documents } from '../documents/documents.ts';
 import { resubscribe, type Transports } from '../presence/resubscribe.ts';
 import { endOfTurn } from '../transport/end-of-turn.ts';
 import { pause, reasonOf, throwIfAborted } from '../transport/retry.ts';

@@ -1,4 +1,4 @@
-import { documents } from '../documents.ts';
+import { documents } from '../documents/documents.ts';
 import type { Api, CallOptions } from '../transport/api.ts';
 
 /** Where counting starts: at one of the two positions, or with the oldest message. */

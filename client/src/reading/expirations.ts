@@ -1,5 +1,5 @@
 import type { GrapevineError } from '../client-error.ts';
-import { documents } from '../documents.ts';
+import { documents } from '../documents/documents.ts';
 import type { Message } from '../message.ts';
 import { resubscribe, type Transports } from '../presence/resubscribe.ts';
 import { pause, pauseMs } from '../transport/retry.ts';

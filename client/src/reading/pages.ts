@@ -1,4 +1,4 @@
-import { documents } from '../documents.ts';
+import { documents } from '../documents/documents.ts';
 import { type Message, type MessageData, messageFrom } from '../message.ts';
 import type { MessageFilter } from '../message-filter.ts';
 import { opened } from '../sealing.ts';

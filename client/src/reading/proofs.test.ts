@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GrapevineError } from '../client-error.ts';
-import { documents } from '../documents.ts';
+import { documents } from '../documents/documents.ts';
 import { readProof } from './proofs.ts';
 
 test('the proof of an erased message fails if that of its erasure cannot be read', async () => {

@@ -1,4 +1,4 @@
-import { documents } from '../documents.ts';
+import { documents } from '../documents/documents.ts';
 
 export interface ProofData {
   readonly inclusionProof?: { readonly entry?: unknown } | null;

@@ -1,5 +1,5 @@
 import { GrapevineError } from '../client-error.ts';
-import { documents, failingIfExpired } from '../documents.ts';
+import { documents, failingIfExpired } from '../documents/documents.ts';
 import { jsonText } from '../json-text.ts';
 import { type Message, type MessageData, messageFrom } from '../message.ts';
 import type { MessageFilter } from '../message-filter.ts';

@@ -1,5 +1,5 @@
 import { errorFrom, GrapevineError } from '../client-error.ts';
-import { documents } from '../documents.ts';
+import { documents } from '../documents/documents.ts';
 import type { Draft } from '../message.ts';
 import { Coverage } from '../reading/consistency.ts';
 import { type Encryption, type Sealing, sealingOf } from '../sealing.ts';

@@ -1,4 +1,4 @@
-import { documents as library, placedDocuments } from '@grapevine/client/documents.ts';
+import { documents as library, placedDocuments } from '@grapevine/client/documents/documents.ts';
 import { agreementFields } from '@grapevine/shared/contracts/cluster/agreement.ts';
 import { nodeSpaceFields } from '@grapevine/shared/contracts/cluster/node-space.ts';
 

@@ -9,8 +9,8 @@ import {
   placedFields,
   revocationFields,
   selectedMessageAddedOf,
-} from './document-parts.ts';
-import { messageFields } from './message.ts';
+} from './parts.ts';
+import { messageFields } from '../message.ts';
 
 /** Shows whether the server can be reached and accepts the token. */
 export const ping = '{ __typename }';

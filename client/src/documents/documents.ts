@@ -10,8 +10,8 @@ import {
   pageVariables,
   placedFields,
   selectedMessageAddedOf,
-} from './document-parts.ts';
-import * as documents from './document-texts.ts';
+} from './parts.ts';
+import * as documents from './texts.ts';
 
 export { documents };
 

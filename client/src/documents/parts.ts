@@ -1,5 +1,5 @@
 /** What several GraphQL documents have in common. */
-import { messageFields } from './message.ts';
+import { messageFields } from '../message.ts';
 
 /** With the place of a message in its log, which the command line and the console show. */
 export const placedFields = `${messageFields} origin seq`;
