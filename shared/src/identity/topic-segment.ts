@@ -5,7 +5,7 @@
  * and the client library has the same function.
  *
  * @example
- * const inbox = `users/${topicSegment('ada@example.org')}/inbox`; // users/ada:40example:2eorg/inbox
+ * const inbox = `users/${topicSegment('ada@example.org')}/inbox`; // users/ada:40example:2Eorg/inbox
  */
 export function topicSegment(value: string): string {
   if (!hasTopicSegment(value)) throw new TypeError('Expected text that is not empty and has no unpaired surrogates.');
