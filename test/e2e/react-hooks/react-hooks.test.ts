@@ -210,12 +210,12 @@ test('erasures and expiry change a state as they change a new read', async () =>
     await write('c', ''),
   ];
   using page = mount({ client: ada }, () => ({ ...useTopicState(topic), ...useMessages(topic), ...useUnread(topic) }));
-  const seen = () => [entriesOf(page.now), page.now.messages.filter(({ key }) => key).length];
-  await shows(seen, [['a=new', 'b=secret'], 2]);
+  const seen = () => ({ state: entriesOf(page.now), listedKeys: page.now.messages.filter(({ key }) => key).length });
+  await shows(seen, { state: ['a=new', 'b=secret'], listedKeys: 2 });
   const state = await bob.state(topic);
   const changes = state.changes();
   for (const { id } of [newest, only, end]) await cluster.operator.erase(id);
-  await shows(seen, [['a=old', 'c=ended'], 2]);
+  await shows(seen, { state: ['a=old', 'c=ended'], listedKeys: 2 });
   const next = async () => (await changes.next()).value;
   assert.partialDeepStrictEqual(
     [await next(), await next(), await next()],
@@ -223,7 +223,7 @@ test('erasures and expiry change a state as they change a new read', async () =>
   );
   await shows(() => page.now.count, 2);
   await cluster.flood(topic);
-  await shows(seen, [[], 0]);
+  await shows(seen, { state: [], listedKeys: 0 });
   await shows(() => page.now.count, 8);
   assert.deepEqual([(await next()).endsKey, (await next()).endsKey, state.messages.size], [true, true, 0]);
   await changes.return();
@@ -446,23 +446,27 @@ test('hooks recover after sign-in, read again with new permissions, and forget a
   const seen = () => {
     const { list, board, unread, online } = page.now;
     const errors = new Set(Object.values(page.now).flatMap(({ error }) => error?.code ?? []));
-    return [list.messages.length + list.waiting.length, board.state?.size, unread.count, online.count, ...errors];
+    const messages = list.messages.length + list.waiting.length;
+    return { messages, keys: board.state?.size, unread: unread.count, members: online.count, errors: [...errors] };
   };
+  const signedOut = { messages: 0, keys: undefined, unread: 0, members: 0, errors: ['UNAUTHENTICATED'] };
+  const forbidden = { messages: 0, keys: 0, unread: 0, members: 0, errors: ['FORBIDDEN'] };
+  const admitted = { messages: 1, keys: 1, unread: 1, members: 1, errors: [] };
   const renew = async (subject, scope) => {
     token = await cluster.token(subject, scope);
     await client.renewToken();
   };
-  await shows(seen, [0, undefined, 0, 0, 'UNAUTHENTICATED']);
+  await shows(seen, signedOut);
   await renew('ada', 'messages:read:rooms/* messages:post:rooms/*');
-  await shows(seen, [0, 0, 0, 0, 'FORBIDDEN']);
+  await shows(seen, forbidden);
   await renew('ada');
-  await shows(seen, [1, 1, 1, 1]);
+  await shows(seen, admitted);
   await page.now.list.send('refused', { headers: { 'grapevine-priority': 'high' } });
   await until(() => page.now.list.waiting[0]?.error);
   await assert.rejects(renew('eve'), { code: 'UNAUTHENTICATED' });
-  await shows(seen, [0, undefined, 0, 0, 'UNAUTHENTICATED']);
+  await shows(seen, signedOut);
   await renew('ada');
-  await shows(seen, [1, 1, 1, 1]);
+  await shows(seen, admitted);
 });
 
 test('a token function whose tokens are all refused is not called in a loop', async () => {
@@ -549,16 +553,18 @@ test('a component is present with its latest state while it is mounted', async (
   await shows(states, []);
 });
 
+const presenceOf = ({ error, members }) => ({ error: error?.name, states: members.map(({ state }) => state) });
+
 test('a state that JSON would change is refused, at first and later, and the last valid one stays', async () => {
   let state = { x: 1n };
   using member = mount({ client: ada }, () => usePresence('rooms/faithful', state));
-  const shown = () => [member.now.error?.name, member.now.members.map((one) => one.state)];
-  await shows(shown, ['TypeError', []]);
+  const shown = () => presenceOf(member.now);
+  await shows(shown, { error: 'TypeError', states: [] });
   for (const [next, expected] of [
-    [{ x: null }, [undefined, [{ x: null }]]],
-    [{ x: Number.NaN }, ['TypeError', [{ x: null }]]],
-    [{ x: new Set([1]) }, ['TypeError', [{ x: null }]]],
-    [{ x: 2 }, [undefined, [{ x: 2 }]]],
+    [{ x: null }, { error: undefined, states: [{ x: null }] }],
+    [{ x: Number.NaN }, { error: 'TypeError', states: [{ x: null }] }],
+    [{ x: new Set([1]) }, { error: 'TypeError', states: [{ x: null }] }],
+    [{ x: 2 }, { error: undefined, states: [{ x: 2 }] }],
   ]) {
     state = next;
     member.render();
@@ -572,7 +578,7 @@ test('a member whose first state the server refuses joins with the next one', as
   await until('the state is refused', () => member.now.error !== undefined);
   state = 'small';
   member.render();
-  await shows(() => [member.now.error, member.now.members.map((one) => one.state)], [undefined, ['small']]);
+  await shows(() => presenceOf(member.now), { error: undefined, states: ['small'] });
 });
 
 test('a state is sent after an outage that has outlasted the retries of the client', async (context) => {
@@ -580,15 +586,15 @@ test('a state is sent after an outage that has outlasted the retries of the clie
   const client = await clientOf('ada');
   const opened = context.mock.method(client, 'presence');
   using member = mount({ client }, () => usePresence('rooms/outage', state));
-  const shown = () => [member.now.error, member.now.members.map((one) => one.state)];
-  await shows(shown, [undefined, ['here']]);
+  const shown = () => presenceOf(member.now);
+  await shows(shown, { error: undefined, states: ['here'] });
   const presence = await opened.mock.calls[0].result;
   const update = presence.update.bind(presence);
   let failures = 1;
   presence.update = (next) => (next === 'away' && failures-- > 0 ? Promise.reject({ retryable: true }) : update(next));
   state = 'away';
   member.render();
-  await shows(shown, [undefined, ['away']]);
+  await shows(shown, { error: undefined, states: ['away'] });
 });
 
 test('a job is followed to its result', async (context) => {
