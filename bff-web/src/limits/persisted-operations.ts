@@ -1,6 +1,10 @@
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { failingDocuments, documents as libraryDocuments, placedDocuments } from '@grapevine/client/documents/documents.ts';
+import {
+  failingDocuments,
+  documents as libraryDocuments,
+  placedDocuments,
+} from '@grapevine/client/documents/documents.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { decodeText } from '@grapevine/shared/files/decode-text.ts';
 import { parse, print } from 'graphql';

@@ -3,14 +3,7 @@
  * none may do more than the caller's scopes allow by the other APIs. Servers of the previous release reject a document
  * with a field or argument that they do not know, even an unused one: a new feature gets a document of its own.
  */
-import {
-  messageAddedOf,
-  pageArguments,
-  pageOf,
-  pageVariables,
-  placedFields,
-  selectedMessageAddedOf,
-} from './parts.ts';
+import { messageAddedOf, pageArguments, pageOf, pageVariables, placedFields, selectedMessageAddedOf } from './parts.ts';
 import * as documents from './texts.ts';
 
 export { documents };

@@ -1,5 +1,6 @@
 /** The members of `documents`. They are exports of their own, so that bundlers can shorten their names. */
 
+import { messageFields } from '../message.ts';
 import {
   jobFields,
   messageAddedOf,
@@ -10,7 +11,6 @@ import {
   revocationFields,
   selectedMessageAddedOf,
 } from './parts.ts';
-import { messageFields } from '../message.ts';
 
 /** Shows whether the server can be reached and accepts the token. */
 export const ping = '{ __typename }';
