@@ -45,7 +45,7 @@ const inPrograms = await bundle({
   relocate: (code, path) =>
     code.replaceAll('import.meta.url', `new URL('../../${relative(root, path)}', import.meta.url)`),
 });
-const inLibraries = await buildLibraries(output);
+const inLibraries = await buildLibraries(output, 'grapevine');
 // Unlike the other programs, it runs on the application's own Node, and so shares no code with them.
 const inKeeper = await bundle({
   entries: { 'testing/keeper-main': join(import.meta.dirname, 'keeper-main.ts') },

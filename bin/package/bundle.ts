@@ -8,6 +8,8 @@ export interface BundleOptions {
   readonly entries: Readonly<Record<string, string>>;
   /** Packages that stay imports. */
   readonly peers?: readonly string[];
+  /** Sources that stay imports, with the specifier by which each is imported. */
+  readonly imported?: Readonly<Record<string, string>>;
   readonly dir: string;
   readonly platform: 'node' | 'neutral';
   /** Default: `esm`. Files in CommonJS end in `.cjs`. */
@@ -39,6 +41,7 @@ export async function bundle({
   define = {},
   relocate,
   peers = [],
+  imported = {},
 }: BundleOptions): Promise<string[]> {
   await using build = await rolldown({
     input: { ...entries },
@@ -48,6 +51,13 @@ export async function bundle({
     external: ['react', ...peers],
     resolve: { alias: { 'node-gyp-build-optional-packages': join(import.meta.dirname, './lmdb-addon.ts') } },
     plugins: [
+      {
+        name: 'imported',
+        resolveId: (source, importer = '') => {
+          const id = imported[resolve(dirname(importer), source)];
+          return id === undefined ? null : { id, external: true };
+        },
+      },
       {
         name: 'relocate',
         transform: (code, path) => {

@@ -22,18 +22,19 @@ const libraries = [
 const peers = ['graphql'];
 
 /**
- * Writes the libraries and their type declarations to `dist`, where `exports` of package.json expects them. Returns the
- * paths of the files that were bundled.
+ * Writes the libraries and their type declarations to `dist`, where `exports` of package.json expects them.
+ * `packageName` is the name in that file. Returns the paths of the files that were bundled.
  */
-export async function buildLibraries(dist: string): Promise<string[]> {
+export async function buildLibraries(dist: string, packageName: string): Promise<string[]> {
   const bundled: string[] = [];
   for (const { name, entry, platform } of libraries) {
     const entries = { [name]: join(root, entry) };
-    bundled.push(
-      ...(await bundle({ entries, dir: dist, platform, peers, shared: '[name]-[hash].js', maps: 'sources' })),
-    );
+    // With a copy of the client, the errors of `callerClients` would be no instances of the client's classes.
+    const imported = name === 'server' ? { [join(root, 'client/src/connect.ts')]: `${packageName}/client` } : {};
+    const options = { entries, dir: dist, platform, peers, imported };
+    bundled.push(...(await bundle({ ...options, shared: '[name]-[hash].js', maps: 'sources' })));
     // For loaders that cannot `require` a module, such as that of Jest.
-    await bundle({ entries, dir: dist, platform, peers, format: 'cjs', shared: '[name]-[hash].cjs' });
+    await bundle({ ...options, format: 'cjs', shared: '[name]-[hash].cjs' });
   }
   writeDeclarations(dist);
   return bundled;

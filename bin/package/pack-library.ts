@@ -39,7 +39,7 @@ const documents = {
 
 using folder = mkdtempDisposableSync(join(tmpdir(), 'grapevine-library-'));
 const dist = join(folder.path, 'dist');
-const bundled = packagesOf(await buildLibraries(dist));
+const bundled = packagesOf(await buildLibraries(dist, manifest.name));
 writeLicenses(dist, bundled);
 writeBillOfMaterials(dist, manifest, bundled);
 for (const [name, source] of Object.entries(documents)) cpSync(join(root, source), join(folder.path, name));

@@ -7,6 +7,8 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { connect } from '@grapevine/client/connect.ts';
+import { serviceIdentity } from '@grapevine/shared/contracts/edge/service-identity.ts';
+import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import complete from '../../../package.json' with { type: 'json' };
 import { CookieJar } from '../../fixtures/cookie-jar.ts';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
@@ -289,4 +291,25 @@ test('the client library is small in a bundle', async (t) => {
 test('the hooks have no error class of their own, of which the errors of the client would be no instances', async () => {
   const hooks = await readFile(join(project.path, 'node_modules/grapevine/dist/react.js'), 'utf8');
   assert.ok(!hooks.includes('GrapevineError'));
+});
+
+test('the clients of grapevine/server throw the errors of grapevine/client, imported or required', async () => {
+  const program = `
+    const { publicKey, privateKey } = crypto.generateKeyPairSync('ed25519');
+    const claims = { sub: 'ada', aud: 'shop', scope: '' };
+    const parts = [{ alg: '${serviceIdentity.algorithm}', typ: '${serviceIdentity.type}' }, claims];
+    const signed = parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
+    const identity = signed + '.' + crypto.sign(null, Buffer.from(signed), privateKey).toString('base64url');
+    globalThis.fetch = async () => Response.json({ keys: [publicKey.export({ format: 'jwk' })] });
+    const refuse = async () => Response.json({ code: 'FORBIDDEN' }, { status: 403 });
+    (async () => {
+      for (const load of [(name) => import(name), require]) {
+        const [{ callerClients }, { GrapevineError }] = [await load('grapevine/server'), await load('grapevine/client')];
+        const clientFor = callerClients({ gateway: 'http://127.0.0.1', upstream: 'shop', fetch: refuse });
+        const client = await clientFor({ headers: { '${identityHeader}': identity } });
+        await assert.rejects(client.topics(), (error) => error instanceof GrapevineError && error.code === 'FORBIDDEN');
+      }
+    })();`;
+  for (const one of [project, libraryProject])
+    await one.run(node, '--no-experimental-require-module', '--eval', program);
 });
