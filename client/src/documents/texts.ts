@@ -1,5 +1,6 @@
 /** The members of `documents`. They are exports of their own, so that bundlers can shorten their names. */
 
+import { messageFields } from '../message.ts';
 import {
   jobFields,
   messageAddedOf,
@@ -9,8 +10,7 @@ import {
   placedFields,
   revocationFields,
   selectedMessageAddedOf,
-} from './document-parts.ts';
-import { messageFields } from './message.ts';
+} from './parts.ts';
 
 /** Shows whether the server can be reached and accepts the token. */
 export const ping = '{ __typename }';
