@@ -137,6 +137,11 @@ test('all other requests get a problem document', async () => {
   const written = await fetch(`${gateway.adminUrl}/limits`, { method: 'POST' });
   assert.equal(written.status, 405);
   assert.equal(written.headers.get('allow'), 'GET, HEAD');
+  for (const path of ['/LIMITS', '/limits/', '/%E0']) {
+    assert.equal((await fetch(gateway.adminUrl + path)).status, 404, path);
+  }
+  assert.equal((await fetch(`${gateway.adminUrl}/limits`, { method: 'OPTIONS' })).status, 405);
+  assert.equal((await fetch(`${gateway.adminUrl}/limits`, { method: 'HEAD' })).status, 200);
 });
 
 test('routes are shown without the keys in their headers', async () => {

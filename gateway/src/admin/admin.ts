@@ -1,10 +1,11 @@
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer, type Server, type ServerResponse } from 'node:http';
 import type { GatewayRouteConfig } from '@grapevine/shared/config/route-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type ListeningServer, listen } from '@grapevine/shared/http/listen.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import { release } from '@grapevine/shared/process/release.ts';
 import { serveHealth } from '@grapevine/shared/service/health.ts';
+import { type Request, type RequestHandler, type Response, Router } from 'express';
 import { Registry } from 'prom-client';
 import { type Purge, parsePurge } from '../cache/purge.ts';
 import type { CacheStatus } from '../cache/response-cache.ts';
@@ -55,80 +56,76 @@ export function startAdmin(sources: AdminSources): Promise<ListeningServer> {
   });
 }
 
-type AdminHandler = (response: ServerResponse, query: URLSearchParams) => void | Promise<void>;
-
-/** By path and method. */
-type AdminHandlers = Readonly<Record<string, Readonly<{ GET?: AdminHandler; POST?: AdminHandler }>>>;
-
-/** Probes and Prometheus call these by any name of the machine. */
-const monitoringPaths = ['/healthz', '/readyz', '/metrics'];
-
 /** Serves operators and probes. It has no authentication: keep it on loopback. */
 function createAdminServer(sources: AdminSources): Server {
   const { config, development, status } = sources;
-  const routes = (): RouteTable => new RouteTable(config.current.gateway, { development });
-  const handlers: AdminHandlers = {
-    '/healthz': { GET: (response) => serveHealth(response.req, response) },
-    '/readyz': { GET: async (response) => sendReadiness(response, await sources.readiness()) },
-    '/metrics': { GET: async (response) => sendMetrics(response, await sources.metrics()) },
-    '/upstreams': { GET: async (response) => sendJson(response, 200, { upstreams: (await status()).upstreams }) },
-    '/cache': { GET: async (response) => sendJson(response, 200, (await status()).cache) },
-    '/cache/purge': {
-      POST: async (response, query) => sendJson(response, 200, { purged: await sources.purge(parsePurge(query)) }),
-    },
-    // As configured, with defaults filled in.
-    '/routes': {
-      GET: (response) => sendJson(response, 200, { routes: routes().routes.map((route) => shownRoute(route.config)) }),
-    },
-    '/limits': {
-      GET: async (response) => {
-        const { rates, load } = await status();
-        const { maxBodyBytes } = config.current.gateway;
-        sendJson(response, 200, { countedIn: sources.countedIn(), rates, load, maxBodyBytes });
-      },
-    },
-    '/config': { GET: (response) => sendJson(response, 200, config.status()) },
-    '/reload': { POST: async (response) => sendJson(response, 200, await config.reload()) },
+  const router = Router({ caseSensitive: true, strict: true });
+  const paths: string[] = [];
+  const get = (path: string, handler: RequestHandler): void => {
+    paths.push(path);
+    router.route(path).get(handler).all(allowOnly('GET', 'HEAD'));
   };
-  return createServer((request, response) => {
-    const { adminHost, adminNames } = config.current.gateway;
-    handleRequest(handlers, [adminHost, ...adminNames], request, response).catch((error: unknown) =>
-      sendProblem(request, response, error),
-    );
+  const post = (path: string, handler: RequestHandler): void => {
+    paths.push(path);
+    router.route(path).post(refuseWebPages, handler).all(allowOnly('POST'));
+  };
+
+  // Probes and Prometheus call these by any name of the machine.
+  get('/healthz', serveHealth);
+  get('/readyz', async (_, response) => sendReadiness(response, await sources.readiness()));
+  get('/metrics', async (_, response) => sendMetrics(response, await sources.metrics()));
+
+  router.use(requireAdminHost(config));
+  get('/upstreams', async (_, response) => sendJson(response, 200, { upstreams: (await status()).upstreams }));
+  get('/cache', async (_, response) => sendJson(response, 200, (await status()).cache));
+  post('/cache/purge', async ({ url }, response) => {
+    const purge = parsePurge(new URLSearchParams(url.slice(pathOf(url).length)));
+    sendJson(response, 200, { purged: await sources.purge(purge) });
   });
+  // As configured, with defaults filled in.
+  get('/routes', (_, response) => {
+    const { routes } = new RouteTable(config.current.gateway, { development });
+    sendJson(response, 200, { routes: routes.map((route) => shownRoute(route.config)) });
+  });
+  get('/limits', async (_, response) => {
+    const { rates, load } = await status();
+    const { maxBodyBytes } = config.current.gateway;
+    sendJson(response, 200, { countedIn: sources.countedIn(), rates, load, maxBodyBytes });
+  });
+  get('/config', (_, response) => sendJson(response, 200, config.status()));
+  post('/reload', async (_, response) => sendJson(response, 200, await config.reload()));
+
+  const notFound = new GrapevineError('NOT_FOUND', `The admin listener serves ${paths.join(', ')}.`);
+  // The handlers use only what Node's own requests and responses have, so they need no Express application.
+  return createServer((request, response) =>
+    router(request as Request, response as Response, (thrown?: unknown) =>
+      sendProblem(request, response, thrown ?? notFound),
+    ),
+  );
 }
 
-async function handleRequest(
-  handlers: AdminHandlers,
-  hosts: readonly string[],
-  request: IncomingMessage,
-  response: ServerResponse,
-): Promise<void> {
-  const { url = '' } = request;
-  const path = pathOf(url);
-  if (!monitoringPaths.includes(path) && !isAdminHost(request.headers.host, hosts)) {
+function requireAdminHost(config: ConfigReload): RequestHandler {
+  return ({ headers }, _response, next) => {
+    const { adminHost, adminNames } = config.current.gateway;
+    if (isAdminHost(headers.host, [adminHost, ...adminNames])) return next();
     throw new GrapevineError(
       'FORBIDDEN',
       'Call the admin listener by its address, or add this host name to gateway.adminNames.',
     );
-  }
-  const byMethod = Object.hasOwn(handlers, path) ? handlers[path] : undefined;
-  if (byMethod === undefined) {
-    throw new GrapevineError('NOT_FOUND', `The admin listener serves ${Object.keys(handlers).join(', ')}.`);
-  }
-  const { method } = request;
-  const handler = method === 'POST' ? byMethod.POST : method === 'GET' || method === 'HEAD' ? byMethod.GET : undefined;
-  if (handler === undefined) {
-    const allowed = byMethod.GET === undefined ? 'POST' : 'GET, HEAD';
-    response.setHeader('allow', allowed);
-    throw new GrapevineError('METHOD_NOT_ALLOWED', `Found ${method}; expected ${allowed.replace(', ', ' or ')}.`);
-  }
-  // A web page in an operator's browser could post here too: the listener is on the same machine and needs no
-  // credentials.
-  if (method === 'POST' && request.headers.origin !== undefined) {
-    throw new GrapevineError('FORBIDDEN', 'The admin listener rejects requests from web pages.');
-  }
-  await handler(response, new URLSearchParams(url.slice(path.length)));
+  };
+}
+
+/** A page in an operator's browser could post here: the listener is on the same machine and needs no credentials. */
+const refuseWebPages: RequestHandler = ({ headers }, _response, next) => {
+  if (headers.origin === undefined) return next();
+  throw new GrapevineError('FORBIDDEN', 'The admin listener rejects requests from web pages.');
+};
+
+function allowOnly(...allowed: readonly string[]): RequestHandler {
+  return ({ method }, response) => {
+    response.setHeader('allow', allowed.join(', '));
+    throw new GrapevineError('METHOD_NOT_ALLOWED', `Found ${method}; expected ${allowed.join(' or ')}.`);
+  };
 }
 
 function sendJson(response: ServerResponse, status: number, body: unknown): void {
