@@ -5,7 +5,7 @@ import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
-import type { NotifyWorkers } from './cache/replication.ts';
+import type { NotifyWorkers } from './cache/invalidations.ts';
 import type { RefCountedMap } from './collections/ref-counted.ts';
 import type { OpenCredentials } from './identify/open-credentials.ts';
 import type { FetchedKeys } from './identify/tokens/jwks-url.ts';
@@ -27,7 +27,7 @@ export interface GatewayDependencies {
   readonly metrics: Registry;
   /** Undefined when tracing is off. */
   readonly tracing: Tracing | undefined;
-  /** Sends messages to the caches of the other workers that listen on the same port; undefined if there are none. */
+  /** Sends invalidations to the other workers that listen on the same port; undefined if there are none. */
   readonly notifyWorkers?: NotifyWorkers;
   /** Opens the stores that count rates. */
   readonly openPoints: OpenPointStore;

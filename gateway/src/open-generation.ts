@@ -1,4 +1,3 @@
-import { hash } from 'node:crypto';
 import { allRoutes } from '@grapevine/shared/config/all-routes.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import type { KeyFile } from '@grapevine/shared/identity/key-file.ts';
@@ -35,7 +34,7 @@ export async function openGeneration(
   dependencies: GatewayDependencies,
   shared: SharedParts,
 ): Promise<Generation> {
-  const { development, clock, openPoints, notifyWorkers: notify } = dependencies;
+  const { development, clock, openPoints, notifyWorkers } = dependencies;
   const { auth, rateLimit } = config;
   using resources = new DisposableStack();
   /** Returns the part that an earlier generation has made with the same `options`, with its state, or a new one. */
@@ -93,9 +92,7 @@ export async function openGeneration(
   const forwarder = new Forwarder(upstreams, signIdentity, config, clock);
   // Cached responses remain valid only while routes and upstreams stay the same.
   const cacheKey = JSON.stringify([config.cache, allRoutes(config), upstreamsId]);
-  const makeCache = (): ResponseCache =>
-    new ResponseCache(config.cache, clock, notify && { id: hash('sha256', cacheKey), notify });
-  const cache = kept(shared.caches, cacheKey, makeCache);
+  const cache = kept(shared.caches, cacheKey, () => new ResponseCache(config.cache, clock, notifyWorkers));
   const load = kept(shared.loads, config.load, () => new LoadLimits(config.load, shared.limited));
   const shares = kept(shared.shares, endUsers, () => endUserShares(endUsers, shared.limited));
 

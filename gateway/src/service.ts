@@ -14,7 +14,6 @@ import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
 import type { Logger } from 'pino';
 import { Registry } from 'prom-client';
 import { startAdmin } from './admin/admin.ts';
-import type { CacheMessage } from './cache/replication.ts';
 import type { GatewayDependencies } from './dependencies.ts';
 import { openCredentials } from './identify/open-credentials.ts';
 import { memoryPoints, type PointSource } from './limit/point-store.ts';
@@ -73,7 +72,7 @@ async function startWorker(primary: Primary, config: Config, logger: Logger): Pr
   const { dependencies, keys } = await openDependencies(config, logger, opened);
   opened.defer(async () => primary.handOver(await dependencies.metrics.getMetricsAsJSON()));
   const openPoints = pointsOfPrimary(primary.dialogue);
-  const notifyWorkers = (message: CacheMessage): void => primary.dialogue.notify(message);
+  const notifyWorkers = (changedUris: readonly string[]): void => primary.dialogue.notify(changedUris);
   const gateway = await startGateway({ ...dependencies, notifyWorkers, openPoints });
   opened.defer(() => gateway.stop());
   primary.serve({
@@ -81,7 +80,7 @@ async function startWorker(primary: Primary, config: Config, logger: Logger): Pr
     metrics: () => dependencies.metrics.getMetricsAsJSON(),
     purge: async (purge) => gateway.cache().purge(purge),
     prepare: ({ gateway: next }) => gateway.prepare(next),
-    receive: (message) => gateway.cache().receive(message),
+    receive: (changedUris) => gateway.cache().receive(changedUris),
   });
   const running = opened.move();
   return {

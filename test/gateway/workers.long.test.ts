@@ -54,9 +54,9 @@ function start(): Promise<GatewayProcess> {
 }
 
 /** Sends a request on a new connection, for which the kernel chooses a worker. */
-function ask(path = '/web/x'): Promise<{ readonly status: number; readonly body: string }> {
+function ask(path = '/web/x', method = 'GET'): Promise<{ readonly status: number; readonly body: string }> {
   return new Promise((resolve, reject) => {
-    const options = { agent: new Agent(), headers: { authorization, connection: 'close' } };
+    const options = { method, agent: new Agent(), headers: { authorization, connection: 'close' } };
     const outgoing = httpRequest(`http://127.0.0.1:${ports.http}${path}`, options, (response) => {
       let body = '';
       response.on('data', (chunk) => {
@@ -103,7 +103,7 @@ test('all workers share one rate', async () => {
   assert.ok(found.every(({ status }) => status === 200 || status === 429));
 });
 
-test('a response that one worker stores is a hit in all of them, and a purge removes it everywhere', async () => {
+test('each worker stores its own response, and a write or a purge removes them all', async () => {
   const begun = upstream.started();
   upstream.respondWith((_request, response) => {
     response.writeHead(200, { 'cache-control': 'public, max-age=600' }).end('kept');
@@ -111,11 +111,17 @@ test('a response that one worker stores is a hit in all of them, and a purge rem
   const admin = `http://127.0.0.1:${ports.admin}/cache`;
   const entries = async (): Promise<number> =>
     ((await (await fetch(admin)).json()) as { readonly entries: number }).entries;
-  assert.equal((await ask('/kept')).status, 200);
-  await until('both workers have it', async () => (await entries()) === 2, patientMs);
   // The kernel chooses the worker of each connection.
+  const readThroughBoth = async (): Promise<boolean> => {
+    assert.deepEqual(await ask('/kept'), { status: 200, body: 'kept' });
+    return (await entries()) === 2;
+  };
+  await until('both workers have it', readThroughBoth, patientMs);
   for (let count = 0; count < 20; count++) assert.deepEqual(await ask('/kept'), { status: 200, body: 'kept' });
-  assert.equal(upstream.started(), begun + 1);
+  assert.equal(upstream.started(), begun + 2);
+  assert.equal((await ask('/kept', 'DELETE')).status, 200);
+  await until('both workers have removed it', async () => (await entries()) === 0, patientMs);
+  await until('both workers have it again', readThroughBoth, patientMs);
   const purged = await fetch(`${admin}/purge?url=/kept`, { method: 'POST' });
   assert.deepEqual(await purged.json(), { purged: 2 });
   assert.equal(await entries(), 0);

@@ -9,7 +9,6 @@ import type { CacheableRead, ReadResult } from './cacheable-read.ts';
 import { conditionsFor, confirms, updatedHeaders } from './conditions.ts';
 import { CopiedStream } from './copied-stream.ts';
 import type { Flight } from './flight.ts';
-import type { Replication } from './replication.ts';
 import type { ResponseStore } from './response-store.ts';
 import { type Reuse, reuseOf } from './reuse.ts';
 import { staleIfError, staleIfErrorStatuses } from './stale-if-error.ts';
@@ -23,8 +22,6 @@ export interface CacheParts {
   readonly clock: Clock;
   /** Longer bodies are not stored. */
   readonly maxEntryBytes: number;
-  /** Undefined if there are no other workers. */
-  readonly replication: Replication | undefined;
 }
 
 /**
@@ -147,11 +144,10 @@ export class LeadingRead {
   }
 
   #save(stored: StoredResponse): void {
-    const { store, replication } = this.#parts;
+    const { store } = this.#parts;
     if (this.#stored !== undefined) store.delete(this.#stored);
     if (stored.policy.sharing === 'none' || this.#flight.invalidated) return;
     store.put(stored);
-    replication?.stored(stored, this.#requestedMs);
   }
 
   /** Removes the outdated stored response, and remembers that the new one cannot be stored. */

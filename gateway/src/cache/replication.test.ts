@@ -3,7 +3,6 @@ import { beforeEach, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { CacheDirectives } from './cache-control.ts';
-import type { CacheMessage } from './replication.ts';
 import { ResponseCache } from './response-cache.ts';
 
 const options = { maxBytes: 1_000_000, maxEntries: 100, maxEntryBytes: 100_000, joinMs: 1_000 };
@@ -13,34 +12,29 @@ const uri = 'http://gateway/page';
 let clock: ManualClock;
 let first: ResponseCache;
 let second: ResponseCache;
-let sent: { readonly to: ResponseCache; readonly message: CacheMessage }[];
+let sent: { readonly to: ResponseCache; readonly uris: readonly string[] }[];
 
 beforeEach(() => {
   clock = new ManualClock();
   sent = [];
-  first = workerCache('routes', () => second);
-  second = workerCache('routes', () => first);
+  first = workerCache(() => second);
+  second = workerCache(() => first);
 });
 
-function workerCache(id: string, other: () => ResponseCache): ResponseCache {
-  // Messages between processes are JSON.
-  const notify = (message: CacheMessage): void =>
-    void sent.push({ to: other(), message: JSON.parse(JSON.stringify(message)) as CacheMessage });
-  return new ResponseCache(options, clock, { id, notify });
+function workerCache(other: () => ResponseCache): ResponseCache {
+  return new ResponseCache(options, clock, (uris) => void sent.push({ to: other(), uris }));
 }
 
 async function deliver(): Promise<void> {
   await nextTurn();
-  while (sent.length > 0) for (const { to, message } of sent.splice(0)) to.receive(message);
+  for (const { to, uris } of sent.splice(0)) to.receive(uris);
 }
 
-/** Reads the page through a worker, whose upstream responds after 10 ms. */
-async function fetchPage(cache: ResponseCache, cacheControl: string, during = (): void => {}): Promise<void> {
-  const response = Promise.resolve().then(() => {
-    clock.advance(10);
-    during();
-    return { status: 200, headers: { 'cache-control': cacheControl }, body: Buffer.from([0, 128, 255]) };
-  });
+/** Reads the page through a worker. Its upstream responds after `during`. */
+async function fetchPage(cache: ResponseCache, during = async (): Promise<void> => {}): Promise<void> {
+  const response = Promise.resolve()
+    .then(during)
+    .then(() => ({ status: 200, headers: { 'cache-control': 'public, max-age=60' }, body: Buffer.from('page') }));
   await cache.read({
     ...queryOf('alice'),
     directives: new CacheDirectives(''),
@@ -54,80 +48,71 @@ function queryOf(principal: string): { uri: string; route: string; principal: st
   return { uri, route: 'web', principal, read: () => '' };
 }
 
-function hit(cache: ResponseCache, principal = 'bob'): Buffer | undefined {
-  const found = cache.lookUp(queryOf(principal), new CacheDirectives(''), () => assert.fail('it is fresh'));
-  return typeof found === 'object' && Buffer.isBuffer(found.response.body) ? found.response.body : undefined;
+function isHit(cache: ResponseCache): boolean {
+  return cache.lookUp(queryOf('bob'), new CacheDirectives(''), () => assert.fail('it is fresh')) !== undefined;
 }
 
-test('a response that one worker stores is a hit in the other, with the same age and bytes', async () => {
-  await fetchPage(first, 'public, max-age=60');
-  clock.advance(50_000);
-  await deliver();
-  assert.deepEqual(hit(second), Buffer.from([0, 128, 255]));
-  clock.advance(10_000);
-  assert.equal(hit(first), undefined);
-  assert.equal(hit(second), undefined);
-});
+function write(cache: ResponseCache, status = 204, headers = {}): void {
+  cache.invalidate(uri, { status, headers });
+}
 
-test("a principal's response is not shared with others", async () => {
-  await fetchPage(first, 'max-age=60, must-revalidate');
-  await deliver();
-  assert.ok(hit(second, 'alice'));
-  assert.equal(hit(second, 'bob'), undefined);
-});
-
-test('responses that each request must revalidate stay in their worker', async () => {
-  await fetchPage(first, 'public, no-cache');
+test('a response stays in the worker that has stored it', async () => {
+  await fetchPage(first);
+  await nextTurn();
   assert.deepEqual(sent, []);
+  assert.ok(isHit(first));
+  assert.ok(!isHit(second));
 });
 
 test('a write through one worker removes the response from both', async () => {
-  await fetchPage(first, 'public, max-age=60');
+  for (const cache of [first, second]) await fetchPage(cache);
+  assert.ok(isHit(first) && isHit(second));
+  write(second);
   await deliver();
-  clock.advance(1);
-  second.invalidate(uri, { status: 204, headers: {} });
-  await deliver();
-  assert.equal(hit(first), undefined);
-  assert.equal(hit(second), undefined);
+  assert.ok(!isHit(first));
+  assert.ok(!isHit(second));
 });
 
-test('a write through a worker without a copy removes the response from the other', async () => {
-  await fetchPage(first, 'public, max-age=60');
-  sent = [];
-  second.invalidate(uri, { status: 204, headers: {} });
+test('a write through a worker without the response removes it from the other', async () => {
+  await fetchPage(first);
+  write(second);
   await deliver();
-  assert.equal(hit(first), undefined);
+  assert.ok(!isHit(first));
+  assert.equal(first.status().invalidations, 1);
 });
 
-test('a response that was requested before a write through the other worker is stored by neither', async () => {
-  const write = (): void => second.invalidate(uri, { status: 204, headers: {} });
-  await fetchPage(first, 'public, max-age=60', write);
+test('a failed write removes nothing', async () => {
+  await fetchPage(first);
+  write(second, 409);
   await deliver();
-  assert.equal(hit(second), undefined);
-  assert.equal(hit(first), undefined);
+  assert.ok(isHit(first));
 });
 
-test('a response that was on its way during a purge is not stored', async () => {
-  await fetchPage(first, 'public, max-age=60');
-  for (const cache of [first, second]) cache.purge({ url: '/page' });
+test('a response that was requested before a write through the other worker is removed by the late notice', async () => {
+  await fetchPage(first, async () => write(second));
   await deliver();
-  assert.equal(hit(second), undefined);
+  assert.ok(!isHit(first));
 });
 
-test('the late notice of an earlier write does not hide a purge', async () => {
-  const earlierMs = clock.wallMs();
-  clock.advance(1);
-  await fetchPage(first, 'public, max-age=60');
-  for (const cache of [first, second]) cache.purge({ url: '/page' });
-  second.receive({ kind: 'changed', uris: [uri], atMs: earlierMs });
-  await deliver();
-  assert.equal(hit(second), undefined);
+test('a response that is on its way when the notice of a write arrives is not stored', async () => {
+  await fetchPage(first, () => {
+    write(second);
+    return deliver();
+  });
+  assert.ok(!isHit(first));
 });
 
-test('responses of another configuration are ignored', async () => {
-  const other = workerCache('other routes', () => second);
-  await fetchPage(other, 'public, max-age=60');
-  assert.equal(sent.length, 1);
-  await deliver();
-  assert.equal(hit(second), undefined);
+test('a response that is on its way during a purge is not stored', async () => {
+  await fetchPage(first, async () => void first.purge({ url: '/page' }));
+  assert.ok(!isHit(first));
+});
+
+test('the writes of one turn are announced together, with the URIs that their responses name', async () => {
+  write(second);
+  write(second, 201, { location: '/page/1' });
+  await nextTurn();
+  assert.deepEqual(
+    sent.map(({ uris }) => uris),
+    [[uri, `${uri}/1`]],
+  );
 });

@@ -7,9 +7,9 @@ import { forwardedStatus, hitStatus } from './cache-status.ts';
 import type { CacheableRead, ReadResult, WaitingClient } from './cacheable-read.ts';
 import { CopiedStream } from './copied-stream.ts';
 import { Flight, Flights } from './flight.ts';
+import { Invalidations, type NotifyWorkers } from './invalidations.ts';
 import { type CacheParts, LeadingRead } from './leading-read.ts';
 import { type Purge, purges } from './purge.ts';
-import { type CacheMessage, type NotifyWorkers, Replication } from './replication.ts';
 import { type CacheQuery, ResponseStore, type StoreBounds } from './response-store.ts';
 import { reuseOf } from './reuse.ts';
 import { staleIfError } from './stale-if-error.ts';
@@ -44,7 +44,7 @@ const maxWaits = 2;
 export class ResponseCache {
   readonly #store: ResponseStore;
   readonly #parts: CacheParts;
-  readonly #replication: Replication | undefined;
+  readonly #forOtherWorkers: Invalidations | undefined;
   readonly #joinMs: number;
   readonly #clock: Clock;
   readonly #flights = new Flights();
@@ -52,13 +52,11 @@ export class ResponseCache {
   #invalidations = 0;
   #order = 0;
 
-  /** `workers`: the other workers with a cache for the same configuration, which `id` identifies. */
-  constructor(options: CacheOptions, clock: Clock, workers?: { readonly id: string; readonly notify: NotifyWorkers }) {
+  /** `notifyWorkers` is undefined if there are no other workers. */
+  constructor(options: CacheOptions, clock: Clock, notifyWorkers?: NotifyWorkers) {
     this.#store = new ResponseStore(options);
-    this.#replication =
-      workers === undefined ? undefined : new Replication(workers.id, this.#store, clock, workers.notify);
-    const { maxEntryBytes } = options;
-    this.#parts = { store: this.#store, clock, maxEntryBytes, replication: this.#replication };
+    this.#forOtherWorkers = notifyWorkers && new Invalidations(notifyWorkers);
+    this.#parts = { store: this.#store, clock, maxEntryBytes: options.maxEntryBytes };
     this.#joinMs = options.joinMs;
     this.#clock = clock;
   }
@@ -129,18 +127,13 @@ export class ResponseCache {
     if (status < 200 || status >= 400) return;
     for (const address of [uri, ...namedAddresses(uri, headers)]) {
       this.#removeChanged(address);
-      this.#replication?.changed(address);
+      this.#forOtherWorkers?.announce(address);
     }
   }
 
-  /** Handles a message from the cache of another worker. */
-  receive(message: CacheMessage): void {
-    if (message.kind === 'stored') {
-      this.#replication?.receive(message);
-      return;
-    }
-    this.#replication?.receiveChange(message);
-    for (const uri of message.uris) this.#removeChanged(uri);
+  /** Removes the responses of resources that writes through another worker have changed. */
+  receive(changedUris: readonly string[]): void {
+    for (const uri of changedUris) this.#removeChanged(uri);
   }
 
   /** Handles the response to a HEAD: removes the stored GET response if it differs (RFC 9111 section 4.3.5). */
@@ -156,7 +149,6 @@ export class ResponseCache {
   /** Removes matching responses. Returns how many. */
   purge(purge: Purge): number {
     const matches = purges(purge);
-    this.#replication?.purged();
     this.#flights.invalidate(matches);
     return this.#store.purge(matches);
   }

@@ -71,15 +71,10 @@ export class ResponseStore {
     return known?.key.selection.map(([name]) => name);
   }
 
-  /** Returns the response with this key. */
-  get(key: ResponseKey): StoredResponse | undefined {
-    return this.#byUri.get(key.uri)?.find((stored) => isSameKey(stored.key, key));
-  }
-
   /** Stores a response, replacing the one with the same key. */
   put(stored: StoredResponse): void {
     const { uri } = stored.key;
-    const before = this.get(stored.key);
+    const before = this.#byUri.get(uri)?.find(({ key }) => isSameKey(key, stored.key));
     if (before !== undefined) this.delete(before);
     const variants = this.#byUri.getOrInsert(uri, []);
     variants.push(stored);

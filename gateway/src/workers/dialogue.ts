@@ -1,6 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
-import type { CacheMessage } from '../cache/replication.ts';
 
 /** What is used of a cluster's `Worker`: the connection between two processes of the gateway over Node's IPC. */
 export interface Channel {
@@ -17,10 +16,9 @@ export interface Channel {
 const maxWaiting = 50_000;
 /**
  * Maximum number of notices that have not left this process, because the other one is too busy to read. Further ones
- * are dropped. A stored response can have 100 KB, and its loss costs only a request. A change is short, and without it
- * a worker serves an outdated response.
+ * are dropped, and a worker then serves outdated responses until they expire. Notices are short, so the limit is high.
  */
-const maxUnsentNotices = { stored: 100, changed: 5_000 };
+const maxUnsentNotices = 5_000;
 
 const ignore = (): void => {};
 
@@ -28,15 +26,14 @@ const messageSchema = z.discriminatedUnion('dialogue', [
   z.object({ dialogue: z.literal('ask'), id: z.int(), question: z.unknown() }),
   z.object({ dialogue: z.literal('tell'), id: z.int(), answer: z.unknown() }),
   z.object({ dialogue: z.literal('fail'), id: z.int(), reason: z.string() }),
-  // Both processes run the same program.
-  z.object({ dialogue: z.literal('notice'), notice: z.custom<CacheMessage>() }),
+  z.object({ dialogue: z.literal('notice'), notice: z.array(z.string()) }),
 ]);
 
 export interface DialogueHandlers {
   /** Handles a question from the other side. If it rejects, the other side gets the error. */
   answer(question: unknown): Promise<unknown>;
-  /** Handles a message that needs no answer. */
-  onNotice(notice: CacheMessage): void;
+  /** Handles a notice, which needs no answer: the URIs that writes through a worker have changed. */
+  onNotice(changedUris: readonly string[]): void;
 }
 
 /** Sends questions and answers in both directions over one channel, and ignores other messages. */
@@ -46,7 +43,7 @@ export class Dialogue {
   readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>();
   #lastId = 0;
   #over = false;
-  readonly #unsentNotices = { stored: 0, changed: 0 };
+  #unsentNotices = 0;
 
   constructor(channel: Channel, handlers: DialogueHandlers) {
     this.#channel = channel;
@@ -70,12 +67,11 @@ export class Dialogue {
     return Promise.race([this.ask(question), delay(timeoutMs, undefined, { ref: false })]);
   }
 
-  /** Sends a message that needs no answer. It is dropped if the other side is overloaded or has ended. */
-  notify(notice: CacheMessage): void {
-    const { kind } = notice;
-    if (this.#over || this.#unsentNotices[kind] >= maxUnsentNotices[kind]) return;
-    this.#unsentNotices[kind]++;
-    this.#send({ dialogue: 'notice', notice }, () => this.#unsentNotices[kind]--);
+  /** Sends a notice. It is dropped if the other side is overloaded or has ended. */
+  notify(changedUris: readonly string[]): void {
+    if (this.#over || this.#unsentNotices >= maxUnsentNotices) return;
+    this.#unsentNotices++;
+    this.#send({ dialogue: 'notice', notice: changedUris }, () => this.#unsentNotices--);
   }
 
   /** The other side has ended. */

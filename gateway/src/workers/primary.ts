@@ -12,7 +12,6 @@ import { AggregatorRegistry, type Registry } from 'prom-client';
 import { z } from 'zod';
 import type { GatewayStatus } from '../admin/admin.ts';
 import type { Purge } from '../cache/purge.ts';
-import type { CacheMessage } from '../cache/replication.ts';
 import type { OpenPointStore } from '../limit/point-store.ts';
 import { type Readiness, readinessOf } from '../observe/readiness.ts';
 import { CounterTotals, isCumulative } from './counter-totals.ts';
@@ -187,9 +186,9 @@ export class Workers {
       sentConfig = this.#config;
       return sentConfig;
     };
-    // Notices are messages between the workers' caches.
-    const onNotice = (notice: CacheMessage): void => {
-      for (const [other, its] of this.#ready) if (other !== worker) its.notify(notice);
+    // A write through one worker removes cached responses in all.
+    const onNotice = (changedUris: readonly string[]): void => {
+      for (const [other, its] of this.#ready) if (other !== worker) its.notify(changedUris);
     };
     const dialogue = new Dialogue(worker, { answer, onNotice });
     const ended = endOf(worker).then(() => dialogue.end());

@@ -3,7 +3,6 @@ import type { Config } from '@grapevine/shared/config/schema.ts';
 import { z } from 'zod';
 import type { GatewayStatus } from '../admin/admin.ts';
 import { type Purge, purgeSchema } from '../cache/purge.ts';
-import type { CacheMessage } from '../cache/replication.ts';
 import type { PreparedChange } from '../reload/generation.ts';
 import { Dialogue } from './dialogue.ts';
 import type { MetricsAsJson } from './report.ts';
@@ -29,8 +28,8 @@ export interface WorkerHandlers {
   /** Removes responses from the cache. Returns how many. */
   purge(purge: Purge): Promise<number>;
   prepare(config: Config): Promise<PreparedChange>;
-  /** Handles a message from the cache of another worker. */
-  receive(message: CacheMessage): void;
+  /** Removes the cached responses that writes through another worker have made outdated. */
+  receive(changedUris: readonly string[]): void;
 }
 
 /** A worker's connection to the primary. */

@@ -1,0 +1,25 @@
+/** Tells the other workers the URIs that writes have changed. It may be lost when one of them is overloaded. */
+export type NotifyWorkers = (changedUris: readonly string[]) => void;
+
+/**
+ * Announces the resources that writes through this worker have changed, so that the other workers remove their
+ * responses. Those of one turn of the event loop go together, because a message for each would slow down publishes.
+ */
+export class Invalidations {
+  readonly #notify: NotifyWorkers;
+  readonly #unannounced = new Set<string>();
+
+  constructor(notify: NotifyWorkers) {
+    this.#notify = notify;
+  }
+
+  announce(uri: string): void {
+    if (this.#unannounced.size === 0) setImmediate(() => this.#send());
+    this.#unannounced.add(uri);
+  }
+
+  #send(): void {
+    this.#notify([...this.#unannounced]);
+    this.#unannounced.clear();
+  }
+}
