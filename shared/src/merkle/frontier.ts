@@ -1,4 +1,3 @@
-import { pooledBytes } from '../encoding/pooled-bytes.ts';
 import { half, peaks } from './geometry.ts';
 import { emptyRoot, hashLength, type TreeHash } from './tree-hash.ts';
 
@@ -108,7 +107,7 @@ export function foldPeaks(hash: TreeHash, hashes: readonly Uint8Array[]): Uint8A
 }
 
 function concat(a: Uint8Array, b: Uint8Array): Uint8Array {
-  const both = pooledBytes(a.length + b.length);
+  const both = new Uint8Array(a.length + b.length);
   both.set(a);
   both.set(b, a.length);
   return both;
