@@ -38,9 +38,9 @@ export class NodeAppender implements Appender {
     return new NodeAppender(store, readOrCreateOriginKey(dataDir));
   }
 
-  append(body: string, topic = 'bench'): Promise<PlacedPublish> {
+  append(body: string): Promise<PlacedPublish> {
     const bytes = Buffer.from(body);
-    const draft: EntryDraft = { topic, author: 'bench', contentType: 'text/plain', headers: {}, body: bytes };
+    const draft: EntryDraft = { topic: 'bench', author: 'bench', contentType: 'text/plain', headers: {}, body: bytes };
     if (!this.#writer.offer({ ticket: 0, drafts: [draft], acks: 1, deadlineMs: 0 })) {
       throw new Error('The queue is full.');
     }

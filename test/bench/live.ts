@@ -2,7 +2,7 @@ import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import { type Benchmark, formatted } from './harness.ts';
 import { chat, measureChat } from './live/chat.ts';
 import { lingering, liveContenders, ours, released, socketIo, withNats, withRedis } from './live/contenders.ts';
-import { findSyncMethod, syncNeeds } from './services/sync-method.ts';
+import { findSyncMethod, syncNeeds } from './live/sync-method.ts';
 
 const release = released('0.4.0');
 

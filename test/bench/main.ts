@@ -6,53 +6,33 @@ import { thisMachine } from '../../cli/src/load/report/machine.ts';
 import { warnOfMissingPrograms } from '../programs/missing-programs.ts';
 import { append } from './append.ts';
 import { badInstance } from './bad-instance.ts';
-import { cells } from './cells.ts';
 import { conditional } from './conditional.ts';
 import { fanOut } from './fan-out.ts';
-import { gateway } from './gateway.ts';
-import { gossip } from './gossip.ts';
 import { type Benchmark, measure, meetsTargets, printed, type Report } from './harness.ts';
 import { jobs } from './jobs.ts';
 import { live } from './live.ts';
 import { manySubscribers } from './many-subscribers.ts';
-import { memory } from './memory.ts';
 import { type BenchOptions, help, readOptions } from './options.ts';
-import { patternsCost } from './patterns.ts';
 import { previousRelease } from './previous-release.ts';
 import { publishPath } from './publish-path.ts';
 import { quiet } from './quiet.ts';
 import { reconcile } from './reconcile.ts';
-import { replacedNodes } from './replaced-nodes.ts';
 import { reportPage, resultsDocument, updatedDocument } from './report-page.ts';
-import { scale } from './scale.ts';
-import { services } from './services.ts';
 import { steady } from './steady.ts';
-import { storedMessages } from './stored-messages.ts';
-import { visible } from './visible.ts';
 
 const benchmarks: readonly Benchmark[] = [
   append,
   badInstance,
-  cells,
   conditional,
   fanOut,
-  gateway,
-  gossip,
   jobs,
   live,
   manySubscribers,
-  memory,
-  patternsCost,
   previousRelease,
   publishPath,
   quiet,
   reconcile,
-  replacedNodes,
-  scale,
-  services,
   steady,
-  storedMessages,
-  visible,
 ];
 const resultsFile = 'test/bench/results.md';
 const root = fileURLToPath(new URL('../..', import.meta.url));

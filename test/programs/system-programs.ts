@@ -172,5 +172,4 @@ export const systemPrograms: readonly SystemProgram[] = [
     },
   },
   { name: 'wrk', use: 'load by HTTP/1.1', purposes: benchmarks, source: debian('wrk') },
-  { name: 'h2load', use: 'load by HTTP/2', purposes: benchmarks, source: debian('nghttp2-client') },
 ];

@@ -2,12 +2,12 @@ import { type Release, releasedCheckout } from '../../fixtures/released-checkout
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import type { Prepared } from '../harness.ts';
 import { installRivals } from '../rivals.ts';
-import type { SyncMethod } from '../services/sync-method.ts';
 import { startGrapevine } from './grapevine.ts';
 import type { LiveServer, StartLiveServer } from './live-server.ts';
 import { startNchan } from './nchan.ts';
 import { startSocketIo } from './socket-io.ts';
 import { startNatsCopies, startRedisCopies } from './store-servers.ts';
+import type { SyncMethod } from './sync-method.ts';
 
 export interface Product {
   readonly name: string;

@@ -4,8 +4,8 @@ import { connect } from '@nats-io/transport-node';
 import { NatsServer } from '../../fixtures/nats-server.ts';
 import { RedisServer } from '../../fixtures/redis-server.ts';
 import { until } from '../../fixtures/until.ts';
-import { applySyncMethod, type SyncMethod } from '../services/sync-method.ts';
 import { stream } from './store-clients.ts';
+import { applySyncMethod, type SyncMethod } from './sync-method.ts';
 
 const copies = 3;
 

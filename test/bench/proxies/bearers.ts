@@ -12,17 +12,13 @@ export interface TokenKey {
 /** The key in the files of `keyFiles`. */
 export const benchKey: TokenKey = { kid: 'bench', secret: randomBytes(32) };
 
-/** Tokens of `count` principals, valid for an hour. By default, they may read and write all messages. */
-export function bearerTokens(
-  count: number,
-  { kid, secret } = benchKey,
-  scope = 'messages:read messages:write',
-  otherClaims: object = {},
-): readonly string[] {
+/** Tokens of `count` principals, valid for an hour. They may read and write all messages. */
+export function bearerTokens(count: number, { kid, secret } = benchKey): readonly string[] {
+  const scope = 'messages:read messages:write';
   const exp = Math.floor(Date.now() / 1_000) + 3_600;
   const header = encoded({ alg: 'HS256', kid });
   return Array.from({ length: count }, (_, i) => {
-    const claims = { iss: 'grapevine', aud: 'grapevine', sub: `caller-${i}`, exp, scope, ...otherClaims };
+    const claims = { iss: 'grapevine', aud: 'grapevine', sub: `caller-${i}`, exp, scope };
     const text = `${header}.${encoded(claims)}`;
     return `${text}.${createHmac('sha256', secret).update(text).digest('base64url')}`;
   });

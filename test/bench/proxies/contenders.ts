@@ -1,11 +1,10 @@
-/** Starts the proxies that are compared, each as one process in front of the same upstream. */
+/** Starts our gateway and other Node programs for a benchmark, each as one process. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { keyFiles } from './bearers.ts';
-import { startNginx } from './nginx.ts';
 
 /** One process under load. */
 export interface ProxyProcess {
@@ -15,8 +14,6 @@ export interface ProxyProcess {
 }
 
 const gatewayMain = new URL('../../../gateway/src/main.ts', import.meta.url);
-const bareHpm = new URL('./bare-hpm.ts', import.meta.url);
-const fastifyHttpProxy = new URL('./fastify-http-proxy.ts', import.meta.url);
 
 const readySchema = z.object({ ports: z.object({ http: z.int() }) });
 
@@ -41,42 +38,6 @@ export function startGateway(
     GRAPEVINE_GATEWAY__RATE_LIMIT__ADDRESS: rate,
     ...settings,
   });
-}
-
-export function startBareHpm(name: string, upstream: string, folder: string): Promise<ProxyProcess> {
-  return startNode(name, bareHpm, [upstream], join(folder, 'hpm.log'), {});
-}
-
-export function startFastify(name: string, upstream: string, folder: string): Promise<ProxyProcess> {
-  return startNode(name, fastifyHttpProxy, [upstream], join(folder, 'fastify.log'), {});
-}
-
-/** Starts nginx with one worker, persistent connections to the upstream, and no log. */
-export function startNginxProxy(name: string, upstream: string, folder: string): Promise<ProxyProcess> {
-  return startNginx(name, folder, (port) => [
-    `upstream behind { server ${new URL(upstream).host}; keepalive 64; }`,
-    `server { listen 127.0.0.1:${port}; location / {`,
-    '  proxy_pass http://behind; proxy_http_version 1.1; proxy_set_header Connection "";',
-    '} }',
-  ]);
-}
-
-/** Path of the upstream whose responses the gateway may cache. */
-export const keptPath = '/mobile/v1/messages/kept';
-
-/** Starts an upstream that returns 1 KB of JSON from memory for every request. */
-export function startUpstream(folder: string): Promise<ProxyProcess> {
-  const body = JSON.stringify({ items: ['m'.repeat(1_024 - '{"items":[""],"next":null}'.length)], next: null });
-  return startNginx('upstream', folder, (port) => [
-    `server { listen 127.0.0.1:${port}; default_type application/json; location / {`,
-    '  add_header Cache-Control "private, no-cache"; add_header ETag "\\"0123456789abcdef\\"";',
-    `  return 200 '${body}'; }`,
-    `location = ${keptPath} {`,
-    '  add_header Cache-Control "private, no-cache"; add_header ETag "\\"0123456789abcdef\\"";',
-    '  add_header Grapevine-Cache-Control "public, max-age=3600";',
-    `  return 200 '${body}';`,
-    '} }',
-  ]);
 }
 
 /** Starts a program that reports its port in a message, and waits for it. */
