@@ -21,11 +21,12 @@ const node: Layers = [
   ['background', 'relay', 'replication/crypto', 'replication/registry', 'replication/wire'],
   ['replication/closed-logs', 'replication/transport'],
   ['storage/store'],
-  ['replication/core', 'storage/data-folder', 'storage/notes', 'storage/usage'],
+  ['migrations/formats', 'replication/core', 'storage/data-folder', 'storage/notes', 'storage/usage'],
   ['queues/core', 'replication', 'storage/compaction', 'storage/views'],
   ['storage/retention'],
   ['storage/archive'],
   ['integrity', 'publishing'],
+  ['migrations'],
   ['message-schemas', 'replication/peers', 'revocations', 'storage', 'storage/members'],
   ['storage/comparison'],
   ['storage/pruning'],
@@ -60,7 +61,7 @@ const gateway: Layers = [
  */
 const trees = [
   { root: 'shared/src/', layers: shared, divided: [] as string[] },
-  { root: 'cluster-node/src/', layers: node, divided: ['queues', 'replication', 'storage'] },
+  { root: 'cluster-node/src/', layers: node, divided: ['migrations', 'queues', 'replication', 'storage'] },
   { root: 'gateway/src/', layers: gateway, divided: ['upstreams'] },
 ];
 

@@ -1,6 +1,6 @@
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { removeUnfinishedRebuild } from '../integrity/fsck/rebuild-folder.ts';
-import { signLastCommit } from '../integrity/unsigned-commit.ts';
+import { signLastCommit } from '../migrations/unsigned-commit.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { type OwnOrigin, openOwnOrigin, retireCopiedOrigin } from '../replication/own-origin.ts';
 import type { Archive } from '../storage/archive/archive.ts';

@@ -2,7 +2,8 @@ import { accessSync, constants } from 'node:fs';
 import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { recoverLogs } from '../integrity/damage/recover.ts';
-import { unsignedPlace } from '../integrity/unsigned-commit.ts';
+import { buildMissingStates } from '../migrations/build-states.ts';
+import { unsignedPlace } from '../migrations/formats/unsigned-record.ts';
 import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { databaseFolder } from './data-folder/database-identity.ts';
@@ -68,6 +69,7 @@ export async function openNodeStore(dataDir: string, observer: StoreObserver = s
     const data = await JournaledKeyValue.open(database, dataDir, observer);
     const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
     const recovered = await recoverLogs(data, checks, systemClock.wallMs());
+    await buildMissingStates(data);
     const store = await IndexedLogStore.open(data, nodeTreeHash);
     return {
       recovered,

@@ -1,3 +1,4 @@
+import { buildMissingStates } from '@grapevine/cluster-node/migrations/build-states.ts';
 import type { LogReader } from '@grapevine/cluster-node/replication/core/ports.ts';
 import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
 import { segmentFirstSeq } from '@grapevine/cluster-node/replication/wire/segment.ts';
@@ -49,7 +50,9 @@ export class StoredDisk implements NodeDisk {
     memory.release();
     // The layout's mark is written before the process does anything else: simulating faults there is not worth the
     // time.
-    const store = await IndexedLogStore.open(new TimedKeyValue(memory, this.#schedule), nodeTreeHash);
+    const data = new TimedKeyValue(memory, this.#schedule);
+    await buildMissingStates(data);
+    const store = await IndexedLogStore.open(data, nodeTreeHash);
     memory.hold();
     if (memory === this.#memory) this.#store = store;
   }

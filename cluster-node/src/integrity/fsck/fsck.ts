@@ -1,3 +1,4 @@
+import { readUnsigned } from '../../migrations/formats/unsigned-record.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import type { Archive } from '../../storage/archive/archive.ts';
@@ -9,7 +10,6 @@ import { LmdbKeyValue, requireDatabase } from '../../storage/store/lmdb-key-valu
 import { checkSchema } from '../../storage/store/schema.ts';
 import type { LogChecks } from '../../storage/store/stored-log.ts';
 import { originsIn } from '../../storage/store/stored-log.ts';
-import { readUnsigned } from '../unsigned-commit.ts';
 import { checkArchive } from './check-archive.ts';
 import { checkLog, type OriginReport } from './check-log.ts';
 import { ViewsCheck } from './check-views.ts';

@@ -4,6 +4,7 @@
  */
 import { hashesInTile, leavesOfTile } from '@grapevine/shared/merkle/tiles.ts';
 import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
+import { unsignedPlace } from '../../migrations/formats/unsigned-record.ts';
 import { maxSegmentRecords } from '../../replication/wire/segment.ts';
 import { archiveNotes } from '../../storage/notes/archived-remains.ts';
 import { pruningNotes } from '../../storage/notes/pruning-notes.ts';
@@ -47,7 +48,6 @@ import { damageHistoryKey } from '../damage/damage-history.ts';
 import { OriginScrub } from '../damage/origin-scrub.ts';
 import type { FoundSegment } from '../damage/read-segment.ts';
 import { isDamagedKey, recoverLogs } from '../damage/recover.ts';
-import { unsignedPlace } from '../unsigned-commit.ts';
 
 /**
  * Bytes of keys and values in one transaction when copying. Larger transactions need more memory and hardly save any

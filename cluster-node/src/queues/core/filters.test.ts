@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { toStoredRules } from '../../migrations/formats/rules-in-topics.ts';
 import { isSkippedBy } from './groups/job-filter.ts';
 import { SingleNode } from './queues.fixture.ts';
 import { decodeRecord, encodeRecord } from './records/record-bytes.ts';
-import { toStoredRules } from './records/stored-rules.ts';
 
 const filter = { author: 'ada' };
 const [ada, bob] = [{ author: 'ada' }, { author: 'bob' }];
@@ -103,7 +103,7 @@ describe('a stored filter', () => {
     }
   });
 
-  it('has the bytes of a paused group without a filter, which release 0.2.0 reads and writes again', () => {
+  it('has the bytes of a paused group without a filter, as release 0.4.0 stores it', () => {
     const stored = toStoredRules(long);
     assert.deepEqual([stored.isPaused, stored.topics.slice(0, 2), 'filter' in stored], [true, ['a', 'b'], false]);
     assert.deepEqual(encodeRecord(definition(stored)), encodeRecord(definition(long)));

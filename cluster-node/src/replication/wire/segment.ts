@@ -157,7 +157,7 @@ export function beginSegment(
   return { records, close };
 }
 
-/** Decodes the entries of a segment whose header is still blank; see `unsigned-commit.ts`. Throws `DecodeError`. */
+/** Decodes the entries of a segment whose header is still blank; see `unsigned-record.ts`. Throws `DecodeError`. */
 export function unsignedEntries(bytes: Uint8Array): Entry[] {
   const reader = new ByteReader(bytes);
   reader.bytes(headerBytes);

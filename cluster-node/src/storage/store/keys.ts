@@ -7,7 +7,7 @@
  * meta      "loose …"                               → see notes/loose-blocks.ts
  * meta      "pruning …"                             → see notes/pruning-notes.ts
  * meta      "scrub"                                 → see damage/scrub-position.ts
- * meta      "unsigned"                              → see integrity/unsigned-commit.ts
+ * meta      "unsigned"                              → see migrations/formats/unsigned-record.ts
  * meta      1 to 3 · topic · 0 · …                   → see views/state-records.ts
  * heads     origin 16                                → ordinal u16 · head, see head-record.ts
  * origins   ordinal u16                              → origin 16

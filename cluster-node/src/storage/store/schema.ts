@@ -1,9 +1,9 @@
-import { ByteReader, toHex } from '@grapevine/shared/encoding/bytes.ts';
+import { ByteReader } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { damaged, readStored } from './damage.ts';
 import { readHeads } from './head-record.ts';
 import type { Change, KeyValueReader, KeyValueStore } from './key-value.ts';
-import { metaKey, seqKey, seqOfKey } from './keys.ts';
+import { metaKey } from './keys.ts';
 
 /** Versions of the layout that `keys.ts` describes. Data gets the second one with its first gap. */
 const [schemaVersion, versionWithGaps] = [1, 2];
@@ -15,30 +15,15 @@ export const gapsMark: Change = { table: 'meta', key: schemaKey, value: Uint8Arr
 export function mayHaveGaps(data: KeyValueReader): boolean {
   return data.get('meta', schemaKey)?.[1] === versionWithGaps;
 }
-/**
- * Version of the views that were added after release 0.1.0, which opens data with them and does not update them. While
- * they are being built, the record is `0 · origin 16 · seq u48` instead: they include all logs before this origin, and
- * its entries before `seq`.
- */
+
+/** Version of the views that data of release 0.1.0 lacks. `migrations/build-states.ts` builds them. */
 const laterViewsVersion = 1;
 const laterViewsKey = metaKey('later views');
 
 /** Marks these views as incomplete, so that the next start builds them again. */
 export const outdatedViews: Change = { table: 'meta', key: laterViewsKey, value: undefined };
-/** Marks the views that were added after release 0.1.0 as complete. */
+/** Marks them as complete. */
 export const completeViews: Change = { ...outdatedViews, value: Uint8Array.of(laterViewsVersion) };
-
-/** Notes how far the views have been built, so that an interrupted start does not begin again. */
-export function viewsUpTo(origin: string, seq: number): Change {
-  return { ...outdatedViews, value: Uint8Array.of(0, ...seqKey(origin, seq)) };
-}
-
-/** Where to continue building the views. Undefined if that has not begun. */
-export function viewsProgress(data: KeyValueReader): { readonly origin: string; readonly seq: number } | undefined {
-  const record = data.get('meta', laterViewsKey);
-  if (record === undefined || record.length !== 23) return undefined;
-  return { origin: toHex(record.subarray(1, 17)), seq: seqOfKey(record) };
-}
 
 export function hasLaterViews(data: KeyValueReader): boolean {
   return data.get('meta', laterViewsKey)?.[0] === laterViewsVersion;

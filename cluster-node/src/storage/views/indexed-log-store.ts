@@ -19,11 +19,10 @@ import { Indexes } from '../store/indexes.ts';
 import type { KeyValueReader, KeyValueStore } from '../store/key-value.ts';
 import { isPostingKey, postingOfKey, seqKey, topicKey } from '../store/keys.ts';
 import type { CheckedSegment, LogStore, Maintenance } from '../store/log-store.ts';
-import { hasLaterViews, requireSchema } from '../store/schema.ts';
+import { requireSchema } from '../store/schema.ts';
 import { decodeStoredSegment, entryIn, segmentAt, segmentBytesFrom, segmentFrom, treeOf } from '../store/stored-log.ts';
 import { WriteQueue } from '../store/write-queue.ts';
 import { appendSegment, fitToLogs } from './append-segment.ts';
-import { buildStates } from './build-states.ts';
 import { eraseAtOnce } from './erase-at-once.ts';
 import { ErasedVersions } from './erased-versions.ts';
 import { LoggedRevocations } from './logged-revocations.ts';
@@ -84,10 +83,12 @@ export class IndexedLogStore implements LogStore {
     });
   }
 
-  /** Opens the store on `data`, which then belongs to it. Throws `DATA_FORMAT_UNKNOWN` or `DATA_DAMAGED`. */
+  /**
+   * Opens the store on `data`, which then belongs to it. The migrations must have run. Throws `DATA_FORMAT_UNKNOWN` or
+   * `DATA_DAMAGED`.
+   */
   static async open(data: KeyValueStore, hash: TreeHash): Promise<IndexedLogStore> {
     await requireSchema(data);
-    if (!hasLaterViews(data)) await buildStates(data);
     const store = new IndexedLogStore(data, hash);
     store.#indexes.load(data);
     store.#loadRecords();

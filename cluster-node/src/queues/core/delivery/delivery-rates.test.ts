@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { toStoredRules } from '../../../migrations/formats/rules-in-topics.ts';
 import { SingleNode } from '../queues.fixture.ts';
 import { decodeRecord, encodeRecord } from '../records/record-bytes.ts';
-import { toStoredRules } from '../records/stored-rules.ts';
 
 function limited(jobs: number, perMs: number, rules = {}): SingleNode {
   const node = new SingleNode();
@@ -60,7 +60,7 @@ describe('a group with a rate limit', () => {
     assert.equal(short.lease(9).length, 2);
   });
 
-  it('is stored as paused for release 0.2.0, unlike one with only a depth limit', () => {
+  it('is stored as paused, unlike one with only a depth limit', () => {
     const usual = { topics: ['jobs'], isOrdered: false, maxAttempts: 5, maxInFlight: 9, isPaused: false };
     for (const [added, isPaused] of [
       [{ rateLimit: { jobs: 1, perMs: 2 }, maxDepth: 3 }, true],

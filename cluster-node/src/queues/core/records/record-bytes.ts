@@ -17,7 +17,7 @@
  *
  * group     u8 length + ASCII                     token    epoch u48 · counter u48
  * rules     flags u8 (1: ordered, 2: paused) · attempts u16 · in flight u16 · topics u16 × (u8 length + ASCII);
- *           see stored-rules.ts
+ *           see migrations/formats/rules-in-topics.ts
  * ranges    u16 × (origin 16 · u16 × (from u48 · end u48))
  * failures  u16 × (origin 16 · seq u48 · run in ms since 1970 u48 · attempts u16
  *           · next attempt in ms since 1970 u48 · reason u16 length + UTF-8)
@@ -25,13 +25,14 @@
  * vector    u16 × (origin 16 · size u48)
  * ```
  *
- * Nodes ignore kinds that they do not know; release 0.2.0 knows 1 to 8.
+ * Nodes ignore kinds that they do not know.
  */
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { entryLimits } from '@grapevine/shared/log/entry.ts';
 import { recordMark } from '@grapevine/shared/log/internal-topics.ts';
+import { fromStoredRules, type StoredRules, toStoredRules } from '../../../migrations/formats/rules-in-topics.ts';
 import type { Range } from '../collections/range-set.ts';
 import type {
   ChangeMark,
@@ -45,7 +46,6 @@ import type {
   Release,
   Token,
 } from './records.ts';
-import { fromStoredRules, type StoredRules, toStoredRules } from './stored-rules.ts';
 
 const version = 1;
 const kinds = [

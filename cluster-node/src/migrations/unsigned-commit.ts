@@ -9,28 +9,18 @@ import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
 import { type Entry, encodeEntry } from '@grapevine/shared/log/entry.ts';
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { Logger } from 'pino';
+import { messageLine, setAsideFolder } from '../integrity/forks/set-aside.ts';
 import { LogTips } from '../replication/core/log-tips.ts';
 import { signSegment } from '../replication/core/sign-segment.ts';
 import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
-import { unsignedEntries } from '../replication/wire/segment.ts';
 import { findSigner } from '../storage/data-folder/origin-key.ts';
-import { DataDamage, readStored, unlessDamaged } from '../storage/store/damage.ts';
+import { DataDamage, unlessDamaged } from '../storage/store/damage.ts';
 import { unusable } from '../storage/store/disk-trouble.ts';
 import { replaceDurably } from '../storage/store/durable-file.ts';
 import { sizeOf } from '../storage/store/head-record.ts';
-import type { KeyValueReader, Place } from '../storage/store/key-value.ts';
-import { metaKey } from '../storage/store/keys.ts';
 import type { LogStore } from '../storage/store/log-store.ts';
-import { messageLine, setAsideFolder } from './forks/set-aside.ts';
-
-export const unsignedPlace: Place = { table: 'meta', key: metaKey('unsigned') };
-
-/** Returns the entries that a crash has left unsigned, if any. Throws `DataDamage`. */
-export function readUnsigned(reader: KeyValueReader): Entry[] {
-  const bytes = reader.get(unsignedPlace.table, unsignedPlace.key);
-  return bytes === undefined ? [] : readStored('Unsigned segment', () => unsignedEntries(bytes));
-}
+import { readUnsigned, unsignedPlace } from './formats/unsigned-record.ts';
 
 /**
  * Appends the unsigned entries to their log. Call it before anything else writes to the log. If they cannot be

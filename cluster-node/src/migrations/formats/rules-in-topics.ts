@@ -1,23 +1,36 @@
 /**
- * How a definition stores the rules that its record has no fields for. Nodes of release 0.4.0 ignore a record with
- * fields that they do not know, and would then deliver by outdated rules. So while they can be in the cluster, all
- * nodes write the form that they read: these rules take the form of further topics, which never have messages.
+ * Converts between the rules of a group and the form of its `define` record, which has fields for only five of them.
+ * The others take the form of further topics, which never have messages. A group with a filter or a rate limit is
+ * stored as paused, and one that is ordered across authors with room for no job in flight. The true values are among
+ * the added rules.
  *
- * In that form, a group with a filter or a rate limit is stored as paused, and one that is ordered across authors with
- * room for no job in flight. The true values are among the added rules.
+ * A record with a field for each rule has to wait until no node of release 0.4.0 can be in the cluster. Such a node
+ * skips records with another version, an unknown kind or further bytes, and would deliver by outdated rules. One
+ * release has to read the new record before the next one writes it. `fromStoredRules` then stays, for old logs.
  */
-
 import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { messageFilterSchema } from '@grapevine/shared/contracts/messages/message-filter.ts';
 import { rateLimitSchema } from '@grapevine/shared/contracts/queues/group-settings.ts';
 import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { z } from 'zod';
-import type { GroupRules } from './records.ts';
 
-export type StoredRules = Pick<GroupRules, 'topics' | 'isOrdered' | 'maxAttempts' | 'maxInFlight' | 'isPaused'>;
-/** `isOrderedAcrossAuthors` is stored as `noRoom`. */
-type AddedRules = Omit<GroupRules, keyof StoredRules | 'isOrderedAcrossAuthors'>;
+/** The fields of the record. */
+export interface StoredRules {
+  readonly topics: readonly string[];
+  readonly isOrdered: boolean;
+  readonly maxAttempts: number;
+  readonly maxInFlight: number;
+  readonly isPaused: boolean;
+}
+
+type AddedRules = Omit<z.output<typeof addedRulesSchema>, keyof StoredRules>;
+
+/** Every rule that this form can store. */
+interface StorableRules extends StoredRules, Readonly<AddedRules> {
+  /** Stored as `noRoom`. */
+  readonly isOrderedAcrossAuthors?: boolean | undefined;
+}
 
 /** Followed by a part of the JSON of `addedRulesSchema`, as hexadecimal UTF-8. */
 const prefix = '.grapevine/rules/';
@@ -36,10 +49,13 @@ const addedRulesSchema = z.object({
   isPaused: z.boolean().exactOptional(),
   /** The true value, if the group is stored with `noRoom`. */
   maxInFlight: z.int().exactOptional(),
-} satisfies EveryField<AddedRules>);
+});
 
-export function toStoredRules(all: GroupRules): StoredRules {
-  const { filter, rateLimit, maxDepth, keepsResults, isOrderedAcrossAuthors = false, ...rules } = all;
+/** Does not compile for rules with a member that would be lost. */
+export function toStoredRules<Rules extends StorableRules>(
+  all: Rules & Record<Exclude<keyof Rules, keyof StorableRules>, never>,
+): StoredRules {
+  const { filter, rateLimit, maxDepth, keepsResults, isOrderedAcrossAuthors = false, ...rules }: StorableRules = all;
   const mustPause = filter !== undefined || rateLimit !== undefined;
   const isPaused = mustPause ? rules.isPaused : undefined;
   const maxInFlight = isOrderedAcrossAuthors ? rules.maxInFlight : undefined;
@@ -63,9 +79,9 @@ export function toStoredRules(all: GroupRules): StoredRules {
   };
 }
 
-export function fromStoredRules(stored: StoredRules): GroupRules {
+export function fromStoredRules(stored: StoredRules): StorableRules {
   if (stored.maxInFlight !== noRoom) return withAddedRules(stored);
-  // A node of release 0.3.0 drops the true `maxInFlight` when it writes the definition again.
+  // Definitions that a node of release 0.3.0 has written again lack the true `maxInFlight`.
   return withAddedRules({
     ...stored,
     maxInFlight: limits.inFlight,
@@ -74,7 +90,7 @@ export function fromStoredRules(stored: StoredRules): GroupRules {
 }
 
 /** A group whose added rules cannot be read stays as it is stored. */
-function withAddedRules(stored: GroupRules): GroupRules {
+function withAddedRules(stored: StorableRules): StorableRules {
   const parts = stored.topics.filter((topic) => topic.startsWith(prefix));
   if (parts.length === 0) return stored;
   try {

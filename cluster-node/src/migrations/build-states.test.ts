@@ -4,16 +4,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
-import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
-import { databaseFolder } from '../data-folder/database-identity.ts';
-import { openNodeStore } from '../open-node-store.ts';
-import { positionChange, readPosition, withNewSalt } from '../store/journal-position.ts';
-import type { Change, KeyValueReader } from '../store/key-value.ts';
-import { LmdbKeyValue } from '../store/lmdb-key-value.ts';
-import { outdatedViews } from '../store/schema.ts';
-import { buildStates } from './build-states.ts';
-import { MemoryLogStore } from './memory-log-store.fixture.ts';
-import { allRecords } from './state-records.ts';
+import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
+import { databaseFolder } from '../storage/data-folder/database-identity.ts';
+import { openNodeStore } from '../storage/open-node-store.ts';
+import { positionChange, readPosition, withNewSalt } from '../storage/store/journal-position.ts';
+import type { Change, KeyValueReader } from '../storage/store/key-value.ts';
+import { LmdbKeyValue } from '../storage/store/lmdb-key-value.ts';
+import { outdatedViews } from '../storage/store/schema.ts';
+import { MemoryLogStore } from '../storage/views/memory-log-store.fixture.ts';
+import { allRecords } from '../storage/views/state-records.ts';
+import { buildMissingStates } from './build-states.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'grapevine-states-'));
 after(() => rmSync(root, { recursive: true }));
@@ -58,7 +58,7 @@ test('builds the states of existing data, with every kind of message', async () 
       await disk.write(changes);
     };
     const data = { get: disk.get.bind(disk), range: disk.range.bind(disk), write, close: async () => undefined };
-    const isBuilt = await buildStates(data).then(
+    const isBuilt = await buildMissingStates(data).then(
       () => true,
       () => false,
     );

@@ -2,11 +2,12 @@
  * Release 0.3.0 saves only `TURN:ID` and a mark of that row. It reads the rows of other servers first, in the order of
  * their ids, with the turn 0.
  */
-import type { SourcePosition } from '../source.ts';
-import { type Anchor, bigintText, hashOfRow } from './anchors.ts';
-import type { Known } from './find-published.ts';
-import type { PostgresConnection } from './postgres-connection.ts';
-import { firstTurn, thisServer } from './turns.ts';
+
+import { type Anchor, bigintText, hashOfRow } from '../bridge/postgres/anchors.ts';
+import type { Known } from '../bridge/postgres/find-published.ts';
+import type { PostgresConnection } from '../bridge/postgres/postgres-connection.ts';
+import { firstTurn, thisServer } from '../bridge/postgres/turns.ts';
+import type { SourcePosition } from '../bridge/source.ts';
 
 const markOf = (server: string, xmin: string): string => `md5(concat_ws(' ', ${server}, uuid, ${xmin}))`;
 /** Lets that release continue after a row of this server. */

@@ -20,13 +20,14 @@ import { filesWith } from '@grapevine/test/e2e/erasure/texts-in-files.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { pino } from 'pino';
+import { fsck } from '../integrity/fsck/fsck.ts';
+import { rebuildFolder } from '../integrity/fsck/rebuild-folder.ts';
 import { tipsOver } from '../replication/core/origin.fixture.ts';
 import { signSegment } from '../replication/core/sign-segment.ts';
 import { openNodeStore } from '../storage/open-node-store.ts';
 import { blockBytes, journalNames } from '../storage/store/journal-format.ts';
-import { fsck } from './fsck/fsck.ts';
-import { rebuildFolder } from './fsck/rebuild-folder.ts';
-import { readUnsigned, signLastCommit, unsignedPlace } from './unsigned-commit.ts';
+import { readUnsigned, unsignedPlace } from './formats/unsigned-record.ts';
+import { signLastCommit } from './unsigned-commit.ts';
 
 const earlier = [{ body: 'earlier' }];
 const last = [

@@ -1,24 +1,28 @@
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { isKeyed } from '@grapevine/shared/log/entry.ts';
-import type { Segment } from '../../replication/wire/segment.ts';
-import { Batch } from '../store/batch.ts';
-import { unlessDamaged } from '../store/damage.ts';
-import { readHeads } from '../store/head-record.ts';
-import type { Change, KeyValueStore } from '../store/key-value.ts';
-import { seqOfKey, seqsFrom, successor } from '../store/keys.ts';
-import { completeViews, viewsProgress, viewsUpTo } from '../store/schema.ts';
-import { decodeStoredSegment, entryIn } from '../store/stored-log.ts';
-import { isHidden } from './duplicates.ts';
-import { allRecords } from './state-records.ts';
-import { addToState } from './topic-state.ts';
+import type { Segment } from '../replication/wire/segment.ts';
+import { Batch } from '../storage/store/batch.ts';
+import { unlessDamaged } from '../storage/store/damage.ts';
+import { readHeads } from '../storage/store/head-record.ts';
+import type { Change, KeyValueReader, KeyValueStore } from '../storage/store/key-value.ts';
+import { seqKey, seqOfKey, seqsFrom, successor } from '../storage/store/keys.ts';
+import { completeViews, hasLaterViews, outdatedViews, requireSchema } from '../storage/store/schema.ts';
+import { decodeStoredSegment, entryIn } from '../storage/store/stored-log.ts';
+import { isHidden } from '../storage/views/duplicates.ts';
+import { allRecords } from '../storage/views/state-records.ts';
+import { addToState } from '../storage/views/topic-state.ts';
 
 /** Records or messages in one transaction. Each takes some hundred bytes of memory. */
 const perTransaction = 4096;
 
 /**
- * Builds the states of all topics from the logs, for data that release 0.1.0 has written. Reads every segment once, and
- * continues after an interruption. Segments that cannot be read are added when they are repaired.
+ * Builds the states of all topics from the logs, if release 0.1.0 has written the data; new data is only marked. Reads
+ * every segment once, and continues after an interruption. Segments that cannot be read are added when they are
+ * repaired. Throws `DATA_FORMAT_UNKNOWN` or `DATA_DAMAGED`.
  */
-export async function buildStates(data: KeyValueStore): Promise<void> {
+export async function buildMissingStates(data: KeyValueStore): Promise<void> {
+  await requireSchema(data);
+  if (hasLaterViews(data)) return;
   const done = viewsProgress(data);
   if (done === undefined) await deleteStates(data);
   // Heads are sorted by origin.
@@ -29,6 +33,21 @@ export async function buildStates(data: KeyValueStore): Promise<void> {
     while (next !== undefined) next = await addFrom(data, origin, next);
   }
   await data.write([completeViews]);
+}
+
+/**
+ * Notes how far the views have been built, so that an interrupted start does not begin again. The record is
+ * `0 · origin 16 · seq u48`: they include all logs before this origin, and its entries before `seq`.
+ */
+function viewsUpTo(origin: string, seq: number): Change {
+  return { ...outdatedViews, value: Uint8Array.of(0, ...seqKey(origin, seq)) };
+}
+
+/** Where to continue building the views. Undefined if that has not begun. */
+function viewsProgress(data: KeyValueReader): { readonly origin: string; readonly seq: number } | undefined {
+  const record = data.get('meta', outdatedViews.key);
+  if (record === undefined || record.length !== 23) return undefined;
+  return { origin: toHex(record.subarray(1, 17)), seq: seqOfKey(record) };
 }
 
 async function deleteStates(data: KeyValueStore): Promise<void> {
