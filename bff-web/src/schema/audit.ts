@@ -103,7 +103,7 @@ builder.queryFields((t) => {
     }),
     nodeStatement: t.field({
       type: StatementType,
-      description: 'A new statement of one node. Nodes of release 0.3.0 respond with NOT_FOUND.',
+      description: 'A new statement of one node.',
       args: { node, nonce: t.arg.string({ required: true, description: '32 random hexadecimal digits.' }) },
       extensions: { ...rules, scope: [...auditScopes, 'cluster:read'] },
       resolve: (_root, args, { cluster, caller }) =>

@@ -31,7 +31,7 @@ export const GatewayType = builder.objectRef<GatewayReport>('Gateway').implement
     name: t.exposeString('name'),
     routes: t.expose('routes', {
       type: [GatewayRouteType],
-      description: 'At most 256. Empty for a gateway of release 0.4.0.',
+      description: 'At most 256. Empty if the gateway does not report them.',
     }),
     instances: t.expose('instances', {
       type: [GatewayInstanceType],

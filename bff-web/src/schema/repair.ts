@@ -80,7 +80,7 @@ const SetAsideType = builder.objectRef<SetAsideReport>('SetAside').implement({
     rewritten: t.field({
       type: RewrittenRecordsType,
       nullable: true,
-      description: 'Null if the node is of a release before 0.5.0. Repeat its revocations and erasures then.',
+      description: 'Null if the node does not report it. Repeat its revocations and erasures then.',
       resolve: ({ rewritten }) => rewritten,
     }),
   }),

@@ -74,22 +74,18 @@ export interface Status extends Report, ReadGroups, Partial<CellList> {
   readonly nowMs: number;
 }
 
-/** The fields that releases 0.4.0 and 0.5.0 have added, each with the name of the first. */
-const addedFields = [
-  { first: 'brokenObjects', ofNodes: `brokenObjects ${nodeSpaceFields}`, ofCluster: '' },
-  {
-    first: 'agreement',
-    ofNodes: `${agreementFields} damage { records lastFoundAt }`,
-    ofCluster: 'gateways { name troubles instances { upstream url state inUse reason } }',
-  },
-];
+/** The fields that a BFF of release 0.4.0 lacks. */
+const addedFields = {
+  ofNodes: `${agreementFields} damage { records lastFoundAt }`,
+  ofCluster: 'gateways { name troubles instances { upstream url state inUse reason } }',
+};
 
-const queryWith = (added: typeof addedFields): string => `{
+const queryWith = ({ ofNodes = '', ofCluster = '' }): string => `{
   cluster {
-    nodes { name origin state reachable root messages catchUp { from entries of bytesPerSecond } quarantined mendedViews forks trouble version commit ${added.map(({ ofNodes }) => ofNodes).join(' ')} }
+    nodes { name origin state reachable root messages catchUp { from entries of bytesPerSecond } quarantined mendedViews forks trouble version commit brokenObjects ${nodeSpaceFields} ${ofNodes} }
     services { kind name url version commit available certificates { option expiresAt } }
     consistency { verdict pairs { a b state by } }
-    ${added.map(({ ofCluster }) => ofCluster).join(' ')}
+    ${ofCluster}
   }
 }`;
 
@@ -101,7 +97,7 @@ export function senderOf(client: GatewayClient): SendDocument {
 }
 
 export async function fetchStatus(client: GatewayClient, prover: AgreementProver): Promise<Status> {
-  const report = await fetchReport(client, addedFields);
+  const report = await fetchReport(client);
   const cells = await client.cells();
   const groups = await readGroups(senderOf(client));
   const finding = await prove(prover, report);
@@ -109,14 +105,14 @@ export async function fetchStatus(client: GatewayClient, prover: AgreementProver
   return { ...report, ...cells, ...groups, finding, proofAgeMs, nowMs: systemClock.wallMs() };
 }
 
-async function fetchReport(client: GatewayClient, added: typeof addedFields): Promise<Report> {
+async function fetchReport(client: GatewayClient): Promise<Report> {
+  const schema = z.object({ cluster: reportSchema });
   try {
-    return (await client.graphql(z.object({ cluster: reportSchema }), queryWith(added))).cluster;
+    return (await client.graphql(schema, queryWith(addedFields))).cluster;
   } catch (error) {
-    // A BFF of an earlier release names the first field that it does not know.
-    const unknown = added.findIndex(({ first }) => error instanceof Error && error.message.includes(`"${first}"`));
-    if (unknown < 0) throw error;
-    return fetchReport(client, added.slice(0, unknown));
+    // A BFF of release 0.4.0 names the first field that it does not know.
+    if (!(error instanceof Error && error.message.includes('"agreement"'))) throw error;
+    return (await client.graphql(schema, queryWith({}))).cluster;
   }
 }
 

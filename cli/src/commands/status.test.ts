@@ -194,16 +194,6 @@ node-1 prunes after 7d (entries pruned: 5000000000)
   assert.partialDeepStrictEqual(nodes, [sampleSpace, { disk: null, pruning: null }]);
 });
 
-test('works with a BFF that does not know broken objects yet', async () => {
-  const errors = [{ message: 'Cannot query field "brokenObjects".', extensions: { code: 'INVALID_ARGUMENT' } }];
-  await using gateway = await gatewayOf(({ body }, response) =>
-    body?.query.includes('brokenObjects')
-      ? sendJson(response, 400, { errors })
-      : sendJson(response, 200, report('equal', [])),
-  );
-  assert.match((await runCommand(['status', ...gateway.target])).stdout, /^equal/);
-});
-
 test('keeps the figures of disks with a BFF that does not know agreement yet', async () => {
   const errors = [{ message: 'Cannot query field "agreement".', extensions: { code: 'INVALID_ARGUMENT' } }];
   await using gateway = await gatewayOf(({ body }, response) => {

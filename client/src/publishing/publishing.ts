@@ -22,10 +22,7 @@ export interface Copies {
 export interface PublishAllOptions extends Copies {
   /** Whether all messages after one that gets `QUEUE_FULL` get this error too, so that none overtakes it. */
   readonly inOrder?: boolean | undefined;
-  /**
-   * Whether no message is stored if one is refused. The others then get its error too. Servers of release 0.3.0 ignore
-   * it.
-   */
+  /** Whether no message is stored if one is refused. The others then get its error too. */
   readonly atomic?: boolean | undefined;
 }
 

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { readRecord } from './route-record.ts';
 import type { Source } from './source.ts';
 
-/** Release 0.2.0 wrote only `place` and `position`, and ignores the rest. */
+/** Positions that release 0.2.0 saved have only `place` and `position`. */
 const progressSchema = z
   .object({
     place: z.string(),
@@ -15,8 +15,8 @@ const progressSchema = z
     keyPlace: z.string().optional(),
     /**
      * Whether idempotency keys contain marks, so that two messages with one position have different keys. A route that
-     * release 0.2.0 began keeps its keys without them, because an instance of that release may still be copying, until
-     * its stream loses messages.
+     * release 0.2.0 began keeps its keys without them until its stream loses messages: it may have copied messages
+     * after its saved position, which only those keys recognize.
      */
     hasMarkedKeys: z.boolean().default(false),
     /**

@@ -1,6 +1,6 @@
 /**
- * Release 0.3.0 saves only `TURN:ID` and a mark of that row. It reads the rows of other servers first, in the order of
- * their ids, with the turn 0.
+ * Converts the position of an outbox that release 0.3.0 has saved: only `TURN:ID` and a mark of that row. That release
+ * read the rows of other servers first, in the order of their ids, with the turn 0.
  */
 
 import { type Anchor, bigintText, hashOfRow } from '../bridge/postgres/anchors.ts';
@@ -10,8 +10,6 @@ import { firstTurn, thisServer } from '../bridge/postgres/turns.ts';
 import type { SourcePosition } from '../bridge/source.ts';
 
 const markOf = (server: string, xmin: string): string => `md5(concat_ws(' ', ${server}, uuid, ${xmin}))`;
-/** Lets that release continue after a row of this server. */
-export const markOfRow = markOf('server', 'xmin');
 
 /**
  * An update or a restore changes `xmin`. Its first value, the row's transaction, is nearly always this near the turn.
@@ -28,7 +26,7 @@ export async function anchorsAt(
   if (position === '0:0') return { anchors: [] };
   const [row] = await connection.query<{ server: string; isUnchanged: boolean }>(
     `SELECT server::text, $1 = ${markOf(thisServer, 'xmin')} AS "isUnchanged" FROM ${table}
-     WHERE id = ${id} AND ($1 IN (${markOf(thisServer, 'xmin')}, ${markOfRow}) OR EXISTS (
+     WHERE id = ${id} AND ($1 IN (${markOf(thisServer, 'xmin')}, ${markOf('server', 'xmin')}) OR EXISTS (
        SELECT FROM generate_series(turn - ${maxDistance}, turn + ${maxDistance}) xid
        WHERE $1 = ${markOf('server', 'xid % 4294967296')}
      ))`,

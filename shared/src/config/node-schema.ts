@@ -245,7 +245,7 @@ export const node = z
       .max(10 * 365 * 86_400)
       .optional()
       .describe(
-        'Removes the hashes of messages that have been erased for this long, so that disks stop growing. Their ids are `NOT_FOUND` afterwards, and releases before 0.4.0 cannot open the data. Absent: never. Must be the same on every node, and longer than the time between two audits; 604800 is a week. Higher: more disk space.',
+        'Removes the hashes of messages that have been erased for this long, so that disks stop growing. Their ids are `NOT_FOUND` afterwards. Absent: never. Must be the same on every node, and longer than the time between two audits; 604800 is a week. Higher: more disk space.',
       ),
   })
   .superRefine(({ registry: { kind }, seeds }, context) => {

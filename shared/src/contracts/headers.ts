@@ -15,7 +15,7 @@ export const sessionHeader = 'grapevine-session';
 /** With the value `true`, no item of an outbox overtakes one whose queue is full. */
 export const inOrderHeader = 'grapevine-in-order';
 
-/** With the value `true`, the items of an outbox are stored together or not at all. Release 0.3.0 ignores it. */
+/** With the value `true`, the items of an outbox are stored together or not at all. */
 export const atomicHeader = 'grapevine-atomic';
 
 /**

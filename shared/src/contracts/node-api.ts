@@ -16,7 +16,7 @@ import { historyKinds } from './positions/expired-history.ts';
 
 export const eraseRequestSchema = z.strictObject({
   ids: boundedList(hashSchema, 1, limits.idsPerRead),
-  /** Also erases all other messages with the key of the only id. Nodes before release 0.4.0 reject it. */
+  /** Also erases all other messages with the key of the only id. */
   allVersions: z.literal(true).optional(),
   acks: publishRequestSchema.shape.acks,
   timeoutMs: publishRequestSchema.shape.timeoutMs,
@@ -245,7 +245,7 @@ const memberSchema = z.object({
   trouble: z.string().nullable().optional(),
   /** Open forks between the node's logs and those of other nodes. */
   forks: z.int().min(0).optional(),
-  /** Absent up to release 0.3.0, and while the database cannot be read. */
+  /** Absent while the database cannot be read. */
   disk: diskUsageSchema.optional(),
   /** Absent if the node does not prune. */
   pruning: pruningSchema.optional(),
@@ -286,7 +286,7 @@ export const stateWaitMs = 5_000;
 export const syncResponseSchema = z.object({
   items: z.array(messageSchema),
   erased: z.array(erasedMessageSchema).optional(),
-  /** What retention may have removed after `since`. Absent if nothing, and from nodes before release 0.4.0. */
+  /** What retention may have removed after `since`. Absent if nothing. */
   expired: z.array(z.enum(historyKinds)).optional(),
   token: tokenSchema,
   more: z.boolean(),

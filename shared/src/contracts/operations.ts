@@ -128,10 +128,7 @@ const messageOperations = {
     response: messageCountSchema,
     node: 'withData',
   },
-  /**
-   * Counts what others have written after the token `since`, without edits and deleted messages. Nodes of release 0.3.0
-   * respond with `NOT_FOUND`, so that others are asked.
-   */
+  /** Counts what others have written after the token `since`, without edits and deleted messages. */
   countUnread: {
     ...ofTopic,
     path: '/v1/topics/:topic/unread',
@@ -500,7 +497,7 @@ const clusterOperations = {
     query: z.strictObject({ after: originSchema.optional(), limit: sizeParameter.optional() }),
     response: api.headsResponseSchema,
   },
-  /** The node's members and heads, signed with the caller's nonce. Nodes of release 0.3.0 respond with `NOT_FOUND`. */
+  /** The node's members and heads, signed with the caller's nonce. */
   statement: {
     ...ofNode,
     path: '/v1/statement',

@@ -56,7 +56,7 @@ export function addAudit(program: Command, context: Context, setExitCode: SetExi
     .option('--keys <file>', 'the keys of the nodes, from the operator (default: those that the first audit saw)')
     .option('--export-keys <file>', 'write the keys of the nodes for --keys, if the audit passes')
     .option('--accept-key <origin>', 'accept that this key is new or gone; can be repeated', addOrigin)
-    .option('--allow-unsigned', 'pass although nodes have never signed a statement, as those of release 0.3.0')
+    .option('--allow-unsigned', 'pass although nodes have never signed a statement')
     .option('--evidence <file>', 'only check the evidence of a fork, without a cluster')
     .option('--json', 'print {"verdict", "findings", …}')
     .addHelpText(

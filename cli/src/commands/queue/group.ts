@@ -17,9 +17,6 @@ export const groupSchema = z.looseObject({
   // Later releases may add members to these two.
   filter: z.looseObject({}).optional(),
   rateLimit: z.object({ jobs: z.int(), perMs: z.int() }).optional(),
-  // Earlier releases lack these two.
-  orderAcrossAuthors: z.boolean().optional(),
-  keepResults: z.boolean().optional(),
   owner: z.string().nullable(),
   depth: z.int(),
   oldestAt: z.string().nullable(),

@@ -82,12 +82,12 @@ export function settingsOf(group: Group): string {
   const parts = {
     topics: `Reads ${group.topics.join(', ')}`,
     filter: filter !== undefined && `only ${printableJson(filter)}`,
-    ordered: group.ordered && `in order of each key${group.orderAcrossAuthors === true ? ', across authors' : ''}`,
+    ordered: group.ordered && `in order of each key${group.orderAcrossAuthors ? ', across authors' : ''}`,
     maxAttempts: `${group.maxAttempts} attempts`,
     maxInFlight: `at most ${group.maxInFlight} in flight`,
     rateLimit: rateLimit !== undefined && `rate limit ${rateLimitText(rateLimit)}`,
     maxDepth: maxDepth !== undefined && `full at ${maxDepth} unsettled`,
-    keepResults: group.keepResults === true && 'keeps results',
+    keepResults: group.keepResults && 'keeps results',
     paused: group.paused && 'paused',
   } satisfies EveryField<Omit<GroupChanges, 'orderAcrossAuthors'>>;
   return Object.values(parts)

@@ -9,7 +9,7 @@ import { metaKey } from './keys.ts';
 const [schemaVersion, versionWithGaps] = [1, 2];
 const schemaKey = metaKey('schema');
 
-/** Keeps releases before 0.4.0 from opening the data. They would take its gaps for damage. */
+/** Written with the first gap. It also keeps releases before 0.4.0, which take gaps for damage, from the data. */
 export const gapsMark: Change = { table: 'meta', key: schemaKey, value: Uint8Array.of(0, versionWithGaps) };
 
 export function mayHaveGaps(data: KeyValueReader): boolean {

@@ -1,7 +1,6 @@
 /**
  * A repeated message ends when a newer one has its key. Erasing that one would remove the only evidence, so a record
- * takes its place. These records are in the topic of the erasures, where release 0.2.0 skips them as an unknown
- * version.
+ * takes its place. These records are in the topic of the erasures.
  */
 import { groupHeader, repetitionOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';

@@ -1,6 +1,6 @@
 /**
  * A message can be erased with its earlier versions, and some of them may be on other nodes only. So a record describes
- * them. These records are in the topic of the erasures, where earlier releases skip the kinds that they do not know.
+ * them. These records are in the topic of the erasures.
  */
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
@@ -16,7 +16,7 @@ import { walkKey } from './topic-state.ts';
 
 /** Records that erase messages have 1 in this place, and those of ended repetitions 2. */
 const ownKind = 3;
-/** The kind of a record that erases the versions of all authors. Release 0.3.0 does not know it. */
+/** The kind of a record that erases the versions of all authors. */
 const anyAuthorKind = 4;
 
 /** The messages that have one key and come before a place. */

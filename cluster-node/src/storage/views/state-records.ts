@@ -11,9 +11,7 @@
  * rest = firstSeq u48 · record u8 · ends u8
  * ```
  *
- * They have no table of their own, because release 0.1.0 would refuse a journal with changes to a table that it does
- * not know, and operators return to it after a crash. Names in `meta` start with letters, so the records do not mix
- * with others.
+ * They share the table `meta`. Its other keys start with letters, so the records do not mix.
  */
 import { hash } from 'node:crypto';
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';

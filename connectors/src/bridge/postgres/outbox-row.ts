@@ -16,7 +16,6 @@ export const maxRowBytes = 1024 * 1024 + 64 * 1024;
 
 /** A row of the outbox as the bridge reads it. */
 export interface OutboxRow extends RowName {
-  readonly mark: string;
   readonly uuid: string;
   readonly storedMs: number | null;
   /** Null if the row is too large. */
@@ -32,10 +31,10 @@ export interface OutboxRow extends RowName {
 }
 
 export function messageOf(row: OutboxRow, bodyType: BodyType): SourceMessage {
-  const { turn, id, mark, uuid, storedMs, content, body } = row;
+  const { turn, id, hash, uuid, storedMs, content, body } = row;
   const message = {
     position: `${turn}:${id}`,
-    mark,
+    mark: hash,
     id: uuid,
     ...(storedMs === null ? {} : { storedMs }),
     subject: content?.subject ?? '',

@@ -1,7 +1,6 @@
 import { maxBatch } from '../source.ts';
 import { type Anchors, anchorOf, anchorsTable, hasAnchor, hashOfRow } from './anchors.ts';
 import { type BodyType, maxRowBytes, type OutboxRow } from './outbox-row.ts';
-import { markOfRow } from './position-without-anchors.ts';
 import type { PostgresConnection } from './postgres-connection.ts';
 import { firstTurn, horizon, thisServer } from './turns.ts';
 import type { Waiting } from './waiting-rows.ts';
@@ -44,7 +43,7 @@ export class OutboxTable {
            SELECT coalesce(octet_length(body), 0)::bigint + octet_length(concat(subject, key, content_type, headers)) AS bytes
          ) size
        )
-       SELECT server::text, turn::text, id::text, ${hashOfRow} AS hash, ${markOfRow} AS mark, uuid, bytes::float,
+       SELECT server::text, turn::text, id::text, ${hashOfRow} AS hash, uuid, bytes::float,
               CASE WHEN isfinite(created_at) THEN floor(extract(epoch FROM created_at) * 1000)::float END AS "storedMs",
               CASE WHEN bytes <= ${maxRowBytes} THEN body END AS body,
               CASE WHEN bytes <= ${maxRowBytes} THEN json_build_object(

@@ -28,7 +28,10 @@ export type PruningState = z.infer<typeof pruningStateSchema>;
 export interface RollCallResponse {
   /** The time of the member's wall clock; undefined if it has not told it. */
   readonly wallMs: number | undefined;
-  /** A member of a release before 0.4.0 has no state. One whose clock is far from the node's refuses to tell it. */
+  /**
+   * A member whose clock is far from the node's refuses to tell it. One of a release before 0.4.0 has none. It is not
+   * supported, but gossip admits it, and it could not copy pruned logs.
+   */
   readonly state: PruningState | 'earlier-release' | 'refused';
 }
 

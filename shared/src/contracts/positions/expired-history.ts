@@ -6,7 +6,7 @@ export type HistoryKind = (typeof historyKinds)[number];
 
 /**
  * The event with which a node's stream says that it skips something that has expired. Its data is a token for
- * everything that the node has, as JSON. BFFs of release 0.3.0 ignore it.
+ * everything that the node has, as JSON.
  */
 export const expiredEvent = 'expired';
 

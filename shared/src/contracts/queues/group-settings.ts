@@ -91,7 +91,7 @@ export const currentSettingsSchema = z.object({
 } satisfies Record<keyof GroupChanges, z.ZodType>);
 export type CurrentSettings = z.output<typeof currentSettingsSchema>;
 
-/** The settings that every voter follows, because release 0.3.0 has them. */
+/** The settings that no vote has to list. */
 type KnownToAll =
   | 'topics'
   | 'filter'
@@ -105,7 +105,8 @@ type KnownToAll =
 
 /**
  * The first release of each later setting. Any voter can become the owner of a group, so nodes list these settings in
- * their votes, and refuse to turn one on while a voter does not list it.
+ * their votes, and refuse to turn one on while a voter does not list it. Owners of release 0.4.0 look for
+ * `orderAcrossAuthors` there.
  */
 export const addedSettings = {
   orderAcrossAuthors: '0.4.0',

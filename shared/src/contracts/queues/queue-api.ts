@@ -183,8 +183,6 @@ export const groupSummarySchema = z.object({
   ...currentSettingsSchema.omit({ ordered: true, paused: true }).shape,
   isOrdered: z.boolean(),
   isPaused: z.boolean(),
-  /** Nodes of release 0.3.0 do not send it. */
-  orderAcrossAuthors: z.boolean().default(false),
   /** Messages that are not settled, whatever they wait for. */
   depth: count,
   /** When the oldest of them was published, in milliseconds since 1970; null if there is none. */
@@ -257,6 +255,6 @@ export const voteResponseSchema = z.object({
   isRecovering: z.boolean(),
   /** The voters that this one considers unfit to own groups. */
   doubts: z.array(z.string()),
-  /** The names in the voter's `addedSettings`. Release 0.3.0 has none. */
-  knownSettings: z.array(z.string()).default([]),
+  /** The names in the voter's `addedSettings`. */
+  knownSettings: z.array(z.string()),
 });

@@ -117,7 +117,7 @@ export interface Disputed {
   readonly reason: string;
 }
 
-/** A node has shown heads without a statement, as those of release 0.3.0 do. */
+/** A node has shown heads without a statement. */
 export interface Unsigned {
   readonly kind: 'unsigned';
   readonly node: string;

@@ -30,7 +30,7 @@ export interface AuditOptions {
   readonly keys?: readonly PinnedKey[] | undefined;
   /** Origins of the findings `new-key` and `missing-key` that the operator has confirmed. */
   readonly acceptKeys?: readonly string[] | undefined;
-  /** Whether the audit can pass with nodes that have never signed a statement, as those of release 0.3.0. */
+  /** Whether the audit can pass with nodes that have never signed a statement. */
   readonly allowUnsigned?: boolean | undefined;
 }
 

@@ -56,7 +56,7 @@ export function checkpointOf(cluster: Calls, caller: Caller, { node, origin }: L
   return callAt(cluster, caller, node, 'checkpoint', { id: origin });
 }
 
-/** Returns what a node signs for the nonce. Throws `NOT_FOUND` for a node of release 0.3.0. */
+/** Returns what a node signs for the nonce. */
 export function statementOf(cluster: Calls, caller: Caller, { node, nonce }: StatementRequest): Promise<FullStatement> {
   return callAt(cluster, caller, node, 'statement', { nonce });
 }
