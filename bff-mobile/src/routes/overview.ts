@@ -38,7 +38,7 @@ export const overviewEndpoints = [
     tag: 'topics',
     summary: 'Read the first screen',
     description:
-      'The topics that have messages and that the caller may read, in byte order of their names, each with its last message and its unread count. To get the next page, pass `next` as `after`, and the `token` of the first page as `Grapevine-Consistency`. It changes nothing: it is a POST because the tokens would not fit into a URL. `NOT_FOUND` means that the nodes do not have release 0.5.0 yet.',
+      'The topics that have messages and that the caller may read, in byte order of their names, each with its last message and its unread count. To get the next page, pass `next` as `after`, and the `token` of the first page as `Grapevine-Consistency`. It changes nothing: it is a POST because the tokens would not fit into a URL. `NOT_FOUND` means that the nodes are not upgraded yet.',
     scope: operations.readOverview.scope,
     parameters: [tokenParameter],
     query: namesQuerySchema,

@@ -31,7 +31,7 @@ export const unreadEndpoints = [
     id: 'countUnread',
     tag: 'messages',
     summary: 'Count the unread messages of many topics',
-    description: `For each topic, how many messages others have written since a token, up to ${limits.unreadMessages}. Edits, deleted and erased messages and the caller's own do not count. It changes nothing: it is a POST because the tokens would not fit into a URL. \`NOT_FOUND\` means that no node has release 0.4.0.`,
+    description: `For each topic, how many messages others have written since a token, up to ${limits.unreadMessages}. Edits, deleted and erased messages and the caller's own do not count. It changes nothing: it is a POST because the tokens would not fit into a URL.`,
     scope: operations.countUnread.scope,
     parameters: [tokenParameter],
     body: {
