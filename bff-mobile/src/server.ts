@@ -9,7 +9,7 @@ import { type GatewayEndpointPorts, gatewayEndpoints } from '@grapevine/shared/b
 import { observeRequests, type RequestObservers } from '@grapevine/shared/bff/http/observe-requests.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
-import { bffProbes } from '@grapevine/shared/service/health.ts';
+import { bffProbes } from '@grapevine/shared/run-service/health.ts';
 import { traceRequests } from '@grapevine/shared/telemetry/tracing/trace-requests.ts';
 import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import { type NextFunction, Router } from 'express';

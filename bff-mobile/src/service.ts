@@ -1,7 +1,7 @@
 import { openBff } from '@grapevine/shared/bff/open-bff.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
-import type { StartedService } from '@grapevine/shared/service/run-service.ts';
+import type { StartedService } from '@grapevine/shared/run-service/run-service.ts';
 import type { Logger } from 'pino';
 import { createMobileServer } from './server.ts';
 

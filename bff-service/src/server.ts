@@ -10,7 +10,7 @@ import { createInternalServer } from '@grapevine/shared/http/tls-server.ts';
 import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
-import { bffProbes } from '@grapevine/shared/service/health.ts';
+import { bffProbes } from '@grapevine/shared/run-service/health.ts';
 import { traceRequests } from '@grapevine/shared/telemetry/tracing/trace-requests.ts';
 import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import type { Logger } from 'pino';

@@ -3,7 +3,7 @@ import type { Config } from '@grapevine/shared/config/schema.ts';
 import { streamKeepAliveMs } from '@grapevine/shared/contracts/node-api.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
-import type { StartedService } from '@grapevine/shared/service/run-service.ts';
+import type { StartedService } from '@grapevine/shared/run-service/run-service.ts';
 import type { Logger } from 'pino';
 import { createRpcServer } from './server.ts';
 

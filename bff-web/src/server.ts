@@ -8,7 +8,7 @@ import { linkHeader } from '@grapevine/shared/contracts/edge/link.ts';
 import { type ListeningServer, listen } from '@grapevine/shared/http/listen.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
-import { bffProbes } from '@grapevine/shared/service/health.ts';
+import { bffProbes } from '@grapevine/shared/run-service/health.ts';
 import { traceRequests } from '@grapevine/shared/telemetry/tracing/trace-requests.ts';
 import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import express, { type RequestHandler, Router } from 'express';

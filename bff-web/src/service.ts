@@ -1,11 +1,11 @@
 import { openBff } from '@grapevine/shared/bff/open-bff.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
-import type { StartedService } from '@grapevine/shared/service/run-service.ts';
+import type { StartedService } from '@grapevine/shared/run-service/run-service.ts';
 import type { Logger } from 'pino';
-import { FigureRing } from './history/figures.ts';
-import { GatewayMetrics } from './history/gateway-metrics.ts';
-import { openGatewayUrls } from './history/gateway-urls.ts';
-import { Sampler } from './history/sampler.ts';
+import { FigureRing } from './metric-history/figures.ts';
+import { GatewayMetrics } from './metric-history/gateway-metrics.ts';
+import { openGatewayUrls } from './metric-history/gateway-urls.ts';
+import { Sampler } from './metric-history/sampler.ts';
 import { startWebServer } from './server.ts';
 
 export const serviceName = 'bff-web';

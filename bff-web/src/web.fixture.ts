@@ -2,8 +2,8 @@
 
 import { timeCalls } from '@grapevine/shared/bff/cluster-client/nodes/call-metrics.ts';
 import type { TopicChanges } from '@grapevine/shared/bff/cluster-client/streams/topic-changes.ts';
-import { FairClusterClient } from '@grapevine/shared/bff/shares/fair-cluster-client.ts';
-import { Shares } from '@grapevine/shared/bff/shares/shares.ts';
+import { FairClusterClient } from '@grapevine/shared/bff/quotas/fair-cluster-client.ts';
+import { Shares } from '@grapevine/shared/bff/quotas/shares.ts';
 import { type Config, configSchema } from '@grapevine/shared/config/schema.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { scopes } from '@grapevine/shared/contracts/scopes.ts';
@@ -12,13 +12,13 @@ import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
-import { LimitedPrincipals } from '@grapevine/shared/shares/limited-principals.ts';
+import { LimitedPrincipals } from '@grapevine/shared/end-users/limited-principals.ts';
 import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
 import { presenceOf } from '@grapevine/test/fixtures/bff-parts.ts';
-import { type FakeCluster, startFakeCluster } from '@grapevine/test/fixtures/fake-node.ts';
+import { type FakeCluster, startFakeCluster } from '@grapevine/test/fixtures/nodes/fake-node.ts';
 import { graphqlPath } from './graphql/yoga.ts';
-import { FigureRing } from './history/figures.ts';
-import { GatewayMetrics } from './history/gateway-metrics.ts';
+import { FigureRing } from './metric-history/figures.ts';
+import { GatewayMetrics } from './metric-history/gateway-metrics.ts';
 import { startWebServer } from './server.ts';
 
 const edgeKeys = fixedKey(new Uint8Array(32).fill(1));

@@ -4,7 +4,7 @@ import {
   identityIn,
   identityVerifier,
   type RequestWithHeaders,
-} from '../../shared/src/server/identity-verifier.ts';
+} from '../../shared/src/server-library/identity-verifier.ts';
 
 export interface CallerClientOptions extends IdentityVerifierOptions, Pick<ConnectOptions, 'fetch' | 'encryption'> {}
 

@@ -7,6 +7,6 @@ export {
   identityVerifier,
   type RequestWithHeaders,
   type VerifiedIdentity,
-} from '../../shared/src/server/identity-verifier.ts';
-export { type ScopeValue, scopes } from '../../shared/src/server/scopes.ts';
+} from '../../shared/src/server-library/identity-verifier.ts';
+export { type ScopeValue, scopes } from '../../shared/src/server-library/scopes.ts';
 export { type CallerClientOptions, callerClients } from './caller-clients.ts';

@@ -1,6 +1,6 @@
 /** The command line with all services of a cluster, for `grapevine up --single`. */
 import { resolve } from 'node:path';
-import type { Service } from '@grapevine/shared/service/run-service.ts';
+import type { Service } from '@grapevine/shared/run-service/run-service.ts';
 import { startMobileService } from '../../bff-mobile/src/service.ts';
 import { startRpcService } from '../../bff-service/src/service.ts';
 import { startWebService } from '../../bff-web/src/service.ts';

@@ -1,5 +1,5 @@
 import { setFlagsFromString } from 'node:v8';
-import { runService } from '@grapevine/shared/service/run-service.ts';
+import { runService } from '@grapevine/shared/run-service/run-service.ts';
 import { startNode } from './start/start-node.ts';
 
 // Collects the whole heap when it has doubled. By default, V8 does so whenever that takes only 3 % of the elapsed time,

@@ -1,4 +1,4 @@
-import { runService } from '@grapevine/shared/service/run-service.ts';
+import { runService } from '@grapevine/shared/run-service/run-service.ts';
 import { serviceName, startWebhooks } from './webhooks/service.ts';
 
 await runService({ name: serviceName, start: startWebhooks }, process);

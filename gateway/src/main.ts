@@ -1,4 +1,4 @@
-import { runService } from '@grapevine/shared/service/run-service.ts';
+import { runService } from '@grapevine/shared/run-service/run-service.ts';
 import { gatewayService } from './service.ts';
 
 await runService(gatewayService(), process);

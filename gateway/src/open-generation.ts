@@ -1,4 +1,4 @@
-import { allRoutes } from '@grapevine/shared/config/all-routes.ts';
+import { allRoutes } from '@grapevine/shared/config/gateway/all-routes.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import type { KeyFile } from '@grapevine/shared/identity/key-file.ts';
 import { ResponseCache } from './cache/response-cache.ts';

@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
-import { CommitPipeline } from '@grapevine/cluster-node/replication/core/commit-pipeline.ts';
-import { LogTips } from '@grapevine/cluster-node/replication/core/log-tips.ts';
-import { type PlacedPublish, Writer } from '@grapevine/cluster-node/replication/core/writer.ts';
+import { CommitPipeline } from '@grapevine/cluster-node/replication/core/commits/commit-pipeline.ts';
+import { LogTips } from '@grapevine/cluster-node/replication/core/commits/log-tips.ts';
+import { type PlacedPublish, Writer } from '@grapevine/cluster-node/replication/core/commits/writer.ts';
 import { nodeHeadVerifier, signerFromKey } from '@grapevine/cluster-node/replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
 import type { EntryDraft } from '@grapevine/cluster-node/replication/wire/entry-draft.ts';

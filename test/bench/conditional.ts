@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect, type Grapevine } from '../../bin/package/client-for-node.ts';
-import { NatsServer } from '../fixtures/nats-server.ts';
+import { NatsServer } from '../fixtures/servers/nats-server.ts';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import { until } from '../fixtures/until.ts';
 import { type Benchmark, type Contender, median } from './harness.ts';

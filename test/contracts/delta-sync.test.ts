@@ -8,7 +8,7 @@ import { decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/
 import type { Entry } from '@grapevine/shared/log/entry.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import fc from '../fixtures/fast-check.ts';
-import { OriginLog } from '../fixtures/origin-log.ts';
+import { OriginLog } from '../fixtures/nodes/origin-log.ts';
 
 const topics = ['a', 'b', 'c'];
 

@@ -4,8 +4,8 @@ import { describe, test } from 'node:test';
 import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
 import { sizeOf } from '@grapevine/cluster-node/storage/store/head-record.ts';
 import { seqKey } from '@grapevine/cluster-node/storage/store/keys.ts';
-import { eraseEntries } from '@grapevine/cluster-node/storage/views/erasure.ts';
-import { OriginLog } from '../fixtures/origin-log.ts';
+import { eraseEntries } from '@grapevine/cluster-node/storage/views/erasure/erasure.ts';
+import { OriginLog } from '../fixtures/nodes/origin-log.ts';
 import { runWithStore, type StoreTest, type StoreUnderTest } from './store-under-test.ts';
 
 export function describeLogMaintenance(name: string, open: () => Promise<StoreUnderTest>): void {

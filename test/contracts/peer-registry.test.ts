@@ -7,7 +7,7 @@ import { DnsRegistry } from '@grapevine/shared/registry/dns-registry.ts';
 import { FileRegistry } from '@grapevine/shared/registry/file-registry.ts';
 import { type PeerAddress, parsePeerAddress } from '@grapevine/shared/registry/peer-address.ts';
 import { parseSearchList } from '@grapevine/shared/registry/search-list.ts';
-import { DnsServer } from '../fixtures/dns-server.ts';
+import { DnsServer } from '../fixtures/servers/dns-server.ts';
 import { recordingLog } from '../fixtures/recording-log.ts';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import { until } from '../fixtures/until.ts';

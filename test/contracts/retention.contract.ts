@@ -15,7 +15,7 @@ import { verifyInclusion } from '@grapevine/shared/merkle/verify.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import fc from '../fixtures/fast-check.ts';
-import { OriginLog, type TestMessage } from '../fixtures/origin-log.ts';
+import { OriginLog, type TestMessage } from '../fixtures/nodes/origin-log.ts';
 import { runWithStore, type StoreTest, type StoreUnderTest } from './store-under-test.ts';
 import { ViewsModel } from './views-model.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import type { LocalEntry } from '@grapevine/cluster-node/replication/wire/archived-record.ts';
 import type { CheckedSegment } from '@grapevine/cluster-node/storage/store/log-store.ts';
-import type { MessageFilter } from '@grapevine/cluster-node/storage/views/message-filter.ts';
-import { type ReadableViews, readableViews } from '@grapevine/cluster-node/storage/views/readable-views.ts';
+import type { MessageFilter } from '@grapevine/cluster-node/storage/views/reading/message-filter.ts';
+import { type ReadableViews, readableViews } from '@grapevine/cluster-node/storage/views/reading/readable-views.ts';
 import type { StoredEntry } from '@grapevine/cluster-node/storage/views/stored-entry.ts';
 import type { Page, PageQuery, Views } from '@grapevine/cluster-node/storage/views/views.ts';
 import type { TopicPosition } from '@grapevine/shared/contracts/positions/cursor.ts';

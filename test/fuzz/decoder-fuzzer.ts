@@ -10,7 +10,7 @@ import {
   recordHeaderBytes,
   recordsIn,
   sealRecord,
-} from '@grapevine/cluster-node/storage/store/journal-format.ts';
+} from '@grapevine/cluster-node/storage/store/journal/journal-format.ts';
 import { decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { decodeCursor, encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { decodeWatermarks, encodeWatermarks, logKey } from '@grapevine/shared/contracts/positions/watermarks.ts';

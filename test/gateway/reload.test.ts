@@ -20,7 +20,7 @@ import { signWithHmac } from '@grapevine/gateway/testing/running-gateway.ts';
 import { SignJWT } from 'jose';
 import { CookieJar } from '../fixtures/cookie-jar.ts';
 import { initWith, openWaiting } from '../fixtures/graphql-socket.ts';
-import { startOpenIdProvider } from '../fixtures/openid-provider.ts';
+import { startOpenIdProvider } from '../fixtures/servers/openid-provider.ts';
 import { until } from '../fixtures/until.ts';
 
 /** Processes start and file changes are noticed in these tests, also on busy machines. */

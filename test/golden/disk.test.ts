@@ -12,7 +12,7 @@ import { withoutBody } from '@grapevine/cluster-node/replication/wire/archived-r
 import { decodeSegment } from '@grapevine/cluster-node/replication/wire/segment.ts';
 import { resumeProgress, writeAgeCursor, writeCut } from '@grapevine/cluster-node/storage/retention/progress.ts';
 import { encodeStoredSegment } from '@grapevine/cluster-node/storage/store/archived-segment.ts';
-import { changesLength, decodeChanges, encodeChanges } from '@grapevine/cluster-node/storage/store/changes.ts';
+import { changesLength, decodeChanges, encodeChanges } from '@grapevine/cluster-node/storage/store/journal/changes.ts';
 import {
   emptyFile,
   idBytes,
@@ -20,8 +20,8 @@ import {
   recordHeaderBytes,
   saltBytes,
   sealRecord,
-} from '@grapevine/cluster-node/storage/store/journal-format.ts';
-import { positionChange } from '@grapevine/cluster-node/storage/store/journal-position.ts';
+} from '@grapevine/cluster-node/storage/store/journal/journal-format.ts';
+import { positionChange } from '@grapevine/cluster-node/storage/store/journal/journal-position.ts';
 import { type Change, tables } from '@grapevine/cluster-node/storage/store/key-value.ts';
 import { everything } from '@grapevine/cluster-node/storage/store/keys.ts';
 import type { CheckedSegment } from '@grapevine/cluster-node/storage/store/log-store.ts';
@@ -31,7 +31,7 @@ import { allRecords } from '@grapevine/cluster-node/storage/views/state-records.
 import type { Fork } from '@grapevine/shared/contracts/node-api.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { z } from 'zod';
-import { OriginLog, startHlc } from '../fixtures/origin-log.ts';
+import { OriginLog, startHlc } from '../fixtures/nodes/origin-log.ts';
 
 const file = new URL('disk.json', import.meta.url);
 const hex = z.string().regex(/^([0-9a-f]{2})*$/);

@@ -1,7 +1,7 @@
 import { nodeTreeHash } from '../../cluster-node/src/replication/crypto/node-tree-hash.ts';
 import { isArchiveFailure } from '../../cluster-node/src/storage/archive/archive-failure.ts';
 import { ArchiveReader } from '../../cluster-node/src/storage/archive/archive-reader.ts';
-import { Archiver } from '../../cluster-node/src/storage/archive/archiver.ts';
+import { Archiver } from '../../cluster-node/src/storage/archive/archiving/archiver.ts';
 import type { Bodies } from '../../cluster-node/src/storage/archive/bodies.ts';
 import { BrokenObjects } from '../../cluster-node/src/storage/archive/broken-objects.ts';
 import type { Members } from '../../cluster-node/src/storage/members/members.ts';

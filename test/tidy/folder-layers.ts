@@ -10,10 +10,10 @@ const shared: Layers = [
   ['merkle', 'registry'],
   ['log'],
   ['contracts'],
-  ['http', 'shares', 'verifier'],
+  ['end-users', 'http', 'verifier'],
   ['audit', 'health', 'identity', 'node-calls'],
-  ['config', 'server'],
-  ['service'],
+  ['config', 'server-library'],
+  ['run-service'],
   ['bff', 'redis'],
 ];
 
@@ -21,7 +21,7 @@ const node: Layers = [
   ['background', 'relay', 'replication/crypto', 'replication/registry', 'replication/wire'],
   ['replication/closed-logs', 'replication/transport'],
   ['storage/store'],
-  ['migrations/formats', 'replication/core', 'storage/data-folder', 'storage/notes', 'storage/usage'],
+  ['migrations/formats', 'replication/core', 'storage/data-folder', 'storage/erasure-notes', 'storage/usage'],
   ['queues/core', 'replication', 'storage/compaction', 'storage/views'],
   ['storage/retention'],
   ['storage/archive'],

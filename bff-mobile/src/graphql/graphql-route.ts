@@ -8,7 +8,7 @@ import { useResponseSize } from '@grapevine/shared/bff/graphql/response-size.ts'
 import type { HttpContext, Transport } from '@grapevine/shared/bff/graphql/transport.ts';
 import { yogaOptions } from '@grapevine/shared/bff/graphql/yoga-options.ts';
 import { compress } from '@grapevine/shared/bff/http/compress.ts';
-import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
+import type { Shares } from '@grapevine/shared/bff/quotas/shares.ts';
 import type { BffWebConfig } from '@grapevine/shared/config/schema.ts';
 import type { Router } from 'express';
 import { createYoga, isAsyncIterable, type Plugin } from 'graphql-yoga';

@@ -18,7 +18,7 @@ import { LRUCache } from 'lru-cache';
 import { CompressedCopies } from '../http/compressed-copies.ts';
 import type { CachedResult } from '../http/compressed-results.ts';
 import type { WebMetrics } from '../metrics.ts';
-import type { GraphContext, PageSource } from './graph-context.ts';
+import type { GraphContext, PageSource } from '../context/graph-context.ts';
 
 export interface CachedResponse {
   /** The result without `extensions`, which differ between requests. */

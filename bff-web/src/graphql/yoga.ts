@@ -6,7 +6,7 @@ import { useOperationChecks } from '@grapevine/shared/bff/graphql/operation-chec
 import { useResponseSize } from '@grapevine/shared/bff/graphql/response-size.ts';
 import type { Transport } from '@grapevine/shared/bff/graphql/transport.ts';
 import { yogaOptions } from '@grapevine/shared/bff/graphql/yoga-options.ts';
-import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
+import type { Shares } from '@grapevine/shared/bff/quotas/shares.ts';
 import type { BffWebConfig } from '@grapevine/shared/config/schema.ts';
 import { createYoga, type YogaServerInstance } from 'graphql-yoga';
 import { useCompressedResults } from '../http/compressed-results.ts';
@@ -16,7 +16,7 @@ import type { WebMetrics } from '../metrics.ts';
 import { schema } from '../schema/schema.ts';
 import { useSharedResults } from '../subscriptions/shared-results.ts';
 import { useCompiledQueries } from './compiled-queries.ts';
-import { contextOf, type GraphContext, type GraphSources } from './graph-context.ts';
+import { contextOf, type GraphContext, type GraphSources } from '../context/graph-context.ts';
 import { ResponseCache, useResponseCache } from './response-cache.ts';
 
 export const graphqlPath = '/web/graphql';

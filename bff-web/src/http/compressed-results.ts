@@ -3,7 +3,7 @@ import type { HttpContext } from '@grapevine/shared/bff/graphql/transport.ts';
 import { compress, minCompressedBytes } from '@grapevine/shared/bff/http/compress.ts';
 import type { ExecutionResult } from 'graphql';
 import { isAsyncIterable, type Plugin } from 'graphql-yoga';
-import type { GraphContext } from '../graphql/graph-context.ts';
+import type { GraphContext } from '../context/graph-context.ts';
 import type { CompressedCopies } from './compressed-copies.ts';
 
 /** A result of the response cache has `copies`. They lack `extensions`, which differ between requests. */

@@ -4,7 +4,7 @@ import { presentResult, type ReportFor } from '@grapevine/shared/bff/graphql/gra
 import type { HttpContext } from '@grapevine/shared/bff/graphql/transport.ts';
 import type { ExecutionResult } from 'graphql';
 import { getSSEProcessor, isAsyncIterable, type Plugin } from 'graphql-yoga';
-import type { GraphContext } from '../graphql/graph-context.ts';
+import type { GraphContext } from '../context/graph-context.ts';
 import { subscriberResults } from './subscriber-results.ts';
 
 /** The responses of the subscriptions that are open. */

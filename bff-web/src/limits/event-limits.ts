@@ -1,9 +1,9 @@
 import { countedBytes, stepBytes } from '@grapevine/shared/bff/cluster-client/feeds/delivery-bytes.ts';
 import type { SentParts } from '@grapevine/shared/bff/cluster-client/feeds/subscription.ts';
 import { ResultLimit, type ResultSize } from '@grapevine/shared/bff/graphql/result-size.ts';
-import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
+import type { Shares } from '@grapevine/shared/bff/quotas/shares.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
-import { isEndUser } from '@grapevine/shared/shares/end-user.ts';
+import { isEndUser } from '@grapevine/shared/end-users/end-user.ts';
 import type { ValidatedSubscriptionArgs } from 'graphql';
 import { sentParts } from './sent-parts.ts';
 

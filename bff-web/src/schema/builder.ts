@@ -1,6 +1,6 @@
 import SchemaBuilder from '@pothos/core';
 import RelayPlugin from '@pothos/plugin-relay';
-import type { GraphContext } from '../graphql/graph-context.ts';
+import type { GraphContext } from '../context/graph-context.ts';
 
 export const builder = new SchemaBuilder<{
   Context: GraphContext;

@@ -3,7 +3,7 @@ import { topicNameSchema } from '@grapevine/shared/contracts/messages/topic-name
 import { requireCursor, requireToken } from '@grapevine/shared/contracts/positions/client-positions.ts';
 import { fromBase64Url, toBase64Url } from '@grapevine/shared/encoding/base64url.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { readFilter } from './message-filter.ts';
+import { readFilter } from './messages/message-filter.ts';
 
 type Optional<Value> = Value | null | undefined;
 

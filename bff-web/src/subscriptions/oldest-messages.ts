@@ -3,7 +3,7 @@ import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
 import { Reader } from '@grapevine/shared/bff/cluster-client/streams/reader.ts';
 import type { TopicChanges, TopicState } from '@grapevine/shared/bff/cluster-client/streams/topic-changes.ts';
-import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
+import type { Shares } from '@grapevine/shared/bff/quotas/shares.ts';
 import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';

@@ -1,5 +1,5 @@
 import { ResultSize } from '@grapevine/shared/bff/graphql/result-size.ts';
-import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
+import type { Shares } from '@grapevine/shared/bff/quotas/shares.ts';
 import {
   createSourceEventStream,
   type ExecutionArgs,
@@ -9,7 +9,7 @@ import {
   validateSubscriptionArgs,
 } from 'graphql';
 import { isAsyncIterable, type Plugin } from 'graphql-yoga';
-import { contextOf, type GraphContext, type GraphSources } from '../graphql/graph-context.ts';
+import { contextOf, type GraphContext, type GraphSources } from '../context/graph-context.ts';
 import { EventLimits, type MeasuredEvent } from '../limits/event-limits.ts';
 import { selectionKey } from './selection-key.ts';
 

@@ -1,8 +1,8 @@
 import { readdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { replacesBuiltInRoutes } from '@grapevine/shared/config/all-routes.ts';
+import { replacesBuiltInRoutes } from '@grapevine/shared/config/gateway/all-routes.ts';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
-import { SystemdNotifier } from '@grapevine/shared/service/systemd.ts';
+import { SystemdNotifier } from '@grapevine/shared/run-service/systemd.ts';
 import type { Command } from 'commander';
 import { addDataDirOption, type DataDirOptions, dataDirOf } from '../calls/target.ts';
 import { type Context, stopSignal } from '../context.ts';

@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import { after, test } from 'node:test';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import type { StartedService } from '@grapevine/shared/service/run-service.ts';
+import type { StartedService } from '@grapevine/shared/run-service/run-service.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { InProcessPart } from './in-process-part.ts';

@@ -3,7 +3,7 @@ import { loadConfig } from '@grapevine/shared/config/load.ts';
 import { stopAll } from '@grapevine/shared/process/lifecycle.ts';
 import { LogOutput } from '@grapevine/shared/process/log-output.ts';
 import { createLogger, flushLog } from '@grapevine/shared/process/logging.ts';
-import type { Service, StartedService } from '@grapevine/shared/service/run-service.ts';
+import type { Service, StartedService } from '@grapevine/shared/run-service/run-service.ts';
 import type { Logger } from 'pino';
 import { defaultRestartPolicy, nextDelay } from './backoff.ts';
 import { openLog } from './log-file.ts';

@@ -14,7 +14,7 @@ import { childProcesses } from './child.ts';
 import { type ClusterObserver, type LocalClusterOptions, runLocalCluster } from './local-cluster.ts';
 import type { PartEvent } from './part.ts';
 
-const standIn = fileURLToPath(import.meta.resolve('@grapevine/test/fixtures/stand-in-service.ts'));
+const standIn = fileURLToPath(import.meta.resolve('@grapevine/test/fixtures/servers/stand-in-service.ts'));
 
 const stops = new Set<AbortController>();
 // A cluster that still runs after a failed assertion would keep this file from ending.

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';
+import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
 import { DataDamage } from '../storage/store/damage.ts';
 
 const damage = new DataDamage('Entry x/3: expected other bytes.', { origin: 'a'.repeat(32), seq: 3 });

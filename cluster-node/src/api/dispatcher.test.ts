@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { encodeRequest } from '@grapevine/shared/contracts/encode-request.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { scopes } from '@grapevine/shared/contracts/scopes.ts';
-import { FakeNode } from '@grapevine/test/fixtures/fake-node.ts';
-import { clusterKeys, vouched } from '@grapevine/test/fixtures/node-http.ts';
+import { FakeNode } from '@grapevine/test/fixtures/nodes/fake-node.ts';
+import { clusterKeys, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
 
 test('every operation requires an identity and its scope, before anything else is checked', async (t) => {
   const node = new FakeNode('node-1', clusterKeys, [], new Map());

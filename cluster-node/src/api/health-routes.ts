@@ -1,6 +1,6 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { release } from '@grapevine/shared/process/release.ts';
-import { serveHealth } from '@grapevine/shared/service/health.ts';
+import { serveHealth } from '@grapevine/shared/run-service/health.ts';
 import { serveMetrics } from '@grapevine/shared/telemetry/metrics.ts';
 import type { Router } from 'express';
 import type { Registry } from 'prom-client';

@@ -9,7 +9,7 @@ import { nobleHeadVerifier } from '@grapevine/shared/log/head.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { CertificateAuthority } from '@grapevine/test/fixtures/certificates.ts';
-import { nodeSigner, peerAccess, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';
+import { nodeSigner, peerAccess, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { PeerClient } from '../replication/peers/peer-client.ts';

@@ -6,8 +6,8 @@ import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
 import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { release } from '@grapevine/shared/process/release.ts';
-import { FakeNode } from '@grapevine/test/fixtures/fake-node.ts';
-import { clusterKeys, codeOf, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';
+import { FakeNode } from '@grapevine/test/fixtures/nodes/fake-node.ts';
+import { clusterKeys, codeOf, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
 
 const routes = [
   ['GET', '/v1/messages'],

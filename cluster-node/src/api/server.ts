@@ -11,7 +11,7 @@ import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import { type Request, type Response, Router } from 'express';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
-import type { ConditionalPublisher } from '../queues/driver/conditional-publisher.ts';
+import type { ConditionalPublisher } from '../queues/driver/requests/conditional-publisher.ts';
 import type { QueueService } from '../queues/driver/queue-service.ts';
 import { Relay } from '../relay/relay.ts';
 import { clusterHandlers } from './cluster/cluster-handlers.ts';

@@ -7,7 +7,7 @@ import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
-import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { eraseHandler } from '../api/messages/erase-handler.ts';
 import { createRepairs, createScrubber } from '../integrity/damage/scrubber.fixture.ts';
@@ -25,7 +25,7 @@ import { spokenVersions } from '../replication/wire/version.ts';
 import { localBodies } from '../storage/archive/bodies.ts';
 import { VersionEraser } from '../storage/retention/version-eraser.ts';
 import { MemoryLogStore } from '../storage/views/memory-log-store.fixture.ts';
-import { schemaRecord } from '../storage/views/schema-record.ts';
+import { schemaRecord } from '../storage/views/records/schema-record.ts';
 import { ClusterNode } from './cluster-node.ts';
 
 const maxDatagramBytes = 1_400;

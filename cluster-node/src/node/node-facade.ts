@@ -17,7 +17,7 @@ import type { Bodies } from '../storage/archive/bodies.ts';
 import type { Comparison } from '../storage/comparison/comparison.ts';
 import type { DataDamage } from '../storage/store/damage.ts';
 import type { LogStore } from '../storage/store/log-store.ts';
-import type { Versions } from '../storage/views/erased-versions.ts';
+import type { Versions } from '../storage/views/erasure/erased-versions.ts';
 import type { Views } from '../storage/views/views.ts';
 
 /** The interface of a running node for the HTTP layer. */

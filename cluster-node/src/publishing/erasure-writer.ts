@@ -1,8 +1,8 @@
 import { unlessDamaged } from '../storage/store/damage.ts';
-import { endRecord } from '../storage/views/ended-repetitions.ts';
-import { type Versions, versionsRecord } from '../storage/views/erased-versions.ts';
-import { erasureKind } from '../storage/views/erasure-kind.ts';
-import { erasureRecord, withCopies } from '../storage/views/requested-erasures.ts';
+import { endRecord } from '../storage/views/erasure/ended-repetitions.ts';
+import { type Versions, versionsRecord } from '../storage/views/erasure/erased-versions.ts';
+import { erasureKind } from '../storage/views/erasure/erasure-kind.ts';
+import { erasureRecord, withCopies } from '../storage/views/erasure/requested-erasures.ts';
 import type { Views } from '../storage/views/views.ts';
 import { type KnownEntry, knownEntry, type Publisher, type PublishOutcome, type WriteConcern } from './publisher.ts';
 

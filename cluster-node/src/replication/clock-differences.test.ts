@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
-import { OriginLog, startHlc } from '../../../test/fixtures/origin-log.ts';
+import { OriginLog, startHlc } from '../../../test/fixtures/nodes/origin-log.ts';
 import { recordingLog } from '../../../test/fixtures/recording-log.ts';
 import { reportClockDifferences } from './clock-differences.ts';
 

@@ -14,8 +14,8 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { PublishOutcome, WriteConcern } from '../publishing/publisher.ts';
 import type { EntryDraft } from '../replication/wire/entry-draft.ts';
-import type { LoggedRevocations, Tally } from '../storage/views/logged-revocations.ts';
-import { revocationRecord } from '../storage/views/revocation-record.ts';
+import type { LoggedRevocations, Tally } from '../storage/views/records/logged-revocations.ts';
+import { revocationRecord } from '../storage/views/records/revocation-record.ts';
 import { requestedRevocation } from './requested-revocation.ts';
 
 /** Revocations in one response to a gateway: 100 KB of usual ones, and less than 1 MB. */

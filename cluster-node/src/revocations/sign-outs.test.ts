@@ -3,12 +3,12 @@ import { test } from 'node:test';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
-import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { RecordEraser } from '../storage/retention/record-eraser.ts';
 import { IndexedLogStore } from '../storage/views/indexed-log-store.ts';
 import { MemoryLogStore } from '../storage/views/memory-log-store.fixture.ts';
-import { revocationRecord } from '../storage/views/revocation-record.ts';
+import { revocationRecord } from '../storage/views/records/revocation-record.ts';
 import { signOuts } from './sign-outs.ts';
 
 test('a start does not read sign-outs that have expired', async () => {

@@ -15,7 +15,7 @@ import { claimBootEpoch } from '../storage/data-folder/boot-epoch.ts';
 import { claimFolder } from '../storage/data-folder/folder-owner.ts';
 import type { DiskReserve } from '../storage/disk-reserve.ts';
 import { type NodeStore, openNodeStore } from '../storage/open-node-store.ts';
-import { observeDiskSpace } from '../storage/store/disk-metrics.ts';
+import { observeDiskSpace } from '../storage/store/disk/disk-metrics.ts';
 import { StoreHealth } from '../storage/store-health.ts';
 import { waitForRoom } from '../storage/wait-for-room.ts';
 import type { Startup } from './startup.ts';

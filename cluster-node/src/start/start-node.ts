@@ -1,12 +1,12 @@
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import { openTracing } from '@grapevine/shared/service/open-tracing.ts';
-import type { StartedService } from '@grapevine/shared/service/run-service.ts';
+import { openTracing } from '@grapevine/shared/run-service/open-tracing.ts';
+import type { StartedService } from '@grapevine/shared/run-service/run-service.ts';
 import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
 import type { Logger } from 'pino';
 import { type NodeHttpOptions, startNodeHttp } from '../api/server.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
-import { DepthLimits } from '../queues/driver/depth-limits.ts';
+import { DepthLimits } from '../queues/driver/backlog/depth-limits.ts';
 import { type OpenQueues, openQueues } from '../queues/driver/open-queues.ts';
 import { observeQueues } from '../queues/driver/queue-metrics.ts';
 import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';

@@ -3,7 +3,7 @@ import type { OpenQueues } from '../queues/driver/open-queues.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { LogCloser } from '../replication/log-closer.ts';
 import { observeArchive } from '../storage/archive/archive-metrics.ts';
-import { Archiver } from '../storage/archive/archiver.ts';
+import { Archiver } from '../storage/archive/archiving/archiver.ts';
 import type { Members } from '../storage/members/members.ts';
 import { Eraser } from '../storage/retention/eraser.ts';
 import { Packer } from '../storage/retention/packer.ts';

@@ -1,7 +1,7 @@
 import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import { DiskReserve, type MeasuredSpace } from '../storage/disk-reserve.ts';
 import type { NodeStore } from '../storage/open-node-store.ts';
-import { diskSpace } from '../storage/store/disk-room.ts';
+import { diskSpace } from '../storage/store/disk/disk-room.ts';
 import type { StoreHealth } from '../storage/store-health.ts';
 import type { Startup } from './startup.ts';
 

@@ -1,8 +1,8 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Logger } from 'pino';
-import { type DiskSpace, overheadBytes, spaceFor } from './store/disk-room.ts';
-import { reserveShares, type WriteKind } from './store/reserve-shares.ts';
-import type { WrittenSpace } from './store/unapplied-writes.ts';
+import { type DiskSpace, overheadBytes, spaceFor } from './store/disk/disk-room.ts';
+import { reserveShares, type WriteKind } from './store/disk/reserve-shares.ts';
+import type { WrittenSpace } from './store/journal/unapplied-writes.ts';
 
 const mebibyte = 1024 * 1024;
 /** The last eighth, which only upkeep may use, has to hold a transaction of retention with its `overheadBytes`. */

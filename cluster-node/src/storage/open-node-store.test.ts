@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, describe, test } from 'node:test';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { fsck } from '../integrity/fsck/fsck.ts';
 import { openNodeStore } from './open-node-store.ts';
 
@@ -17,7 +17,7 @@ after(() => rmSync(root, { recursive: true }));
 /** Commits segments of one origin endlessly and prints the size after each acknowledged commit. */
 const committer = `
   const { openNodeStore } = await import(${importable('./open-node-store.ts')});
-  const { OriginLog } = await import(${importable('../../../test/fixtures/origin-log.ts')});
+  const { OriginLog } = await import(${importable('../../../test/fixtures/nodes/origin-log.ts')});
   const { log } = await openNodeStore(process.argv[1]);
   const origin = new OriginLog(process.argv[2]);
   const body = 'x'.repeat(process.argv[3]);

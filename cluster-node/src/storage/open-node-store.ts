@@ -8,19 +8,19 @@ import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { databaseFolder } from './data-folder/database-identity.ts';
 import { lockFolder } from './data-folder/folder-lock.ts';
-import { isSystemError, unusable } from './store/disk-trouble.ts';
-import { JournaledKeyValue } from './store/journaled-key-value.ts';
-import { type DatabaseSizes, LmdbKeyValue } from './store/lmdb-key-value.ts';
+import { isSystemError, unusable } from './store/disk/disk-trouble.ts';
+import { JournaledKeyValue } from './store/journal/journaled-key-value.ts';
+import { type DatabaseSizes, LmdbKeyValue } from './store/lmdb/lmdb-key-value.ts';
 import type { LogStore } from './store/log-store.ts';
 import { checkSchema } from './store/schema.ts';
 import { type StoreObserver, silentObserver } from './store/store-observer.ts';
-import type { WrittenSpace } from './store/unapplied-writes.ts';
-import type { ErasedVersions } from './views/erased-versions.ts';
+import type { WrittenSpace } from './store/journal/unapplied-writes.ts';
+import type { ErasedVersions } from './views/erasure/erased-versions.ts';
 import { IndexedLogStore } from './views/indexed-log-store.ts';
-import type { LoggedRevocations } from './views/logged-revocations.ts';
-import type { RequestedErasures } from './views/requested-erasures.ts';
+import type { LoggedRevocations } from './views/records/logged-revocations.ts';
+import type { RequestedErasures } from './views/erasure/requested-erasures.ts';
 import type { EntryReader } from './views/stored-entry.ts';
-import type { TopicSchemas } from './views/topic-schemas.ts';
+import type { TopicSchemas } from './views/records/topic-schemas.ts';
 import type { Views } from './views/views.ts';
 
 export interface NodeStore {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { headersOfCopy, partsInHeaders } from './copied-headers.ts';
-import { jobOf } from './job.fixture.ts';
+import { jobOf } from './outgoing/job.fixture.ts';
 
 test('headers, key and content type are the same after a copy and back', () => {
   const headers = { trace: 'a1', odd: ' two\nlines', empty: '', 'content-type': 'not the type of the body' };

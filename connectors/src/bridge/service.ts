@@ -3,14 +3,14 @@ import type { ConfigSources } from '@grapevine/shared/config/load.ts';
 import type { Config, RouteConfig } from '@grapevine/shared/config/schema.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
-import { instanceId } from '@grapevine/shared/service/instance-id.ts';
-import type { StartedService } from '@grapevine/shared/service/run-service.ts';
+import { instanceId } from '@grapevine/shared/run-service/instance-id.ts';
+import type { StartedService } from '@grapevine/shared/run-service/run-service.ts';
 import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
 import type { Logger } from 'pino';
 import { EvaluatorPool } from '../expressions/evaluator-pool.ts';
 import { gatewayOptions } from '../worker-service/connect-to-gateway.ts';
 import { startWorkerService, type WorkerService } from '../worker-service/start-worker-service.ts';
-import { listGroups } from './route-groups.ts';
+import { listGroups } from './outgoing/route-groups.ts';
 import { RouteMetrics } from './route-metrics.ts';
 import { startRoute } from './start-route.ts';
 

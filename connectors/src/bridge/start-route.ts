@@ -4,13 +4,13 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Logger } from 'pino';
 import type { Evaluate } from '../expressions/evaluator-pool.ts';
-import { IncomingRoute } from './incoming-route.ts';
-import { OutgoingRoute } from './outgoing-route.ts';
-import { type PatternPorts, PatternRoute } from './pattern-route.ts';
-import { queueOf } from './route-groups.ts';
+import { IncomingRoute } from './incoming/incoming-route.ts';
+import { OutgoingRoute } from './outgoing/outgoing-route.ts';
+import { type PatternPorts, PatternRoute } from './outgoing/pattern-route.ts';
+import { queueOf } from './outgoing/route-groups.ts';
 import type { RouteMetrics } from './route-metrics.ts';
 import { openSource, openTarget } from './systems.ts';
-import { topicTarget } from './topic-target.ts';
+import { topicTarget } from './outgoing/topic-target.ts';
 
 export interface RoutePorts {
   readonly grapevine: Grapevine;

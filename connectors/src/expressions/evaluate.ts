@@ -3,7 +3,7 @@
  */
 import { hash } from 'node:crypto';
 import { encodingHeader } from '@grapevine/client/binary-body.ts';
-import { describeExpressionError } from '@grapevine/shared/config/expression-problems.ts';
+import { describeExpressionError } from '@grapevine/shared/config/connectors/expression-problems.ts';
 import { defaultContentType } from '@grapevine/shared/contracts/messages/media-type.ts';
 import jsonata from 'jsonata';
 import type { Evaluation, Input, Verdict } from './evaluation.ts';

@@ -1,5 +1,5 @@
 /** What a connector and its evaluator processes send each other. */
-import type { ExpressionsConfig } from '@grapevine/shared/config/expressions-schema.ts';
+import type { ExpressionsConfig } from '@grapevine/shared/config/connectors/expressions-schema.ts';
 
 /** A message as expressions see it. */
 export interface Input {

@@ -1,4 +1,4 @@
-import type { ExpressionsConfig } from '@grapevine/shared/config/expressions-schema.ts';
+import type { ExpressionsConfig } from '@grapevine/shared/config/connectors/expressions-schema.ts';
 import type { Evaluation, Input, Verdict } from './evaluation.ts';
 import { Evaluator } from './evaluator.ts';
 

@@ -7,7 +7,7 @@ import { type Anchor, bigintText, hashOfRow } from '../bridge/postgres/anchors.t
 import type { Known } from '../bridge/postgres/find-published.ts';
 import type { PostgresConnection } from '../bridge/postgres/postgres-connection.ts';
 import { firstTurn, thisServer } from '../bridge/postgres/turns.ts';
-import type { SourcePosition } from '../bridge/source.ts';
+import type { SourcePosition } from '../bridge/incoming/source.ts';
 
 const markOf = (server: string, xmin: string): string => `md5(concat_ws(' ', ${server}, uuid, ${xmin}))`;
 

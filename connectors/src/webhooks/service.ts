@@ -3,8 +3,8 @@ import type { Config, EndpointConfig } from '@grapevine/shared/config/schema.ts'
 import { TargetRules } from '@grapevine/shared/http/target-rules.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
-import { instanceId } from '@grapevine/shared/service/instance-id.ts';
-import type { StartedService } from '@grapevine/shared/service/run-service.ts';
+import { instanceId } from '@grapevine/shared/run-service/instance-id.ts';
+import type { StartedService } from '@grapevine/shared/run-service/run-service.ts';
 import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
 import type { Logger } from 'pino';
 import { EvaluatorPool } from '../expressions/evaluator-pool.ts';

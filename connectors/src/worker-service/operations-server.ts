@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
-import { serveHealth } from '@grapevine/shared/service/health.ts';
+import { serveHealth } from '@grapevine/shared/run-service/health.ts';
 import { serveMetrics } from '@grapevine/shared/telemetry/metrics.ts';
 import type { Registry } from 'prom-client';
 

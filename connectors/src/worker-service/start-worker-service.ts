@@ -4,7 +4,7 @@ import type { Config } from '@grapevine/shared/config/schema.ts';
 import { WatchedFiles } from '@grapevine/shared/files/watched-files.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
-import type { StartedService } from '@grapevine/shared/service/run-service.ts';
+import type { StartedService } from '@grapevine/shared/run-service/run-service.ts';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import { ConfiguredParts } from './configured-parts.ts';

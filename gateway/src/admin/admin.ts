@@ -1,10 +1,10 @@
 import { createServer, type Server, type ServerResponse } from 'node:http';
-import type { GatewayRouteConfig } from '@grapevine/shared/config/route-schema.ts';
+import type { GatewayRouteConfig } from '@grapevine/shared/config/gateway/route-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type ListeningServer, listen } from '@grapevine/shared/http/listen.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import { release } from '@grapevine/shared/process/release.ts';
-import { serveHealth } from '@grapevine/shared/service/health.ts';
+import { serveHealth } from '@grapevine/shared/run-service/health.ts';
 import { type Request, type RequestHandler, type Response, Router } from 'express';
 import { Registry } from 'prom-client';
 import { type Purge, parsePurge } from '../cache/purge.ts';

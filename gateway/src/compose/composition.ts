@@ -1,4 +1,4 @@
-import type { PartConfig } from '@grapevine/shared/config/compose-schema.ts';
+import type { PartConfig } from '@grapevine/shared/config/gateway/compose-schema.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { EdgeApp } from '../listen/edge-app.ts';
 import type { EdgeRequest } from '../request/request-context.ts';

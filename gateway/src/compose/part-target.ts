@@ -1,4 +1,4 @@
-import { placeholder } from '@grapevine/shared/config/compose-schema.ts';
+import { placeholder } from '@grapevine/shared/config/gateway/compose-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { pathOf, pathSegments } from '../routes/request-target.ts';
 

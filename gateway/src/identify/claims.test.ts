@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { claims as schema } from '@grapevine/shared/config/claims-schema.ts';
+import { claims as schema } from '@grapevine/shared/config/gateway/claims-schema.ts';
 import { CellAssignment } from './cell-assignment.ts';
 import { scopesIn, subjectIn } from './claims.ts';
 import { unmetClaim } from './required-claims.ts';

@@ -1,4 +1,4 @@
-import type { ClaimsConfig } from '@grapevine/shared/config/claims-schema.ts';
+import type { ClaimsConfig } from '@grapevine/shared/config/gateway/claims-schema.ts';
 import {
   distinctScopes,
   type GrantedScope,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { claims as schema } from '@grapevine/shared/config/claims-schema.ts';
+import { claims as schema } from '@grapevine/shared/config/gateway/claims-schema.ts';
 import type { Caller, Claims } from '../request/caller.ts';
 import { callerOf } from './claims.ts';
 import { mainIssuerOf } from './tokens/issuers.ts';

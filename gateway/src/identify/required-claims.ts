@@ -1,4 +1,4 @@
-import type { RequiredClaims } from '@grapevine/shared/config/claims-schema.ts';
+import type { RequiredClaims } from '@grapevine/shared/config/gateway/claims-schema.ts';
 import type { Claims } from '../request/caller.ts';
 import { claimAt, textOf } from './claims.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { claims } from '@grapevine/shared/config/claims-schema.ts';
+import { claims } from '@grapevine/shared/config/gateway/claims-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';

@@ -1,4 +1,4 @@
-import { actsForCaller, type NamedUpstream } from '@grapevine/shared/config/all-upstreams.ts';
+import { actsForCaller, type NamedUpstream } from '@grapevine/shared/config/gateway/all-upstreams.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';

@@ -1,5 +1,5 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
-import type { LimitedPrincipals } from '@grapevine/shared/shares/limited-principals.ts';
+import type { LimitedPrincipals } from '@grapevine/shared/end-users/limited-principals.ts';
 import { type Cell, keyIn } from '../request/cell.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { Route } from '../routes/route.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before } from 'node:test';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
-import { RedisServer } from '@grapevine/test/fixtures/redis-server.ts';
+import { RedisServer } from '@grapevine/test/fixtures/servers/redis-server.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { rateContract } from './rate-contract.fixture.ts';
 import { RedisConnection } from './redis-connection.ts';

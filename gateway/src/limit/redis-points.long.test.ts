@@ -8,7 +8,7 @@ import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { CertificateAuthority } from '@grapevine/test/fixtures/certificates.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
-import { RedisServer } from '@grapevine/test/fixtures/redis-server.ts';
+import { RedisServer } from '@grapevine/test/fixtures/servers/redis-server.ts';
 import { Relay } from '@grapevine/test/fixtures/relay.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';

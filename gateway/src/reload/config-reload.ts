@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { bffWarnings } from '@grapevine/shared/config/bff-routes.ts';
+import { bffWarnings } from '@grapevine/shared/config/gateway/bff-routes.ts';
 import { type ConfigChange, configChanges } from '@grapevine/shared/config/changes.ts';
 import { type ConfigProblem, type ConfigSources, checkConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';

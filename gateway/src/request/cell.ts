@@ -1,4 +1,4 @@
-import { upstreamsOf } from '@grapevine/shared/config/all-upstreams.ts';
+import { upstreamsOf } from '@grapevine/shared/config/gateway/all-upstreams.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 
 /** One of several clusters behind the gateway. */

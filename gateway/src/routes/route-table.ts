@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { allRoutes, isLeftOut } from '@grapevine/shared/config/all-routes.ts';
-import { upstreamNames } from '@grapevine/shared/config/all-upstreams.ts';
-import { builtInRoutes } from '@grapevine/shared/config/built-in-routes.ts';
+import { allRoutes, isLeftOut } from '@grapevine/shared/config/gateway/all-routes.ts';
+import { upstreamNames } from '@grapevine/shared/config/gateway/all-upstreams.ts';
+import { builtInRoutes } from '@grapevine/shared/config/gateway/built-in-routes.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { LRUCache } from 'lru-cache';
 import { ambiguousPath, checkTarget, pathOf, pathSegments } from './request-target.ts';

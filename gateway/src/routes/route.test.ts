@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { gateway } from '@grapevine/shared/config/gateway-schema.ts';
-import { type GatewayRouteConfig, routeList } from '@grapevine/shared/config/route-schema.ts';
+import { gateway } from '@grapevine/shared/config/gateway/gateway-schema.ts';
+import { type GatewayRouteConfig, routeList } from '@grapevine/shared/config/gateway/route-schema.ts';
 import { pathSegments } from './request-target.ts';
 import { Route } from './route.ts';
 

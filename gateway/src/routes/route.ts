@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import type { GatewayRouteConfig } from '@grapevine/shared/config/route-schema.ts';
+import type { GatewayRouteConfig } from '@grapevine/shared/config/gateway/route-schema.ts';
 import { hostNameOf, isSameHost } from '@grapevine/shared/http/host-name.ts';
 import { foldPath } from './spellings.ts';
 

@@ -7,9 +7,9 @@ import type { IdentityVerifier } from '../identity/identity.ts';
 import { exposeIdentityRefusals } from '../identity/identity-metrics.ts';
 import { type Clock, systemClock } from '../ports/clock.ts';
 import { systemRandom } from '../ports/random.ts';
-import { instanceId } from '../service/instance-id.ts';
-import { openTracing } from '../service/open-tracing.ts';
-import { LimitedPrincipals } from '../shares/limited-principals.ts';
+import { instanceId } from '../run-service/instance-id.ts';
+import { openTracing } from '../run-service/open-tracing.ts';
+import { LimitedPrincipals } from '../end-users/limited-principals.ts';
 import { createMetrics } from '../telemetry/metrics.ts';
 import type { Tracing } from '../telemetry/tracing/tracing.ts';
 import { openBffKeys } from './bff-keys.ts';
@@ -17,8 +17,8 @@ import type { ClusterClient } from './cluster-client/cluster-client.ts';
 import { exposeFeeds } from './cluster-client/feeds/feed-metrics.ts';
 import { timeCalls } from './cluster-client/nodes/call-metrics.ts';
 import { Presence } from './presence/presence.ts';
-import { FairClusterClient } from './shares/fair-cluster-client.ts';
-import { Shares } from './shares/shares.ts';
+import { FairClusterClient } from './quotas/fair-cluster-client.ts';
+import { Shares } from './quotas/shares.ts';
 
 /** What every BFF needs to serve the gateway and to call nodes. Disposal closes it. */
 export interface OpenBff extends AsyncDisposable {

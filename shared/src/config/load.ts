@@ -4,7 +4,7 @@ import type { z } from 'zod';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { decodeText } from '../files/decode-text.ts';
 import { type ParsedYaml, parseYaml, type TextPosition } from '../files/parse-yaml.ts';
-import { type ExpressionProblem, expressionProblems } from './expression-problems.ts';
+import { type ExpressionProblem, expressionProblems } from './connectors/expression-problems.ts';
 import { parseWritten } from './parse-written.ts';
 import { type Config, configSchema } from './schema.ts';
 

@@ -1,7 +1,7 @@
 import { scopes } from '../contracts/scopes.ts';
 import { isOwnScope } from '../identity/own-scopes.ts';
-import { allRoutes } from './all-routes.ts';
-import type { ClaimsConfig } from './claims-schema.ts';
+import { allRoutes } from './gateway/all-routes.ts';
+import type { ClaimsConfig } from './gateway/claims-schema.ts';
 import type { GatewayConfig } from './schema.ts';
 
 /** Standard claims that name a user. Names such as `role` and `roles` are both in use, so they are not compared. */

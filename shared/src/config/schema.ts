@@ -3,15 +3,15 @@
 import { z } from 'zod';
 import { archive } from './archive-schema.ts';
 import { bffMobile, bffService, bffWeb } from './bff-schema.ts';
-import { bridge } from './bridge-schema.ts';
+import { bridge } from './connectors/bridge-schema.ts';
 import { endUsersSchema } from './end-users-schema.ts';
 import { cellName } from './fields.ts';
-import { gateway } from './gateway-schema.ts';
+import { gateway } from './gateway/gateway-schema.ts';
 import { node } from './node-schema.ts';
 import { presenceSchema } from './presence-schema.ts';
 import { secrets } from './secrets-schema.ts';
 import { log, tracing } from './telemetry-schema.ts';
-import { webhooks } from './webhooks-schema.ts';
+import { webhooks } from './connectors/webhooks-schema.ts';
 
 export const configSchema = z.strictObject({
   cell: cellName

@@ -1,5 +1,5 @@
 import { printScope } from '../contracts/scopes.ts';
-import { isEndUser } from '../shares/end-user.ts';
+import { isEndUser } from '../end-users/end-user.ts';
 import type { Identity } from './identity.ts';
 import type { TopicAccess } from './topic-access.ts';
 

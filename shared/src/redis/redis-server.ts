@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import type { ClientTlsConfig } from '../config/schema.ts';
 import { decodeText } from '../files/decode-text.ts';
-import { type ClientCertificates, readClientCertificates } from '../service/client-certificates.ts';
+import { type ClientCertificates, readClientCertificates } from '../run-service/client-certificates.ts';
 
 /** Where a Redis server is, and as whom to sign in, as configurations say it. */
 export interface RedisServerConfig {

@@ -1,8 +1,8 @@
 /** Stores for socket.io that flush three copies of every message, as Grapevine does. */
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { NatsServer } from '../../fixtures/nats-server.ts';
-import { RedisServer } from '../../fixtures/redis-server.ts';
+import { NatsServer } from '../../fixtures/servers/nats-server.ts';
+import { RedisServer } from '../../fixtures/servers/redis-server.ts';
 import { until } from '../../fixtures/until.ts';
 import { stream } from './store-clients.ts';
 import { applySyncMethod, type SyncMethod } from './sync-method.ts';

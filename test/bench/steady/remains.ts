@@ -1,5 +1,5 @@
 /** The bytes that stay on a node for each message that was published alone, and whose body is gone. */
-import { NatsServer } from '../../fixtures/nats-server.ts';
+import { NatsServer } from '../../fixtures/servers/nats-server.ts';
 import { RunningCluster, type Setting } from './running-cluster.ts';
 
 /** Messages before the measurement, so that it does not include the first pages of each table. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DeleteObjectCommand } from '@aws-sdk/client-s3';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
-import { S3Server } from '../../fixtures/s3-server.ts';
+import { S3Server } from '../../fixtures/servers/s3-server.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { NodeFamily } from '../node-process.ts';

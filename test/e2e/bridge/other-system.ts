@@ -1,7 +1,7 @@
 import { DeliverPolicy, jetstream } from '@nats-io/jetstream';
 import { createClient } from '@redis/client';
-import { NatsServer } from '../../fixtures/nats-server.ts';
-import { RedisServer } from '../../fixtures/redis-server.ts';
+import { NatsServer } from '../../fixtures/servers/nats-server.ts';
+import { RedisServer } from '../../fixtures/servers/redis-server.ts';
 
 /** A server to which messages are copied, and from which they come back. */
 export interface OtherSystem extends AsyncDisposable {

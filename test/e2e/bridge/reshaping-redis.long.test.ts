@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { connect, type Grapevine } from '@grapevine/client/connect.ts';
-import { RedisServer } from '../../fixtures/redis-server.ts';
+import { RedisServer } from '../../fixtures/servers/redis-server.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { startCluster, stopCluster } from '../cluster.ts';
 import { bodiesIn, messagesIn } from './copies.ts';

@@ -7,7 +7,7 @@ import { after, before, test } from 'node:test';
 import { connect, type Grapevine } from '@grapevine/client/connect.ts';
 import { Api } from '@grapevine/client/transport/api.ts';
 import { Webhook } from 'standardwebhooks';
-import { listGroups } from '../../../connectors/src/bridge/route-groups.ts';
+import { listGroups } from '../../../connectors/src/bridge/outgoing/route-groups.ts';
 import { gatewayOptions } from '../../../connectors/src/worker-service/connect-to-gateway.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';

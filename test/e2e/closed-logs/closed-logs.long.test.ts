@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { openNodeStore } from '@grapevine/cluster-node/storage/open-node-store.ts';
 import { z } from 'zod';
-import { OriginLog } from '../../fixtures/origin-log.ts';
+import { OriginLog } from '../../fixtures/nodes/origin-log.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { type DecodedResponse, request } from '../clients.ts';

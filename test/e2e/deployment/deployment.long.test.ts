@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { parseEnv } from 'node:util';
 import { readContainers, readImageVariables } from '../../deploy/manifests.ts';
-import { DnsServer } from '../../fixtures/dns-server.ts';
+import { DnsServer } from '../../fixtures/servers/dns-server.ts';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';

@@ -3,7 +3,7 @@ import { rename, writeFile } from 'node:fs/promises';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { type RecordingUpstream, startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
 import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
-import { DnsServer } from '../../fixtures/dns-server.ts';
+import { DnsServer } from '../../fixtures/servers/dns-server.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 

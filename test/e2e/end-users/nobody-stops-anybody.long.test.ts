@@ -14,7 +14,7 @@ import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { signToken } from '../../../cli/src/tokens/sign-token.ts';
 import { readTokenKey } from '../../../cli/src/tokens/token-keys.ts';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
-import { NatsServer } from '../../fixtures/nats-server.ts';
+import { NatsServer } from '../../fixtures/servers/nats-server.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { root } from '../../runner/test-files.ts';

@@ -1,6 +1,6 @@
 import { outboxGuide } from '../../fixtures/outbox-guide.ts';
-import { PgBouncer } from '../../fixtures/pgbouncer.ts';
-import { PostgresServer } from '../../fixtures/postgres-server.ts';
+import { PgBouncer } from '../../fixtures/servers/pgbouncer.ts';
+import { PostgresServer } from '../../fixtures/servers/postgres-server.ts';
 
 /** A row of the outbox. Its body is its number, which no other row of any history has. */
 export interface Row {

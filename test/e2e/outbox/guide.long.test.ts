@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { connect } from '@grapevine/client/connect.ts';
 import { parse } from 'yaml';
 import { outboxGuide } from '../../fixtures/outbox-guide.ts';
-import { PostgresServer } from '../../fixtures/postgres-server.ts';
+import { PostgresServer } from '../../fixtures/servers/postgres-server.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { startCluster, stopCluster } from '../cluster.ts';

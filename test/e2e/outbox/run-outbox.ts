@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { connect, type Grapevine, type Message } from '@grapevine/client/connect.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { outboxGuide } from '../../fixtures/outbox-guide.ts';
-import { PostgresServer } from '../../fixtures/postgres-server.ts';
+import { PostgresServer } from '../../fixtures/servers/postgres-server.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { startCluster, stopCluster } from '../cluster.ts';

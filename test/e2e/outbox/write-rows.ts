@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type pg from 'pg';
-import type { PostgresServer } from '../../fixtures/postgres-server.ts';
+import type { PostgresServer } from '../../fixtures/servers/postgres-server.ts';
 import { until } from '../../fixtures/until.ts';
 
 const keys = 2_000;

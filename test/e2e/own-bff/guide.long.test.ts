@@ -10,7 +10,7 @@ import { parse } from 'yaml';
 import { CookieJar } from '../../fixtures/cookie-jar.ts';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
-import { startOpenIdProvider } from '../../fixtures/openid-provider.ts';
+import { startOpenIdProvider } from '../../fixtures/servers/openid-provider.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { root } from '../../runner/test-files.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AwsClient } from 'aws4fetch';
-import { S3Server } from '../../fixtures/s3-server.ts';
+import { S3Server } from '../../fixtures/servers/s3-server.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { startCluster, stopCluster } from '../cluster.ts';
 import { recipesIn, runRecipe } from '../recipes.ts';

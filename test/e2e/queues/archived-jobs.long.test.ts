@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { scopes } from '@grapevine/shared/contracts/scopes.ts';
-import { NatsServer } from '../../fixtures/nats-server.ts';
+import { NatsServer } from '../../fixtures/servers/nats-server.ts';
 import { until } from '../../fixtures/until.ts';
 import { startQueueNodes } from './queue-nodes.ts';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { databaseFolder } from '@grapevine/cluster-node/storage/data-folder/database-identity.ts';
 import { everything } from '@grapevine/cluster-node/storage/store/keys.ts';
-import { LmdbKeyValue } from '@grapevine/cluster-node/storage/store/lmdb-key-value.ts';
+import { LmdbKeyValue } from '@grapevine/cluster-node/storage/store/lmdb/lmdb-key-value.ts';
 import { snapshotFolder } from '../../fixtures/snapshot-folder.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';

@@ -9,7 +9,7 @@ import { after, before, test } from 'node:test';
 import type { Browser } from 'playwright-core';
 import { build } from 'rolldown';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
-import { type OpenIdProvider, startOpenIdProvider } from '../../fixtures/openid-provider.ts';
+import { type OpenIdProvider, startOpenIdProvider } from '../../fixtures/servers/openid-provider.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { root } from '../../runner/test-files.ts';

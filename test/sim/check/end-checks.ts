@@ -10,7 +10,7 @@ import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import { emptyRoot } from '@grapevine/shared/merkle/tree-hash.ts';
 import { inclusionProof } from '@grapevine/shared/merkle/tree-reader.ts';
 import { verifyInclusion } from '@grapevine/shared/merkle/verify.ts';
-import { withSegment } from '../../../cluster-node/src/replication/core/grow-tree.ts';
+import { withSegment } from '../../../cluster-node/src/replication/core/commits/grow-tree.ts';
 import {
   isAllErased,
   isGap,

@@ -1,4 +1,4 @@
-import { isGone } from '@grapevine/cluster-node/queues/driver/gone-messages.ts';
+import { isGone } from '@grapevine/cluster-node/queues/driver/reading/gone-messages.ts';
 import type { KeyValueReader } from '@grapevine/cluster-node/storage/store/key-value.ts';
 import { compareMessages } from '@grapevine/cluster-node/storage/views/postings.ts';
 import type { StoredEntry } from '@grapevine/cluster-node/storage/views/stored-entry.ts';

@@ -55,7 +55,7 @@ export const badMemberMutants: readonly Mutant[] = [
     ['=> hasCompared && isCurrent', '=> isCurrent'],
     scenarios,
   ),
-  mutant('empties the archive by itself', 'archive/erasable-bodies.ts', [
+  mutant('empties the archive by itself', 'archive/archiving/erasable-bodies.ts', [
     'await erasedEverywhere(origin, erased)',
     'new Set(erased)',
   ]),
@@ -65,7 +65,7 @@ export const badMemberMutants: readonly Mutant[] = [
   ]),
   mutant(
     'keeps the holes that it has copied',
-    'notes/missed-entries.ts',
+    'erasure-notes/missed-entries.ts',
     ['  noteHoles(batch, segment);', ''],
     scenarios,
   ),
@@ -94,7 +94,7 @@ export const badMemberMutants: readonly Mutant[] = [
   ),
   mutant(
     'forgets what it has erased on request',
-    'notes/remains.ts',
+    'erasure-notes/remains.ts',
     ['  markRequested(batch, origin, seq);\n', ''],
     scenarios,
   ),

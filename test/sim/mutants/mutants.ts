@@ -26,7 +26,7 @@ export const mutants: readonly Mutant[] = [
       },
       // Without the node's own check, so that the simulator has to notice.
       {
-        file: `${core}/commit-pipeline.ts`,
+        file: `${core}/commits/commit-pipeline.ts`,
         find: 'for (const { firstSizes } of this.#inFlight)',
         replace: 'for (const { firstSizes } of [])',
       },
@@ -49,7 +49,7 @@ export const mutants: readonly Mutant[] = [
     name: 'counts a peer as having entries once they are sent',
     patches: [
       {
-        file: `${core}/gossip.ts`,
+        file: `${core}/gossip/gossip.ts`,
         find: '      this.#messageSender.respond(peer, message, ours);',
         replace:
           '      this.#messageSender.respond(peer, message, ours);\n      const { vector: sent } = this.#ports.flushed;\n      this.knowledge.note(sender, peer.bootEpoch, [...sent].map(([origin, size]) => ({ origin, size })), sent);',
@@ -61,7 +61,7 @@ export const mutants: readonly Mutant[] = [
     name: "counts a peer that mentions another's log as having all of it",
     patches: [
       {
-        file: `${core}/peer-knowledge.ts`,
+        file: `${core}/gossip/peer-knowledge.ts`,
         find: 'peer !== origin && held >= size && isMember(peer)',
         replace: 'peer !== origin && isMember(peer)',
       },
@@ -72,7 +72,7 @@ export const mutants: readonly Mutant[] = [
     name: 'reports an id as settled while another node may have accepted its key',
     patches: [
       {
-        file: `${core}/acks.ts`,
+        file: `${core}/commits/acks.ts`,
         find: 'keysSettled: order === undefined || keyedHlc <= order.byAll',
         replace: 'keysSettled: acknowledged',
       },
@@ -83,7 +83,7 @@ export const mutants: readonly Mutant[] = [
     name: "considers a peer's clock settled without the peer's earlier entries",
     patches: [
       {
-        file: `${core}/stable-clocks.ts`,
+        file: `${core}/gossip/stable-clocks.ts`,
         find: '({ size }) => size <= held);\n    if',
         replace: '() => true);\n    if',
       },
@@ -105,7 +105,7 @@ export const mutants: readonly Mutant[] = [
     name: 'writes before its log is known to be complete',
     patches: [
       {
-        file: `${core}/amnesia-guard.ts`,
+        file: `${core}/commits/amnesia-guard.ts`,
         find: '    this.#isOpen = !hasPeers;',
         replace: '    this.#isOpen = true;',
       },
@@ -116,7 +116,7 @@ export const mutants: readonly Mutant[] = [
     name: 'treats elapsed time as a response when it waits for peers',
     patches: [
       {
-        file: `${core}/amnesia-guard.ts`,
+        file: `${core}/commits/amnesia-guard.ts`,
         find: 'this.#isOpen = ownSize >= this.#claimed && (allResponded || this.#isTimeUp);',
         replace: 'this.#isOpen = allResponded || this.#isTimeUp;',
       },
@@ -138,7 +138,7 @@ export const mutants: readonly Mutant[] = [
     name: 'reuses sequence numbers after a restart',
     patches: [
       {
-        file: `${core}/writer.ts`,
+        file: `${core}/commits/writer.ts`,
         find: '    const firstSeq = this.#tips.size(origin);',
         replace: '    const firstSeq = this.ownSize ?? 0;\n    this.ownSize = firstSeq + drafts.length;',
       },
@@ -154,7 +154,7 @@ export const mutants: readonly Mutant[] = [
     name: 'commits out of order',
     patches: [
       {
-        file: `${core}/commit-pipeline.ts`,
+        file: `${core}/commits/commit-pipeline.ts`,
         find: '    const segments = [...foreign, ...own];',
         replace: '    const segments = [...foreign, ...own].reverse();',
       },
@@ -165,7 +165,7 @@ export const mutants: readonly Mutant[] = [
     name: "accepts a head without its origin's signature",
     patches: [
       {
-        file: `${core}/log-tips.ts`,
+        file: `${core}/commits/log-tips.ts`,
         find: '    if (!this.#verifier.verify(segment.head)) return',
         replace: '    if (this.#verifier === undefined) return',
       },
@@ -176,7 +176,7 @@ export const mutants: readonly Mutant[] = [
     name: 'accepts entries that do not match the signed root',
     patches: [
       {
-        file: `${core}/grow-tree.ts`,
+        file: `${core}/commits/grow-tree.ts`,
         find: 'equalBytes(grown.frontier.root(), segment.head.root)',
         replace: 'true',
       },
@@ -187,18 +187,18 @@ export const mutants: readonly Mutant[] = [
     name: 'accepts overlapping segments',
     patches: [
       {
-        file: `${core}/log-tips.ts`,
+        file: `${core}/commits/log-tips.ts`,
         find: "    if (overlaps && !isGap(segment)) return { kind: 'refused', reason: 'overlap' };\n",
         replace: '',
       },
     ],
-    caughtBy: { test: `${core}/log-tips.test.ts` },
+    caughtBy: { test: `${core}/commits/log-tips.test.ts` },
   },
   {
     name: 'never responds to a publish that too few nodes have',
     patches: [
       {
-        file: `${core}/acks.ts`,
+        file: `${core}/commits/acks.ts`,
         find: 'if (!isReady && nowMs < deadlineOf(waiting) && !this.#isClosed) return true;',
         replace: 'if (!isReady) return true;',
       },
@@ -247,7 +247,7 @@ export const mutants: readonly Mutant[] = [
     name: 'lets a token skip late messages',
     patches: [
       {
-        file: `${views}/stored-views.ts`,
+        file: `${views}/reading/stored-views.ts`,
         find: '      if (seq > 0) vector.set(origin, seq);',
         replace: '      vector.set(origin, head.size);',
       },
@@ -258,7 +258,7 @@ export const mutants: readonly Mutant[] = [
     name: "returns messages that the reader's token covers",
     patches: [
       {
-        file: `${views}/stored-views.ts`,
+        file: `${views}/reading/stored-views.ts`,
         find: '.filter((place) => place >= seq)',
         replace: '.filter((place) => place >= segment.firstSeq)',
       },
@@ -313,63 +313,63 @@ export const mutants: readonly Mutant[] = [
     name: 'ignores the incarnation of a member record',
     patches: [
       {
-        file: `${core}/member-record.ts`,
+        file: `${core}/members/member-record.ts`,
         find: '  if (a.incarnation !== b.incarnation) return a.incarnation > b.incarnation;\n',
         replace: '',
       },
     ],
-    caughtBy: { test: `${core}/membership.test.ts` },
+    caughtBy: { test: `${core}/members/membership.test.ts` },
   },
   {
     name: 'does not refute a report of its own death',
     patches: [
       {
-        file: `${core}/membership.ts`,
+        file: `${core}/members/membership.ts`,
         find: "    const isWrong = claim.state !== 'alive' || supersedes(claim, self);",
         replace: "    const isWrong = claim.state === 'left' && supersedes(claim, self);",
       },
     ],
-    caughtBy: { test: `${core}/membership.test.ts` },
+    caughtBy: { test: `${core}/members/membership.test.ts` },
   },
   {
     name: 'lets a newer heartbeat bring back a member that was forgotten',
     patches: [
       {
-        file: `${core}/membership.ts`,
+        file: `${core}/members/membership.ts`,
         find: 'this.#replace(member, forgottenRecord(member.digest), nowMs, notices);',
         replace:
           'this.#replace(member, { ...forgottenRecord(member.digest), heartbeat: member.digest.heartbeat }, nowMs, notices);',
       },
     ],
-    caughtBy: { test: `${core}/membership.test.ts` },
+    caughtBy: { test: `${core}/members/membership.test.ts` },
   },
   {
     name: 'suspects a member later after a rest',
     patches: [
       {
-        file: `${core}/gossip.ts`,
+        file: `${core}/gossip/gossip.ts`,
         find: 'contacted(peer.origin, nowMs - restedMs)',
         replace: 'contacted(peer.origin, nowMs)',
       },
     ],
-    caughtBy: { test: `${core}/rounds.test.ts` },
+    caughtBy: { test: `${core}/gossip/rounds.test.ts` },
   },
   {
     name: 'keeps resting after a commit',
     patches: [
       {
-        file: `${core}/gossip.ts`,
+        file: `${core}/gossip/gossip.ts`,
         find: '    this.#rounds.noteChange(nowMs);\n    const self',
         replace: '    const self',
       },
     ],
-    caughtBy: { test: `${core}/rounds.test.ts` },
+    caughtBy: { test: `${core}/gossip/rounds.test.ts` },
   },
   {
     name: 'serves an entry that does not match its id',
     patches: [
       {
-        file: `${views}/segment-cache.ts`,
+        file: `${views}/reading/segment-cache.ts`,
         find: 'if (record === undefined || !equalBytes(leafOf(this.#hash, record), kept)) {',
         replace: 'if (record === undefined) {',
       },
@@ -413,18 +413,18 @@ export const mutants: readonly Mutant[] = [
     name: 'accepts the erased form of messages that others still have',
     patches: [
       {
-        file: `${core}/erasure-guard.ts`,
+        file: `${core}/commits/erasure-guard.ts`,
         find: '    return ageMs > this.#smallestAgeMs || this.#hasWaited(segment.origin);',
         replace: '    return ageMs > Number.NEGATIVE_INFINITY || this.#hasWaited(segment.origin);',
       },
     ],
-    caughtBy: { test: `${core}/erasure-guard.test.ts` },
+    caughtBy: { test: `${core}/commits/erasure-guard.test.ts` },
   },
   {
     name: 'erases a message without its copies',
     patches: [
       {
-        file: 'cluster-node/src/storage/views/requested-erasures.ts',
+        file: 'cluster-node/src/storage/views/erasure/requested-erasures.ts',
         find: 'ids.flatMap((id) => views.copiesOf(id))',
         replace: 'ids',
       },
@@ -446,7 +446,7 @@ export const mutants: readonly Mutant[] = [
     name: 'waits as long for silent peers as for others',
     patches: [
       {
-        file: `${core}/flow-control.ts`,
+        file: `${core}/gossip/flow-control.ts`,
         find: 'pace.slowUntilMs = isGood ? nowMs : nowMs + backOff * tookMs;',
         replace: 'pace.slowUntilMs = nowMs;',
       },
@@ -457,7 +457,7 @@ export const mutants: readonly Mutant[] = [
     name: 'loses contact with members that left and came back immediately',
     patches: [
       {
-        file: `${core}/membership.ts`,
+        file: `${core}/members/membership.ts`,
         find: 'if (isGone(digest)) lost.push(digest);',
         replace: "if (digest.state === 'dead') lost.push(digest);",
       },
@@ -479,7 +479,7 @@ export const mutants: readonly Mutant[] = [
     name: 'starts each digest of members at the same member',
     patches: [
       {
-        file: `${core}/dissemination.ts`,
+        file: `${core}/members/dissemination.ts`,
         find: '      if (!isIn && tried > 0) break;\n',
         replace: '',
       },
@@ -490,12 +490,12 @@ export const mutants: readonly Mutant[] = [
     name: 'considers member lists of equal length equal',
     patches: [
       {
-        file: `${core}/member-sums.ts`,
+        file: `${core}/members/member-sums.ts`,
         find: 'sum = (sum + startHash(member)) >>> 0',
         replace: 'sum = sum + 1',
       },
     ],
-    caughtBy: { test: `${core}/member-sums.test.ts` },
+    caughtBy: { test: `${core}/members/member-sums.test.ts` },
   },
   {
     name: 'sends nothing to a peer that has all fragments of a longer form',

@@ -32,7 +32,7 @@ export const pruningMutants: readonly Mutant[] = [
   ),
   mutant(
     'accepts a gap over new messages',
-    'replication/core/erasure-guard.ts',
+    'replication/core/commits/erasure-guard.ts',
     'Math.max(this.#smallestAgeMs, this.#pruneAfterMs)',
     '0',
   ),
@@ -105,9 +105,9 @@ export const pruningMutants: readonly Mutant[] = [
   ),
   mutant(
     'leaves copies of texts when it deletes segments',
-    'storage/store/lmdb-key-value.ts',
+    'storage/store/lmdb/lmdb-key-value.ts',
     'deleted.length === 0 ?',
     'true ?',
-    'cluster-node/src/storage/store/pack-pages.test.ts',
+    'cluster-node/src/storage/store/lmdb/pack-pages.test.ts',
   ),
 ];

@@ -202,7 +202,7 @@ export const queueMutants: readonly Mutant[] = [
     name: 'runs a replaced job again once its replacement is erased',
     patches: [
       {
-        file: 'cluster-node/src/queues/driver/gone-messages.ts',
+        file: 'cluster-node/src/queues/driver/reading/gone-messages.ts',
         find: 'stored.views.hasEnded(found.id, group) || ',
         replace: '',
       },

@@ -1,5 +1,5 @@
 import type { QueueDisk, SimEntry } from '@grapevine/cluster-node/queues/core/queue-disk.fixture.ts';
-import { type ClockWindow, outsideWindows } from '@grapevine/cluster-node/replication/core/clock-window.ts';
+import { type ClockWindow, outsideWindows } from '@grapevine/cluster-node/replication/core/commits/clock-window.ts';
 import type { EntryDraft } from '@grapevine/cluster-node/replication/wire/entry-draft.ts';
 import { HybridClock } from '@grapevine/shared/log/hlc.ts';
 

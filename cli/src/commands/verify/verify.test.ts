@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { MessageProof } from '@grapevine/shared/contracts/cluster/proof.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
-import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { fakeGateway, runCommand, sendJson } from '../command.fixture.ts';
 
 /** Returns a proof for the only entry of a log. */

@@ -4,9 +4,9 @@ import test from 'node:test';
 import { type Comparison, comparisonSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
-import { codeOf, TestNode } from '@grapevine/test/fixtures/node-http.ts';
+import { codeOf, TestNode } from '@grapevine/test/fixtures/nodes/node-http.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
-import { maxOrigins } from '../../storage/store/ordinals.ts';
+import { maxOrigins } from '../../storage/store/indexes/ordinals.ts';
 
 async function startPair(): Promise<{ a: TestNode; b: TestNode; stop: () => Promise<void> }> {
   const a = await TestNode.start('node-a', nodeHeadVerifier);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { MemberState } from '@grapevine/shared/contracts/node-api.ts';
 import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
-import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';
+import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
 
 async function nodeWith(states: readonly MemberState[]): Promise<TestNode> {
   const node = await TestNode.start();

@@ -7,7 +7,7 @@ import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-t
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
-import { codeOf, peerAccess, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';
+import { codeOf, peerAccess, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { PeerClient, type SegmentsRequest } from '../../replication/peers/peer-client.ts';

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
-import { erasureRecord } from '../../storage/views/requested-erasures.ts';
-import { revocationRecord } from '../../storage/views/revocation-record.ts';
-import { schemaRecord } from '../../storage/views/schema-record.ts';
+import { erasureRecord } from '../../storage/views/erasure/requested-erasures.ts';
+import { revocationRecord } from '../../storage/views/records/revocation-record.ts';
+import { schemaRecord } from '../../storage/views/records/schema-record.ts';
 import { keyOfTopic } from '../../storage/views/state-records.ts';
 import { eraseHandler } from './erase-handler.ts';
 

@@ -6,7 +6,7 @@ import { mayPost } from '@grapevine/shared/identity/publish-rules.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { NodeFacade } from '../../node/node-facade.ts';
 import { eraseVersions } from '../../storage/retention/version-eraser.ts';
-import { type Versions, versionsBefore } from '../../storage/views/erased-versions.ts';
+import { type Versions, versionsBefore } from '../../storage/views/erasure/erased-versions.ts';
 import type { TopicPlace } from '../../storage/views/postings.ts';
 import { type KeyOfTopic, keyOfTopic } from '../../storage/views/state-records.ts';
 import type { Views } from '../../storage/views/views.ts';

@@ -14,7 +14,7 @@ import { nobleHeadVerifier } from '@grapevine/shared/log/head.ts';
 import { nobleTreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { verifyInclusion } from '@grapevine/shared/merkle/verify.ts';
 import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
-import { type Answer, codeOf, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';
+import { type Answer, codeOf, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 
 const draft = (body: string) => ({ topic: 'news', body });

@@ -4,8 +4,8 @@ import { requireTopicPattern } from '@grapevine/shared/contracts/messages/topic-
 import { encodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { NodeFacade } from '../../node/node-facade.ts';
-import { messageJson } from '../../storage/views/message-json.ts';
-import { readableViews } from '../../storage/views/readable-views.ts';
+import { messageJson } from '../../storage/views/reading/message-json.ts';
+import { readableViews } from '../../storage/views/reading/readable-views.ts';
 import { resumeVector } from '../consistency.ts';
 import { type Handler, responded } from '../dispatcher.ts';
 import { countThatFits } from './response-size.ts';

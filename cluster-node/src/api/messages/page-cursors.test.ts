@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { messageCursor, readingPlace } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';

@@ -11,7 +11,7 @@ import {
 import { decodeWatermarks, encodeWatermarks } from '@grapevine/shared/contracts/positions/watermarks.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import type { TopicPlace } from '../../storage/views/postings.ts';
-import { type Clocks, ReadProgress } from '../../storage/views/read-progress.ts';
+import { type Clocks, ReadProgress } from '../../storage/views/reading/read-progress.ts';
 import type { Page, PageQuery } from '../../storage/views/views.ts';
 
 interface PageParameters {

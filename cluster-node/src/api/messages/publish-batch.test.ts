@@ -6,7 +6,7 @@ import { publishBatchResponseSchema } from '@grapevine/shared/contracts/messages
 import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
 import type { GrantedScope } from '@grapevine/shared/contracts/scopes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';
+import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
 
 function publishOf(
   subject: string,

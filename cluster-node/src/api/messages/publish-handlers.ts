@@ -10,7 +10,7 @@ import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { traced } from '@grapevine/shared/telemetry/tracing/current-span.ts';
 import type { NodeFacade } from '../../node/node-facade.ts';
 import { withoutForbiddenAuthor } from '../../publishing/job-author.ts';
-import type { ConditionalPublisher } from '../../queues/driver/conditional-publisher.ts';
+import type { ConditionalPublisher } from '../../queues/driver/requests/conditional-publisher.ts';
 import { keyOfTopic } from '../../storage/views/state-records.ts';
 import type { Views } from '../../storage/views/views.ts';
 import { decodeBody, type Handlers } from '../dispatcher.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
-import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';
+import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
 
 const path = (pattern, rest = '') => `/v1/schemas/${encodeURIComponent(pattern)}${rest}`;
 const order = { type: 'object', required: ['crates'] };

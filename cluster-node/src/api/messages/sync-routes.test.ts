@@ -3,7 +3,7 @@ import test from 'node:test';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { type SyncResponse, syncResponseSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { codeOf, TestNode } from '@grapevine/test/fixtures/node-http.ts';
+import { codeOf, TestNode } from '@grapevine/test/fixtures/nodes/node-http.ts';
 
 async function sync(node: TestNode, query: string): Promise<SyncResponse> {
   const answer = await node.get(`/v1/sync?${query}`);

@@ -9,8 +9,8 @@ import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-t
 import { encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { NodeFacade } from '../../node/node-facade.ts';
-import type { MessageFilter } from '../../storage/views/message-filter.ts';
-import { messageJson } from '../../storage/views/message-json.ts';
+import type { MessageFilter } from '../../storage/views/reading/message-filter.ts';
+import { messageJson } from '../../storage/views/reading/message-json.ts';
 import { viewsFor } from '../authorize.ts';
 import { isUnchanged } from '../conditional.ts';
 import { resumeVector } from '../consistency.ts';

@@ -11,7 +11,7 @@ import {
 import { closingPrefix, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { hlcFromHex, hlcMs } from '@grapevine/shared/log/hlc.ts';
-import { codeOf, TestNode } from '@grapevine/test/fixtures/node-http.ts';
+import { codeOf, TestNode } from '@grapevine/test/fixtures/nodes/node-http.ts';
 import { overviewHandler } from './overview-handler.ts';
 
 const bodies = (count: number) => Array.from({ length: count }, (_, i) => ({ topic: 'a/b', body: `m${i}` }));

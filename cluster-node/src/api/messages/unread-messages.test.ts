@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from '@grapevine/test/fixtures/fast-check.ts';
-import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import { countUnreadMessages } from './unread-messages.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FakeNode } from '@grapevine/test/fixtures/fake-node.ts';
-import { clusterKeys, vouched } from '@grapevine/test/fixtures/node-http.ts';
+import { FakeNode } from '@grapevine/test/fixtures/nodes/fake-node.ts';
+import { clusterKeys, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
 
 const receipt = `${'0'.repeat(32)}.0.1.1.1`;
 const requests = [

@@ -12,9 +12,9 @@ import {
 import { leaseCallsHeader } from '@grapevine/shared/contracts/queues/work-batch.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import { FakeNode } from '@grapevine/test/fixtures/fake-node.ts';
-import { MemoryQueues } from '@grapevine/test/fixtures/memory-queues.ts';
-import { clusterKeys, vouched } from '@grapevine/test/fixtures/node-http.ts';
+import { FakeNode } from '@grapevine/test/fixtures/nodes/fake-node.ts';
+import { MemoryQueues } from '@grapevine/test/fixtures/nodes/memory-queues.ts';
+import { clusterKeys, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { workForEach } from './work-batch.ts';
 

@@ -7,8 +7,8 @@ import { parseEventStream } from '@grapevine/shared/bff/cluster-client/streams/e
 import { type ChangesEvent, changesEventSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { MemoryNode } from '@grapevine/test/fixtures/memory-node.ts';
-import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';
+import { MemoryNode } from '@grapevine/test/fixtures/nodes/memory-node.ts';
+import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { ChangeHub } from './change-hub.ts';
 

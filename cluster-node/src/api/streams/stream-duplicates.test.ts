@@ -5,7 +5,7 @@ import test from 'node:test';
 import { parseEventStream } from '@grapevine/shared/bff/cluster-client/streams/event-stream.ts';
 import { messageSchema } from '@grapevine/shared/contracts/messages/message.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
-import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { localBodies } from '../../storage/archive/bodies.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';

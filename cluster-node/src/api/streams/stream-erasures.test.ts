@@ -5,10 +5,10 @@ import { parseEventStream } from '@grapevine/shared/bff/cluster-client/streams/e
 import { erasedMessageSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
-import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
-import { erasureRecord } from '../../storage/views/requested-erasures.ts';
+import { erasureRecord } from '../../storage/views/erasure/requested-erasures.ts';
 import { StreamHub } from './stream-hub.ts';
 
 test('a stream of erasures has only those in topics that the caller may read', async (t) => {

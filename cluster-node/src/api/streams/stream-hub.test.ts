@@ -12,8 +12,8 @@ import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-t
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
-import { fillWithClosedLogs } from '@grapevine/test/fixtures/closed-logs.ts';
-import { MemoryNode } from '@grapevine/test/fixtures/memory-node.ts';
+import { fillWithClosedLogs } from '@grapevine/test/fixtures/nodes/closed-logs.ts';
+import { MemoryNode } from '@grapevine/test/fixtures/nodes/memory-node.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { openNodeStore } from '../../storage/open-node-store.ts';

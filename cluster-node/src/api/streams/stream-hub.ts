@@ -5,7 +5,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { erasuresTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { NodeFacade } from '../../node/node-facade.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
-import { type ReadableViews, readableViews } from '../../storage/views/readable-views.ts';
+import { type ReadableViews, readableViews } from '../../storage/views/reading/readable-views.ts';
 import type { CompleteEntry, StoredEntry } from '../../storage/views/stored-entry.ts';
 import { EventStream, type StreamContent, type StreamPage } from './event-stream.ts';
 import { erasureParts, expiredPart, messageParts } from './stream-format.ts';

@@ -7,7 +7,7 @@ import { parseEventStream, type ServerSentEvent } from '@grapevine/shared/bff/cl
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { type Message, messageSchema } from '@grapevine/shared/contracts/messages/message.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';
+import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 
 /** A reader of a node's stream that reads as slowly as the test requires. */

@@ -4,7 +4,7 @@ import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import { peaks } from '@grapevine/shared/merkle/geometry.ts';
 import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
-import { withLeaves, withSegment } from '../../replication/core/grow-tree.ts';
+import { withLeaves, withSegment } from '../../replication/core/commits/grow-tree.ts';
 import { treeBeforeGap } from '../../replication/wire/gap.ts';
 import type { NodeRun } from '../../replication/wire/grown-tree.ts';
 import { isGap } from '../../replication/wire/segment.ts';

@@ -4,17 +4,17 @@ import { hashesInTile, leavesOfTile, tileLevels, tileWidth } from '@grapevine/sh
 import { hashLength, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
 import { isGap } from '../../replication/wire/segment.ts';
-import { forgetRequested } from '../../storage/notes/erased-on-request.ts';
+import { forgetRequested } from '../../storage/erasure-notes/erased-on-request.ts';
 import { lowerAgeCursors } from '../../storage/retention/progress.ts';
 import type { Batch } from '../../storage/store/batch.ts';
 import { damaged } from '../../storage/store/damage.ts';
 import { encodeHeadRecord, readHead } from '../../storage/store/head-record.ts';
-import type { Indexes } from '../../storage/store/indexes.ts';
+import type { Indexes } from '../../storage/store/indexes/indexes.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { originKey, seqKey, tileKey, tileOfKey } from '../../storage/store/keys.ts';
 import { segmentAt } from '../../storage/store/stored-log.ts';
-import { eraseEntries } from '../../storage/views/erasure.ts';
-import { keepHorizons } from '../../storage/views/horizons.ts';
+import { eraseEntries } from '../../storage/views/erasure/erasure.ts';
+import { keepHorizons } from '../../storage/views/erasure/horizons.ts';
 
 /** Bytes of segments removed in one step. Commits wait for some milliseconds meanwhile. */
 const stepBytes = 128 * 1024;

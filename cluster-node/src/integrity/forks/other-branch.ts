@@ -1,6 +1,6 @@
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { withSegment } from '../../replication/core/grow-tree.ts';
+import { withSegment } from '../../replication/core/commits/grow-tree.ts';
 import { decodeSegment, type Segment } from '../../replication/wire/segment.ts';
 import type { CopySource } from '../../replication/wire/segment-copies.ts';
 import { DataDamage } from '../../storage/store/damage.ts';

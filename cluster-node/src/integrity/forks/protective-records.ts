@@ -5,7 +5,7 @@ import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import type { EntryDraft } from '../../replication/wire/entry-draft.ts';
 import { damaged } from '../../storage/store/damage.ts';
-import { erasedBy } from '../../storage/views/requested-erasures.ts';
+import { erasedBy } from '../../storage/views/erasure/requested-erasures.ts';
 import type { FoundSegment } from '../damage/read-segment.ts';
 
 /** Records that are written at the same time, so that they share a commit. At most a few megabytes. */

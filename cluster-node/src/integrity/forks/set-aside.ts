@@ -15,8 +15,8 @@ import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import { encodeFrames } from '../../replication/wire/segment-frames.ts';
-import { diskTrouble } from '../../storage/store/disk-trouble.ts';
-import { messageJson } from '../../storage/views/message-json.ts';
+import { diskTrouble } from '../../storage/store/disk/disk-trouble.ts';
+import { messageJson } from '../../storage/views/reading/message-json.ts';
 import type { CompleteEntry } from '../../storage/views/stored-entry.ts';
 import type { FoundSegment } from '../damage/read-segment.ts';
 

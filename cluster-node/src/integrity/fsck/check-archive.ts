@@ -4,7 +4,7 @@ import { isAllErased } from '../../replication/wire/segment.ts';
 import type { Archive, StoredObject } from '../../storage/archive/archive.ts';
 import { isArchiveFailure } from '../../storage/archive/archive-failure.ts';
 import { decodeObject, recordIn } from '../../storage/archive/objects.ts';
-import { waitsForExpiryPass, waitsForRemoval } from '../../storage/notes/archived-remains.ts';
+import { waitsForExpiryPass, waitsForRemoval } from '../../storage/erasure-notes/archived-remains.ts';
 import {
   type ArchivedObject,
   blockEntries,

@@ -2,7 +2,7 @@ import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { readHead } from '../../storage/store/head-record.ts';
-import { Indexes } from '../../storage/store/indexes.ts';
+import { Indexes } from '../../storage/store/indexes/indexes.ts';
 import type { KeyValueReader, Table } from '../../storage/store/key-value.ts';
 import { everything, topicKey, topicOfKey } from '../../storage/store/keys.ts';
 import { hasLaterViews } from '../../storage/store/schema.ts';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { open } from 'lmdb';
 import { checkoutProgram } from '../../../../bin/package/checkout-programs.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';

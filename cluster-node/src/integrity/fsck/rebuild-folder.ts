@@ -11,9 +11,9 @@ import {
   recordOriginDatabase,
 } from '../../storage/data-folder/database-identity.ts';
 import { lockFolder } from '../../storage/data-folder/folder-lock.ts';
-import { flushPath, renameDurably } from '../../storage/store/durable-file.ts';
-import { readJournaled } from '../../storage/store/journaled-key-value.ts';
-import { dataFile, LmdbKeyValue, requireDatabase } from '../../storage/store/lmdb-key-value.ts';
+import { flushPath, renameDurably } from '../../storage/store/disk/durable-file.ts';
+import { readJournaled } from '../../storage/store/journal/journaled-key-value.ts';
+import { dataFile, LmdbKeyValue, requireDatabase } from '../../storage/store/lmdb/lmdb-key-value.ts';
 import { checkSchema } from '../../storage/store/schema.ts';
 import { type RebuildOptions, rebuild } from './rebuild.ts';
 

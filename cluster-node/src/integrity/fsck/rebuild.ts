@@ -6,15 +6,15 @@ import { hashesInTile, leavesOfTile } from '@grapevine/shared/merkle/tiles.ts';
 import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import { unsignedPlace } from '../../migrations/formats/unsigned-record.ts';
 import { maxSegmentRecords } from '../../replication/wire/segment.ts';
-import { archiveNotes } from '../../storage/notes/archived-remains.ts';
-import { pruningNotes } from '../../storage/notes/pruning-notes.ts';
-import { remainsNotes } from '../../storage/notes/remains.ts';
+import { archiveNotes } from '../../storage/erasure-notes/archived-remains.ts';
+import { pruningNotes } from '../../storage/erasure-notes/pruning-notes.ts';
+import { remainsNotes } from '../../storage/erasure-notes/remains.ts';
 import { Batch } from '../../storage/store/batch.ts';
-import { changesLength } from '../../storage/store/changes.ts';
+import { changesLength } from '../../storage/store/journal/changes.ts';
 import { readStored, unlessDamaged } from '../../storage/store/damage.ts';
 import { encodeHeadRecord, readHead, readHeads } from '../../storage/store/head-record.ts';
-import { Indexes } from '../../storage/store/indexes.ts';
-import { positionChanges, readPosition } from '../../storage/store/journal-position.ts';
+import { Indexes } from '../../storage/store/indexes/indexes.ts';
+import { positionChanges, readPosition } from '../../storage/store/journal/journal-position.ts';
 import type {
   Change,
   KeyRange,

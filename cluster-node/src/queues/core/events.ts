@@ -1,6 +1,6 @@
-import type { ClockWindow } from '../../replication/core/clock-window.ts';
+import type { ClockWindow } from '../../replication/core/commits/clock-window.ts';
 import type { EntryDraft } from '../../replication/wire/entry-draft.ts';
-import type { WriteKind } from '../../storage/store/reserve-shares.ts';
+import type { WriteKind } from '../../storage/store/disk/reserve-shares.ts';
 import type { JobResult } from './jobs/job-result.ts';
 import type { JobQuery, JobState } from './jobs/job-states.ts';
 import type { VoteRequest, VoteResponse } from './ownership/voter.ts';

@@ -8,22 +8,22 @@ import { hasLostVotes, votesRecovered } from '../../storage/data-folder/voter-st
 import type { NodeStore } from '../../storage/open-node-store.ts';
 import type { ExpiringRecords } from '../../storage/retention/record-eraser.ts';
 import type { UnfinishedWork } from '../../storage/retention/unfinished-work.ts';
-import { BacklogFigures } from './backlog-figures.ts';
-import { CheckedWork } from './checked-work.ts';
-import { ConditionalPublisher } from './conditional-publisher.ts';
-import { Expiry } from './expiry.ts';
-import { MessagePositions } from './message-positions.ts';
-import { OwnerRequests } from './owner-requests.ts';
+import { BacklogFigures } from './backlog/backlog-figures.ts';
+import { CheckedWork } from './retention/checked-work.ts';
+import { ConditionalPublisher } from './requests/conditional-publisher.ts';
+import { Expiry } from './retention/expiry.ts';
+import { MessagePositions } from './reading/message-positions.ts';
+import { OwnerRequests } from './requests/owner-requests.ts';
 import { QueueDriver, type QueueNode } from './queue-driver.ts';
 import type { QueueService } from './queue-service.ts';
-import { RecentMessages } from './recent-messages.ts';
-import { replacedPlans } from './replaced-plans.ts';
-import { replacedRecords } from './replaced-records.ts';
-import { unlessStalled } from './stalled-work.ts';
-import { storedKeys } from './stored-keys.ts';
-import { StoredResults } from './stored-results.ts';
+import { RecentMessages } from './reading/recent-messages.ts';
+import { replacedPlans } from './retention/replaced-plans.ts';
+import { replacedRecords } from './retention/replaced-records.ts';
+import { unlessStalled } from './retention/stalled-work.ts';
+import { storedKeys } from './reading/stored-keys.ts';
+import { StoredResults } from './reading/stored-results.ts';
 import { suspensionClock } from './suspension-clock.ts';
-import { WorkerRequests } from './worker-requests.ts';
+import { WorkerRequests } from './requests/worker-requests.ts';
 
 export interface OpenQueuesParts {
   readonly settings: NodeConfig;

@@ -4,17 +4,17 @@ import { setImmediate as eventLoopRound } from 'node:timers/promises';
 import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
-import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { record } from '../../replication/core/member.fixture.ts';
+import { record } from '../../replication/core/members/member.fixture.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { seqKey } from '../../storage/store/keys.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import { encodeRecord } from '../core/records/record-bytes.ts';
 import { noReplay } from '../core/records/records.ts';
-import { MessagePositions } from './message-positions.ts';
+import { MessagePositions } from './reading/message-positions.ts';
 import { QueueDriver } from './queue-driver.ts';
-import { RecentMessages } from './recent-messages.ts';
+import { RecentMessages } from './reading/recent-messages.ts';
 
 const job = { origin: 'a'.repeat(32), seq: 0 };
 

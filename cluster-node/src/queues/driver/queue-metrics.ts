@@ -1,7 +1,7 @@
 import { scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Registry } from 'prom-client';
-import type { BacklogFigures, Backlogs } from './backlog-figures.ts';
-import type { DepthLimits } from './depth-limits.ts';
+import type { BacklogFigures, Backlogs } from './backlog/backlog-figures.ts';
+import type { DepthLimits } from './backlog/depth-limits.ts';
 import type { QueueDriver } from './queue-driver.ts';
 
 /** Exposes what the groups of this node have done and have to do. Values are read when scraped. */

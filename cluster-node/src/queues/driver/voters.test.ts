@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { record } from '../../replication/core/member.fixture.ts';
+import { record } from '../../replication/core/members/member.fixture.ts';
 import { Voters } from './voters.ts';
 
 const vote = { requestId: 0, agreed: [], vector: new Map(), isRecovering: false, doubts: [] };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeToken, encodeToken, joinTokens } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { cutLog } from '../../integrity/forks/cut-log.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import { nodeTreeHash } from '../crypto/node-tree-hash.ts';

@@ -2,9 +2,9 @@ import type { CheckedSegment } from '../../storage/store/log-store.ts';
 import type { EntryDraft, LogPosition } from '../wire/entry-draft.ts';
 import type { Address, MemberDigest, NodeMessage } from '../wire/messages.ts';
 import type { Segment } from '../wire/segment.ts';
-import type { ClockWindow } from './clock-window.ts';
-import type { RefusalReason } from './log-tips.ts';
-import type { Placement } from './writer.ts';
+import type { ClockWindow } from './commits/clock-window.ts';
+import type { RefusalReason } from './commits/log-tips.ts';
+import type { Placement } from './commits/writer.ts';
 
 /** Messages that this node commits together, all or none. They may span segments, which replicate separately. */
 export interface PublishOrder {

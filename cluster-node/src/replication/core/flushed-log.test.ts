@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { nodeRoot } from '@grapevine/shared/log/node-root.fixture.ts';
-import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import { closingRecord } from '../closed-logs/closing-record.ts';
 import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { FlushedLog } from './flushed-log.ts';
-import { emptyLog, TestOrigin } from './origin.fixture.ts';
+import { emptyLog, TestOrigin } from './commits/origin.fixture.ts';
 
 it('has the root of everything flushed, regardless of the order in which logs grow', () => {
   const origins = Array.from({ length: 5 }, (_, seed) => new TestOrigin(seed));

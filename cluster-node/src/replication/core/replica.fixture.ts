@@ -6,7 +6,7 @@ import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import type { EntryDraft } from '../wire/entry-draft.ts';
 import type { Address, MemberDigest } from '../wire/messages.ts';
 import type { ReplicaEffect, ReplicaEvent } from './events.ts';
-import { record } from './member.fixture.ts';
+import { record } from './members/member.fixture.ts';
 import { Replica, type ReplicaOptions } from './replica.ts';
 
 export type Sent = Extract<ReplicaEffect, { type: 'send' }>;

@@ -3,10 +3,10 @@ import { HybridClock, hlcFromHex, hlcMs, isFarAhead } from '@grapevine/shared/lo
 import type { LogPosition } from '../wire/entry-draft.ts';
 import type { MemberDigest, NodeMessage } from '../wire/messages.ts';
 import type { Gap } from '../wire/segment.ts';
-import { AckTracker, type Cluster } from './acks.ts';
-import { CatchUpCoordinator, type CatchUpCounts, type CatchUpProgress } from './catch-up.ts';
-import { CommitPipeline } from './commit-pipeline.ts';
-import { ErasureGuard } from './erasure-guard.ts';
+import { AckTracker, type Cluster } from './commits/acks.ts';
+import { CatchUpCoordinator, type CatchUpCounts, type CatchUpProgress } from './gossip/catch-up.ts';
+import { CommitPipeline } from './commits/commit-pipeline.ts';
+import { ErasureGuard } from './commits/erasure-guard.ts';
 import type {
   HoldersOrder,
   MembershipNotice,
@@ -16,14 +16,14 @@ import type {
   ReplicaEvent,
 } from './events.ts';
 import { FlushedLog } from './flushed-log.ts';
-import { Gossip, type GossipOptions } from './gossip.ts';
-import { IncompatiblePeers } from './incompatible-peers.ts';
-import { LogTips } from './log-tips.ts';
-import type { Membership } from './membership.ts';
+import { Gossip, type GossipOptions } from './gossip/gossip.ts';
+import { IncompatiblePeers } from './members/incompatible-peers.ts';
+import { LogTips } from './commits/log-tips.ts';
+import type { Membership } from './members/membership.ts';
 import type { CorePorts, LogReader, Now } from './ports.ts';
-import type { ReceivedSegments } from './puller.ts';
+import type { ReceivedSegments } from './gossip/puller.ts';
 import { unlessClosed } from './unless-closed.ts';
-import { Writer } from './writer.ts';
+import { Writer } from './commits/writer.ts';
 
 export interface ReplicaOptions extends GossipOptions {
   /** Bytes of publishes that may wait for a commit. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { AheadVerifier } from './ahead-verifier.ts';
 
 const log = new OriginLog('origin');

@@ -15,7 +15,7 @@ import type { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
 import type { PeerTree } from '../../integrity/forks/find-fork.ts';
-import { maxOrigins } from '../../storage/store/ordinals.ts';
+import { maxOrigins } from '../../storage/store/indexes/ordinals.ts';
 import { FrameDecoder } from '../wire/segment-frames.ts';
 
 type VoteCall = Omit<RequestOf<'vote'>, 'claims'> & { readonly claims: Readonly<RequestOf<'vote'>['claims']> };

@@ -8,9 +8,9 @@ import type { RepairReport } from '@grapevine/shared/contracts/cluster/repair.ts
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { headBytes } from '@grapevine/shared/log/head.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { MemoryNode } from '@grapevine/test/fixtures/memory-node.ts';
-import { peerAccess } from '@grapevine/test/fixtures/node-http.ts';
-import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { MemoryNode } from '@grapevine/test/fixtures/nodes/memory-node.ts';
+import { peerAccess } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { createRepairs } from '../../integrity/damage/scrubber.fixture.ts';
 import { headToJson } from '../../integrity/forks/signed-head.ts';
 import { seqKey } from '../../storage/store/keys.ts';

@@ -1,7 +1,7 @@
 import { exposeGauge, scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Registry } from 'prom-client';
 import type { ArchiveReader } from './archive-reader.ts';
-import type { Archiver } from './archiver.ts';
+import type { Archiver } from './archiving/archiver.ts';
 import type { BrokenObjects } from './broken-objects.ts';
 
 /** Exposes the space that the database uses. */

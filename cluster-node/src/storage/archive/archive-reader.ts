@@ -9,7 +9,7 @@ import { encodeStoredSegment } from '../store/archived-segment.ts';
 import { unlessDamaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { segmentAt } from '../store/stored-log.ts';
-import { overheadBytes } from '../views/segment-cache.ts';
+import { overheadBytes } from '../views/reading/segment-cache.ts';
 import { type CompleteEntry, isComplete, type StoredEntry } from '../views/stored-entry.ts';
 import type { Archive } from './archive.ts';
 import { archiveFailure, isArchiveFailure } from './archive-failure.ts';

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
-import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash as hash } from '../../replication/crypto/node-tree-hash.ts';
-import { noteRemains } from '../notes/remains.ts';
+import { noteRemains } from '../erasure-notes/remains.ts';
 import { Slice } from '../retention/slice.ts';
 import { noWork } from '../retention/unfinished-work.ts';
 import { segmentAt } from '../store/stored-log.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { ArchiveReader } from './archive-reader.ts';
-import { Archiver, type ArchiverParts } from './archiver.ts';
+import { Archiver, type ArchiverParts } from './archiving/archiver.ts';
 import { BrokenObjects } from './broken-objects.ts';
 
 type Settings = Pick<ArchiverParts, 'archive'> & Partial<ArchiverParts>;

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { checkData } from '../../integrity/fsck/fsck.ts';
 import { Problems } from '../../integrity/fsck/problems.ts';
-import { tipsOver } from '../../replication/core/origin.fixture.ts';
+import { tipsOver } from '../../replication/core/commits/origin.fixture.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { decodeReceived, decodeSegment, encodeBodiless } from '../../replication/wire/segment.ts';

@@ -9,7 +9,7 @@ import { objectsOf } from '../store/archive-blocks.ts';
 import type { Archive } from './archive.ts';
 import { ArchiveReader } from './archive-reader.ts';
 import { archivingNode } from './archiving-node.fixture.ts';
-import { removeOrphans } from './orphans.ts';
+import { removeOrphans } from './archiving/orphans.ts';
 
 const bodyOf = (seq: number): string => `note ${seq} `.padEnd(60, '.');
 export const bodies = Array.from({ length: 256 }, (_, seq) => bodyOf(seq));

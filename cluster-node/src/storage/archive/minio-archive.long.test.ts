@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { PutBucketVersioningCommand } from '@aws-sdk/client-s3';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
-import { patientTimes, S3Server } from '@grapevine/test/fixtures/s3-server.ts';
+import { patientTimes, S3Server } from '@grapevine/test/fixtures/servers/s3-server.ts';
 import { archiveContract } from './archive-contract.fixture.ts';
 import { S3Archive } from './s3-archive.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
-import { NatsServer } from '@grapevine/test/fixtures/nats-server.ts';
+import { NatsServer } from '@grapevine/test/fixtures/servers/nats-server.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { Objm } from '@nats-io/obj';
 import { archiveContract } from './archive-contract.fixture.ts';

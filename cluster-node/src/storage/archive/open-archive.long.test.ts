@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startSecureNatsServer } from '@grapevine/test/fixtures/secure-nats-server.ts';
+import { startSecureNatsServer } from '@grapevine/test/fixtures/servers/secure-nats-server.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { openArchive } from './open-archive.ts';
 

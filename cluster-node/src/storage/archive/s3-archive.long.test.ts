@@ -6,7 +6,7 @@ import { PutBucketVersioningCommand } from '@aws-sdk/client-s3';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { Relay } from '@grapevine/test/fixtures/relay.ts';
-import { patientTimes, S3Server } from '@grapevine/test/fixtures/s3-server.ts';
+import { patientTimes, S3Server } from '@grapevine/test/fixtures/servers/s3-server.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { absentName, maxObjectBytes } from './archive.ts';
 import { archiveContract } from './archive-contract.fixture.ts';

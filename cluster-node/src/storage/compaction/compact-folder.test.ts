@@ -14,7 +14,7 @@ import { hasLostVotes, votesRecovered } from '../data-folder/voter-state.ts';
 import { openNodeStore } from '../open-node-store.ts';
 import { tables } from '../store/key-value.ts';
 import { everything } from '../store/keys.ts';
-import { dataFile, LmdbKeyValue } from '../store/lmdb-key-value.ts';
+import { dataFile, LmdbKeyValue } from '../store/lmdb/lmdb-key-value.ts';
 import { compactFolder } from './compact-folder.ts';
 import { compactCopy, finishCompaction, replaceDatabase } from './replace-database.ts';
 

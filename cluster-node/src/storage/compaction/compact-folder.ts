@@ -5,9 +5,9 @@ import type { CompactionProgress, CompactionResult } from '@grapevine/shared/con
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { databaseFolder } from '../data-folder/database-identity.ts';
 import { lockFile, lockFolder } from '../data-folder/folder-lock.ts';
-import { diskSpace } from '../store/disk-room.ts';
-import { unusable } from '../store/disk-trouble.ts';
-import { dataFile, LmdbKeyValue, requireDatabase } from '../store/lmdb-key-value.ts';
+import { diskSpace } from '../store/disk/disk-room.ts';
+import { unusable } from '../store/disk/disk-trouble.ts';
+import { dataFile, LmdbKeyValue, requireDatabase } from '../store/lmdb/lmdb-key-value.ts';
 import { checkSchema } from '../store/schema.ts';
 import { copyDatabase } from './copy-database.ts';
 import { createLike } from './create-like.ts';

@@ -13,9 +13,9 @@ import {
   originDatabaseFile,
 } from '../data-folder/database-identity.ts';
 import { votesFile } from '../data-folder/voter-state.ts';
-import { isSystemError, unusable } from '../store/disk-trouble.ts';
-import { flushPath, readIfPresent, renameDurably } from '../store/durable-file.ts';
-import { dataFile } from '../store/lmdb-key-value.ts';
+import { isSystemError, unusable } from '../store/disk/disk-trouble.ts';
+import { flushPath, readIfPresent, renameDurably } from '../store/disk/durable-file.ts';
+import { dataFile } from '../store/lmdb/lmdb-key-value.ts';
 import { createLike } from './create-like.ts';
 
 /** Where a compaction writes its copy: in the same file system as the database. */

@@ -4,14 +4,14 @@ import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-t
 import type { Replica } from '../../replication/core/replica.ts';
 import type { Gap } from '../../replication/wire/segment.ts';
 import type { Members } from '../members/members.ts';
-import { hasEverPruned, keptSinceMs } from '../notes/kept-since.ts';
-import { hasMissed } from '../notes/missed-entries.ts';
-import { hasNewHoles, takenHoles, uncheckedIn } from '../notes/unchecked-holes.ts';
+import { hasEverPruned, keptSinceMs } from '../erasure-notes/kept-since.ts';
+import { hasMissed } from '../erasure-notes/missed-entries.ts';
+import { hasNewHoles, takenHoles, uncheckedIn } from '../erasure-notes/unchecked-holes.ts';
 import { hadOtherRules, resumeProgress } from '../retention/progress.ts';
 import { sizeOf } from '../store/head-record.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import type { Stretch } from '../store/quarantine.ts';
-import type { RequestedErasures } from '../views/requested-erasures.ts';
+import type { RequestedErasures } from '../views/erasure/requested-erasures.ts';
 import type { Views } from '../views/views.ts';
 import { holdingsFrom } from './holdings.ts';
 import { HoleSearch, type HoleSearchParts } from './hole-search.ts';

@@ -3,18 +3,18 @@ import { isInternalTopic, resultsTopic } from '@grapevine/shared/log/internal-to
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { checkSegmentContent, isGap, type Segment } from '../../replication/wire/segment.ts';
-import { wasRequested } from '../notes/erased-on-request.ts';
+import { wasRequested } from '../erasure-notes/erased-on-request.ts';
 import { hasExpired } from '../retention/by-age.ts';
 import { postpone } from '../retention/progress.ts';
 import type { RetentionRules } from '../retention/rules.ts';
 import { encodeStoredSegment } from '../store/archived-segment.ts';
 import type { Batch } from '../store/batch.ts';
 import { readHead } from '../store/head-record.ts';
-import type { Indexes } from '../store/indexes.ts';
+import type { Indexes } from '../store/indexes/indexes.ts';
 import { seqKey } from '../store/keys.ts';
 import { entryIn, type LogChecks, segmentAt, treeOf } from '../store/stored-log.ts';
 import { projectReturned } from '../views/projection.ts';
-import type { RequestedErasures } from '../views/requested-erasures.ts';
+import type { RequestedErasures } from '../views/erasure/requested-erasures.ts';
 
 export interface FillParts {
   readonly rules: RetentionRules;

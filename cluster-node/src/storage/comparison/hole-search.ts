@@ -4,7 +4,7 @@ import { decodeReceived, isGap, type Segment } from '../../replication/wire/segm
 import type { Members } from '../members/members.ts';
 import type { RollCall } from '../members/roll-call.ts';
 import { isWitness, verdictOnHole, withCopy } from '../members/verdicts.ts';
-import { endCheck, hasNewHoles, takeHoles, takenHoles } from '../notes/unchecked-holes.ts';
+import { endCheck, hasNewHoles, takeHoles, takenHoles } from '../erasure-notes/unchecked-holes.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { contains } from '../store/quarantine.ts';
 import { type FillParts, fillHoles } from './fill-holes.ts';

@@ -3,15 +3,15 @@ import { erasuresTopic, plansTopic, queuesTopic, resultsTopic } from '@grapevine
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { isAllErased, type Segment } from '../../replication/wire/segment.ts';
-import { noteOwnRemains } from '../notes/remains.ts';
+import { noteOwnRemains } from '../erasure-notes/remains.ts';
 import { hasExpired } from '../retention/by-age.ts';
 import type { RetentionRules } from '../retention/rules.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import type { LogStore } from '../store/log-store.ts';
 import type { LogChecks } from '../store/stored-log.ts';
 import { entryIn, segmentAt, treeOf } from '../store/stored-log.ts';
-import { eraseEntries } from '../views/erasure.ts';
-import type { RequestedErasures } from '../views/requested-erasures.ts';
+import { eraseEntries } from '../views/erasure/erasure.ts';
+import type { RequestedErasures } from '../views/erasure/requested-erasures.ts';
 import { type CompleteEntry, isComplete, type StoredEntry } from '../views/stored-entry.ts';
 
 export interface LeftoverParts {

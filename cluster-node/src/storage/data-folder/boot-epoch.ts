@@ -2,8 +2,8 @@ import { existsSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import { unusable } from '../store/disk-trouble.ts';
-import { readIfPresent, syncFolder } from '../store/durable-file.ts';
+import { unusable } from '../store/disk/disk-trouble.ts';
+import { readIfPresent, syncFolder } from '../store/disk/durable-file.ts';
 
 const fileName = 'boot-epoch';
 /** Datagrams have 48 bits for the epoch. */

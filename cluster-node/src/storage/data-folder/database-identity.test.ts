@@ -8,7 +8,7 @@ import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { retireCopiedOrigin } from '../../replication/own-origin.ts';
 import { compactCopy, finishCompaction, replaceDatabase } from '../compaction/replace-database.ts';
-import { dataFile } from '../store/lmdb-key-value.ts';
+import { dataFile } from '../store/lmdb/lmdb-key-value.ts';
 import {
   databaseFolder,
   databaseIdentity,

@@ -1,8 +1,8 @@
 import { realpathSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { unusable } from '../store/disk-trouble.ts';
-import { readIfPresent } from '../store/durable-file.ts';
-import { dataFile } from '../store/lmdb-key-value.ts';
+import { unusable } from '../store/disk/disk-trouble.ts';
+import { readIfPresent } from '../store/disk/durable-file.ts';
+import { dataFile } from '../store/lmdb/lmdb-key-value.ts';
 import { ownerFile } from './folder-owner.ts';
 
 /** The folder of the database within a data folder. */

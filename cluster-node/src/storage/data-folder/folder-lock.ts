@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { unusable } from '../store/disk-trouble.ts';
+import { unusable } from '../store/disk/disk-trouble.ts';
 
 export interface FolderLock {
   release(): void;

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { unusable } from '../store/disk-trouble.ts';
-import { readIfPresent } from '../store/durable-file.ts';
+import { unusable } from '../store/disk/disk-trouble.ts';
+import { readIfPresent } from '../store/disk/durable-file.ts';
 
 /** Is written once, at the first start. `database-identity.ts` relies on that. */
 export function ownerFile(dataDir: string): string {

@@ -5,8 +5,8 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
 import type { HeadSigner } from '@grapevine/shared/log/head.ts';
 import { generateOriginKey, signerFromKey } from '../../replication/crypto/ed25519.ts';
-import { unusable } from '../store/disk-trouble.ts';
-import { readIfPresent, syncFolder } from '../store/durable-file.ts';
+import { unusable } from '../store/disk/disk-trouble.ts';
+import { readIfPresent, syncFolder } from '../store/disk/durable-file.ts';
 
 const fileName = 'origin.key';
 /** The secret in hex, followed by a line end. */

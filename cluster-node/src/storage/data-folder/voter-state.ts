@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { unusable } from '../store/disk-trouble.ts';
-import { readIfPresent } from '../store/durable-file.ts';
+import { unusable } from '../store/disk/disk-trouble.ts';
+import { readIfPresent } from '../store/disk/durable-file.ts';
 import { databaseIdentity, isCopy } from './database-identity.ts';
 
 /**

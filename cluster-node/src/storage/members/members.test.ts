@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
-import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
-import { hasNewHoles, takeHoles } from '../notes/unchecked-holes.ts';
+import { hasNewHoles, takeHoles } from '../erasure-notes/unchecked-holes.ts';
 import { RetentionRules } from '../retention/rules.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { Members } from './members.ts';

@@ -2,7 +2,7 @@ import type { MemberDifferences } from '@grapevine/shared/contracts/cluster/agre
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Replica } from '../../replication/core/replica.ts';
-import { uncheckAllHoles } from '../notes/unchecked-holes.ts';
+import { uncheckAllHoles } from '../erasure-notes/unchecked-holes.ts';
 import type { RetentionRules } from '../retention/rules.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { AgreedClock } from './agreed-clock.ts';

@@ -1,7 +1,7 @@
 import { isAllErased, isGap, type Segment } from '../../replication/wire/segment.ts';
 import { hasBrokenObject } from '../archive/broken-objects.ts';
-import { forgetNotes, hasNotes, usesArchive } from '../notes/archived-remains.ts';
-import type { ErasedBlock } from '../notes/erased-blocks.ts';
+import { forgetNotes, hasNotes, usesArchive } from '../erasure-notes/archived-remains.ts';
+import type { ErasedBlock } from '../erasure-notes/erased-blocks.ts';
 import type { CommonHistory } from '../retention/common-history.ts';
 import type { Slice } from '../retention/slice.ts';
 import { blockEntries } from '../store/archive-blocks.ts';

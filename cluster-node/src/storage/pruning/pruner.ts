@@ -1,7 +1,7 @@
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import { dropDeadRecords } from '../notes/dead-records.ts';
+import { dropDeadRecords } from '../erasure-notes/dead-records.ts';
 import {
   dequeue,
   firstErasedBlock,
@@ -10,7 +10,7 @@ import {
   noteErasure,
   requeue,
   setPruning,
-} from '../notes/erased-blocks.ts';
+} from '../erasure-notes/erased-blocks.ts';
 import { Slice } from '../retention/slice.ts';
 import { blockEntries, blockStart } from '../store/archive-blocks.ts';
 import type { DataDamage } from '../store/damage.ts';

@@ -4,7 +4,7 @@ import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import { withoutBody } from '../../replication/wire/archived-record.ts';
 import type { Segment, SegmentRecord } from '../../replication/wire/segment.ts';
-import { shortenSegment } from '../notes/loose-blocks.ts';
+import { shortenSegment } from '../erasure-notes/loose-blocks.ts';
 import { archivedRecordBytes, encodeStoredSegment } from '../store/archived-segment.ts';
 import type { Batch } from '../store/batch.ts';
 import { seqKey } from '../store/keys.ts';

@@ -4,12 +4,12 @@ import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
-import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { everything } from '../store/keys.ts';
-import { eraseEntries } from '../views/erasure.ts';
+import { eraseEntries } from '../views/erasure/erasure.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
-import { erasureRecord } from '../views/requested-erasures.ts';
+import { erasureRecord } from '../views/erasure/requested-erasures.ts';
 import { Eraser } from './eraser.ts';
 import { ResultSweeper } from './result-sweeper.ts';
 

@@ -4,18 +4,18 @@ import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
 import { BackgroundTask } from '../../background/background-task.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
-import { wasRequested } from '../notes/erased-on-request.ts';
-import { forgetRemains, noteRemains, remains } from '../notes/remains.ts';
+import { wasRequested } from '../erasure-notes/erased-on-request.ts';
+import { forgetRemains, noteRemains, remains } from '../erasure-notes/remains.ts';
 import type { Batch } from '../store/batch.ts';
 import type { DataDamage } from '../store/damage.ts';
-import type { Indexes } from '../store/indexes.ts';
+import type { Indexes } from '../store/indexes/indexes.ts';
 import type { Place } from '../store/key-value.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { forgetDamagedBytes } from '../store/quarantine.ts';
 import { entryIn, segmentAt } from '../store/stored-log.ts';
-import { resultPlaces } from '../views/job-results.ts';
-import { locate } from '../views/locate.ts';
-import type { DueErasure, RequestedErasures } from '../views/requested-erasures.ts';
+import { resultPlaces } from '../views/records/job-results.ts';
+import { locate } from '../views/reading/locate.ts';
+import type { DueErasure, RequestedErasures } from '../views/erasure/requested-erasures.ts';
 import { Slice } from './slice.ts';
 
 /** Time between two passes in milliseconds, for wiping the files and for what has failed. */

@@ -1,9 +1,9 @@
 import { erasuresTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
-import { repetitionsIn } from '../views/ended-repetitions.ts';
-import { includesAuthor, type Versions, versionsIn } from '../views/erased-versions.ts';
-import { resultPlaces } from '../views/job-results.ts';
-import { erasedBy } from '../views/requested-erasures.ts';
+import { repetitionsIn } from '../views/erasure/ended-repetitions.ts';
+import { includesAuthor, type Versions, versionsIn } from '../views/erasure/erased-versions.ts';
+import { resultPlaces } from '../views/records/job-results.ts';
+import { erasedBy } from '../views/erasure/requested-erasures.ts';
 import { walkKey } from '../views/topic-state.ts';
 import { type GracePeriod, hasOutlived } from './grace-period.ts';
 import type { ExpiringRecords } from './record-eraser.ts';

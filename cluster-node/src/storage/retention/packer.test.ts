@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
-import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { seqOfKey } from '../store/keys.ts';
-import { eraseEntries } from '../views/erasure.ts';
+import { eraseEntries } from '../views/erasure/erasure.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { Packer } from './packer.ts';
 

@@ -2,7 +2,7 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
 import { BackgroundTask } from '../../background/background-task.ts';
-import { forgetBlock, type LooseBlock, nextDueBlock, segmentsOf } from '../notes/loose-blocks.ts';
+import { forgetBlock, type LooseBlock, nextDueBlock, segmentsOf } from '../erasure-notes/loose-blocks.ts';
 import type { KeyRange, Table } from '../store/key-value.ts';
 import type { LogStore } from '../store/log-store.ts';
 

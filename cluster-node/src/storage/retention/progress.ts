@@ -13,7 +13,7 @@
  */
 import { ByteReader, ByteWriter, equalBytes, fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
-import { uncheckAllHoles } from '../notes/unchecked-holes.ts';
+import { uncheckAllHoles } from '../erasure-notes/unchecked-holes.ts';
 import type { Batch } from '../store/batch.ts';
 import { readStored, unlessDamaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';

@@ -1,5 +1,5 @@
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
-import { noteHoles } from '../notes/unchecked-holes.ts';
+import { noteHoles } from '../erasure-notes/unchecked-holes.ts';
 import { entryIn } from '../store/stored-log.ts';
 import { type TopicPlace, walkForward } from '../views/postings.ts';
 import { DueEntries } from './due-entries.ts';

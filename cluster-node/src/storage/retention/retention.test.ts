@@ -6,7 +6,7 @@ import { describe, test } from 'node:test';
 import type { RetentionRule } from '@grapevine/shared/config/node-schema.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
-import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { databaseFolder } from '../data-folder/database-identity.ts';
 import { openNodeStore } from '../open-node-store.ts';

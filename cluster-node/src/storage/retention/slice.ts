@@ -1,16 +1,16 @@
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
-import { isUnchecked } from '../notes/unchecked-holes.ts';
+import { isUnchecked } from '../erasure-notes/unchecked-holes.ts';
 import { Batch } from '../store/batch.ts';
 import { DataDamage } from '../store/damage.ts';
-import type { Indexes } from '../store/indexes.ts';
+import type { Indexes } from '../store/indexes/indexes.ts';
 import { everything } from '../store/keys.ts';
 import { hasQuarantine } from '../store/quarantine.ts';
 import { entryIn, segmentAt } from '../store/stored-log.ts';
 import { carriersOf, isHidden } from '../views/duplicates.ts';
-import { type ErasedEntry, eraseEntries } from '../views/erasure.ts';
-import { locate } from '../views/locate.ts';
+import { type ErasedEntry, eraseEntries } from '../views/erasure/erasure.ts';
+import { locate } from '../views/reading/locate.ts';
 import type { PostedMessage } from '../views/postings.ts';
 import { noWork, type UnfinishedMessage, type UnfinishedWork } from './unfinished-work.ts';
 

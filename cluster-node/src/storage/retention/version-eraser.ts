@@ -3,7 +3,7 @@ import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
 import { BackgroundTask } from '../../background/background-task.ts';
-import { type ErasedVersions, includesAuthor, type Versions } from '../views/erased-versions.ts';
+import { type ErasedVersions, includesAuthor, type Versions } from '../views/erasure/erased-versions.ts';
 import type { TopicPlace } from '../views/postings.ts';
 import type { Views } from '../views/views.ts';
 

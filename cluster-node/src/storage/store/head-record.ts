@@ -4,7 +4,7 @@ import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { readStored } from './damage.ts';
 import type { KeyValueReader } from './key-value.ts';
 import { everything, ordinalKey, originKey } from './keys.ts';
-import type { Place } from './place-record.ts';
+import type { Place } from './indexes/place-record.ts';
 
 export interface HeadRecord {
   /**

@@ -7,10 +7,10 @@ import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import fc from '@grapevine/test/fixtures/fast-check.ts';
 import { Batch } from './batch.ts';
-import { JournaledKeyValue } from './journaled-key-value.ts';
+import { JournaledKeyValue } from './journal/journaled-key-value.ts';
 import type { Change, KeyRange, KeyValueReader, KeyValueStore } from './key-value.ts';
 import { everything } from './keys.ts';
-import { LmdbKeyValue } from './lmdb-key-value.ts';
+import { LmdbKeyValue } from './lmdb/lmdb-key-value.ts';
 import { MemoryKeyValue } from './memory-key-value.fixture.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'grapevine-kv-'));

@@ -3,9 +3,9 @@
  *
  * ```
  * meta      name                                     → see the readers of each name
- * meta      "archive …"                             → see notes/archived-remains.ts and archive/
- * meta      "loose …"                               → see notes/loose-blocks.ts
- * meta      "pruning …"                             → see notes/pruning-notes.ts
+ * meta      "archive …"                             → see erasure-notes/archived-remains.ts and archive/
+ * meta      "loose …"                               → see erasure-notes/loose-blocks.ts
+ * meta      "pruning …"                             → see erasure-notes/pruning-notes.ts
  * meta      "scrub"                                 → see damage/scrub-position.ts
  * meta      "unsigned"                              → see migrations/formats/unsigned-record.ts
  * meta      1 to 3 · topic · 0 · …                   → see views/state-records.ts

@@ -6,7 +6,7 @@ import type { NodeRun } from '../../replication/wire/grown-tree.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
 import type { Batch } from './batch.ts';
 import type { DataDamage } from './damage.ts';
-import type { Indexes } from './indexes.ts';
+import type { Indexes } from './indexes/indexes.ts';
 import type { KeyValueReader } from './key-value.ts';
 
 /** A segment whose signature, sequence and root were verified against its log. Only such segments may be committed. */

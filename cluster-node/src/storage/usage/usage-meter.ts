@@ -1,7 +1,7 @@
 import type { DiskUsage } from '@grapevine/shared/contracts/cluster/node-space.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Table } from '../store/key-value.ts';
-import type { DatabaseSizes } from '../store/lmdb-key-value.ts';
+import type { DatabaseSizes } from '../store/lmdb/lmdb-key-value.ts';
 import { Growth } from './growth.ts';
 
 export interface UsagePorts {

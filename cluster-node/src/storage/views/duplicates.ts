@@ -2,7 +2,7 @@ import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
 import { DataDamage, damaged } from '../store/damage.ts';
 import { originAt } from '../store/head-record.ts';
-import { hashOfKey, type Indexes } from '../store/indexes.ts';
+import { hashOfKey, type Indexes } from '../store/indexes/indexes.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { seqKey } from '../store/keys.ts';
 import { entryIn, segmentAt } from '../store/stored-log.ts';

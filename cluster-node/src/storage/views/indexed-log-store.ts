@@ -15,7 +15,7 @@ import { lacksBodies } from '../store/archived-segment.ts';
 import { Batch } from '../store/batch.ts';
 import { DataDamage, unlessDamaged } from '../store/damage.ts';
 import { readHeads, sizeOf } from '../store/head-record.ts';
-import { Indexes } from '../store/indexes.ts';
+import { Indexes } from '../store/indexes/indexes.ts';
 import type { KeyValueReader, KeyValueStore } from '../store/key-value.ts';
 import { isPostingKey, postingOfKey, seqKey, topicKey } from '../store/keys.ts';
 import type { CheckedSegment, LogStore, Maintenance } from '../store/log-store.ts';
@@ -23,15 +23,15 @@ import { requireSchema } from '../store/schema.ts';
 import { decodeStoredSegment, entryIn, segmentAt, segmentBytesFrom, segmentFrom, treeOf } from '../store/stored-log.ts';
 import { WriteQueue } from '../store/write-queue.ts';
 import { appendSegment, fitToLogs } from './append-segment.ts';
-import { eraseAtOnce } from './erase-at-once.ts';
-import { ErasedVersions } from './erased-versions.ts';
-import { LoggedRevocations } from './logged-revocations.ts';
+import { eraseAtOnce } from './erasure/erase-at-once.ts';
+import { ErasedVersions } from './erasure/erased-versions.ts';
+import { LoggedRevocations } from './records/logged-revocations.ts';
 import { walkForward } from './postings.ts';
-import { RequestedErasures } from './requested-erasures.ts';
-import { SegmentCache } from './segment-cache.ts';
+import { RequestedErasures } from './erasure/requested-erasures.ts';
+import { SegmentCache } from './reading/segment-cache.ts';
 import { StoredHeads } from './stored-heads.ts';
-import { StoredViews } from './stored-views.ts';
-import { TopicSchemas } from './topic-schemas.ts';
+import { StoredViews } from './reading/stored-views.ts';
+import { TopicSchemas } from './records/topic-schemas.ts';
 
 /**
  * The logs of all origins and their views, in one key-value store. Reads only return flushed data. Only projections

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { OriginLog, type TestMessage } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog, type TestMessage } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { cutLog } from '../../integrity/forks/cut-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
-import { recentMessages } from '../store/indexes.ts';
+import { recentMessages } from '../store/indexes/indexes.ts';
 import { tileKey } from '../store/keys.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import { MemoryKeyValue } from '../store/memory-key-value.fixture.ts';

@@ -8,11 +8,11 @@ import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { entryLength } from '../../replication/wire/segment.ts';
 import type { Batch } from '../store/batch.ts';
 import { unlessDamaged } from '../store/damage.ts';
-import { hashOfKey, type Indexes } from '../store/indexes.ts';
+import { hashOfKey, type Indexes } from '../store/indexes/indexes.ts';
 import { seqKey } from '../store/keys.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import { carriersOf, type FoundEntry, firstOf, isHidden } from './duplicates.ts';
-import { noteUnseen } from './horizons.ts';
+import { noteUnseen } from './erasure/horizons.ts';
 import { compareMessages } from './postings.ts';
 import {
   addPosting,

@@ -3,9 +3,9 @@
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { gapOf } from '../../replication/wire/gap.ts';
 import { type Gap, isGap, type Segment } from '../../replication/wire/segment.ts';
-import { countDeadRecords } from '../notes/dead-records.ts';
-import { forgetRequested } from '../notes/erased-on-request.ts';
-import { forgetBlocksIn } from '../notes/loose-blocks.ts';
+import { countDeadRecords } from '../erasure-notes/dead-records.ts';
+import { forgetRequested } from '../erasure-notes/erased-on-request.ts';
+import { forgetBlocksIn } from '../erasure-notes/loose-blocks.ts';
 import type { Batch } from '../store/batch.ts';
 import { damaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';

@@ -7,7 +7,7 @@ import { LogSizes } from '../../replication/closed-logs/log-sizes.ts';
 import type { Batch } from '../store/batch.ts';
 import { readHead, readHeads } from '../store/head-record.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
-import type { Clocks } from './read-progress.ts';
+import type { Clocks } from './reading/read-progress.ts';
 
 /** The end of a log. */
 export type LogEnd = Pick<SignedHead, 'origin' | 'size' | 'hlc'>;

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
-import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
+import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import { segmentFrom } from '../store/stored-log.ts';
-import { eraseEntries } from './erasure.ts';
+import { eraseEntries } from './erasure/erasure.ts';
 import { MemoryLogStore } from './memory-log-store.fixture.ts';
 import type { PageQuery } from './views.ts';
 

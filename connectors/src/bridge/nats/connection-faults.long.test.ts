@@ -1,5 +1,5 @@
 import { after } from 'node:test';
-import { NatsServer } from '@grapevine/test/fixtures/nats-server.ts';
+import { NatsServer } from '@grapevine/test/fixtures/servers/nats-server.ts';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { testConnectionFaults } from '../connection-faults.fixture.ts';
 import { JetStreamSource } from './jetstream-source.ts';

@@ -2,7 +2,7 @@ import type { IncomingConfig } from '@grapevine/shared/config/schema.ts';
 import { definedOnly } from '@grapevine/shared/contracts/input/defined-only.ts';
 import { RetentionPolicy, type StreamInfo } from '@nats-io/jetstream';
 import type { Msg } from '@nats-io/transport-node';
-import type { Source, SourceMessage, SourcePosition, Start } from '../source.ts';
+import type { Source, SourceMessage, SourcePosition, Start } from '../incoming/source.ts';
 import { NatsStream, placeOf, responseMs } from './nats-stream.ts';
 import { beginningOf } from './start-position.ts';
 import { type Delivery, StreamReader } from './stream-reader.ts';

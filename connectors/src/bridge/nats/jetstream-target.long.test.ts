@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
-import { NatsServer } from '@grapevine/test/fixtures/nats-server.ts';
+import { NatsServer } from '@grapevine/test/fixtures/servers/nats-server.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { headers } from '@nats-io/transport-node';
-import { jobOf } from '../job.fixture.ts';
+import { jobOf } from '../outgoing/job.fixture.ts';
 import { placesIn } from '../path.ts';
-import { UnsupportedMessage } from '../target.ts';
+import { UnsupportedMessage } from '../outgoing/target.ts';
 import { JetStreamTarget } from './jetstream-target.ts';
 
 const resources = new AsyncDisposableStack();

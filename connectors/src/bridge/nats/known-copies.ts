@@ -1,5 +1,5 @@
 import { RetentionPolicy, type StreamInfo } from '@nats-io/jetstream';
-import { maxIds } from '../copy-id.ts';
+import { maxIds } from '../outgoing/copy-id.ts';
 import { type NatsStream, nanosOf, nanosPerMs } from './nats-stream.ts';
 import { copyIn, type StoredCopy } from './stored-copy.ts';
 import { StreamReader } from './stream-reader.ts';

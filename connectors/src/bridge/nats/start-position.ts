@@ -1,5 +1,5 @@
 import type { StreamInfo } from '@nats-io/jetstream';
-import type { Copied, Source, SourcePosition, Start } from '../source.ts';
+import type { Copied, Source, SourcePosition, Start } from '../incoming/source.ts';
 import { type NatsStream, nanosOf, placeOf, placePrefix } from './nats-stream.ts';
 
 type Beginning = Pick<Source, 'start' | 'isRenumbered'>;

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import type { Job } from '@grapevine/client/connect.ts';
 import type { MsgHdrs } from '@nats-io/transport-node';
 import { copyHeaders } from '../copied-headers.ts';
-import { digestOf, repeatMs } from '../copy-id.ts';
+import { digestOf, repeatMs } from '../outgoing/copy-id.ts';
 
 /** What tells a copy in a stream from others. */
 export interface StoredCopy {

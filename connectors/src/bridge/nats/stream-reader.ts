@@ -1,6 +1,6 @@
 import { AckPolicy, type ConsumerConfig, DeliverPolicy } from '@nats-io/jetstream';
 import { createInbox, type Msg } from '@nats-io/transport-node';
-import { maxBatch } from '../source.ts';
+import { maxBatch } from '../incoming/source.ts';
 import { type NatsStream, nanosPerMs } from './nats-stream.ts';
 
 /** Bytes in one response. Servers disconnect a client for which more than 64 MiB wait. */

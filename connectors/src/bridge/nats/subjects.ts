@@ -1,4 +1,4 @@
-import { UnsupportedMessage } from '../target.ts';
+import { UnsupportedMessage } from '../outgoing/target.ts';
 
 /** Returns the subject of the copies of a topic. Throws `UnsupportedMessage` if the topic makes no valid subject. */
 export function subjectOf(template: string, topic: string): string {

@@ -1,5 +1,5 @@
 import { after } from 'node:test';
-import { PostgresServer } from '@grapevine/test/fixtures/postgres-server.ts';
+import { PostgresServer } from '@grapevine/test/fixtures/servers/postgres-server.ts';
 import pg from 'pg';
 import { testSourceFaults } from '../connection-faults.fixture.ts';
 import { addOutbox } from './outbox.fixture.ts';

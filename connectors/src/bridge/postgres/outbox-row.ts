@@ -1,5 +1,5 @@
 import { copyHeaders } from '../copied-headers.ts';
-import type { SourceMessage } from '../source.ts';
+import type { SourceMessage } from '../incoming/source.ts';
 import type { RowName } from './anchors.ts';
 
 /** The types that the column `body` can have, with the content type of rows that name none. */

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Publication } from '@grapevine/client/connect.ts';
-import type { OutboxConfig } from '@grapevine/shared/config/outbox-schema.ts';
+import type { OutboxConfig } from '@grapevine/shared/config/connectors/outbox-schema.ts';
 import { pause } from '@grapevine/shared/resilience/pause.ts';
 import pg from 'pg';
 import { anchorsAt } from '../../migrations/position-without-anchors.ts';
-import type { Delay, ReceiptTopic, Source, SourceMessage, SourcePosition, Start } from '../source.ts';
+import type { Delay, ReceiptTopic, Source, SourceMessage, SourcePosition, Start } from '../incoming/source.ts';
 import { type Anchors, anchorOf, anchorsSchema, furthest, nextAnchor } from './anchors.ts';
 import { findPublished, type Known } from './find-published.ts';
 import { findOpenAccess } from './open-access.ts';

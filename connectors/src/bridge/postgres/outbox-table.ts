@@ -1,4 +1,4 @@
-import { maxBatch } from '../source.ts';
+import { maxBatch } from '../incoming/source.ts';
 import { type Anchors, anchorOf, anchorsTable, hasAnchor, hashOfRow } from './anchors.ts';
 import { type BodyType, maxRowBytes, type OutboxRow } from './outbox-row.ts';
 import type { PostgresConnection } from './postgres-connection.ts';

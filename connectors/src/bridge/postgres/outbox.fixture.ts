@@ -1,6 +1,6 @@
-import type { OutboxConfig } from '@grapevine/shared/config/outbox-schema.ts';
+import type { OutboxConfig } from '@grapevine/shared/config/connectors/outbox-schema.ts';
 import { outboxGuide } from '@grapevine/test/fixtures/outbox-guide.ts';
-import type { PostgresServer } from '@grapevine/test/fixtures/postgres-server.ts';
+import type { PostgresServer } from '@grapevine/test/fixtures/servers/postgres-server.ts';
 import type pg from 'pg';
 
 let count = 0;

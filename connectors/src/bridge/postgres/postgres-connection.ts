@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
-import type { OutboxConfig } from '@grapevine/shared/config/outbox-schema.ts';
+import type { OutboxConfig } from '@grapevine/shared/config/connectors/outbox-schema.ts';
 import { decodeText } from '@grapevine/shared/files/decode-text.ts';
-import { readClientCertificates } from '@grapevine/shared/service/client-certificates.ts';
+import { readClientCertificates } from '@grapevine/shared/run-service/client-certificates.ts';
 import pg from 'pg';
 
 const defaultPort = 5_432;

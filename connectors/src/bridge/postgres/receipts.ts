@@ -1,6 +1,6 @@
 import type { Publication } from '@grapevine/client/connect.ts';
 import { z } from 'zod';
-import type { ReceiptTopic } from '../source.ts';
+import type { ReceiptTopic } from '../incoming/source.ts';
 import { type Anchor, type Anchors, anchorOf, anchorsSchema, bigintText, nextAnchor, type RowName } from './anchors.ts';
 
 const receiptSchema = z.object({

@@ -1,4 +1,4 @@
-import type { Delay } from '../source.ts';
+import type { Delay } from '../incoming/source.ts';
 import { type Anchor, type Anchors, anchorOf, anchorsTable, hasAnchor } from './anchors.ts';
 import type { PostgresConnection } from './postgres-connection.ts';
 import { firstTurn, horizon, releaseStatement, thisServer } from './turns.ts';

@@ -1,5 +1,5 @@
 import { after } from 'node:test';
-import { RedisServer } from '@grapevine/test/fixtures/redis-server.ts';
+import { RedisServer } from '@grapevine/test/fixtures/servers/redis-server.ts';
 import { createClient } from '@redis/client';
 import { testConnectionFaults } from '../connection-faults.fixture.ts';
 import { RedisSource } from './redis-source.ts';

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import type { SourceMessage } from '../source.ts';
+import type { SourceMessage } from '../incoming/source.ts';
 
 /** The field of an entry that contains the body of a message. The others are its headers. */
 export const bodyField = 'body';

@@ -1,5 +1,5 @@
 import type { RedisStreamConfig } from '@grapevine/shared/config/schema.ts';
-import { maxBatch, type Source, type SourceMessage, type SourcePosition, type Start } from '../source.ts';
+import { maxBatch, type Source, type SourceMessage, type SourcePosition, type Start } from '../incoming/source.ts';
 import { contentOf } from './fields.ts';
 import { RedisConnection } from './redis-connection.ts';
 import { beginning, entriesAfter, idBefore, idsOf, markAt, orderOf } from './stream-entries.ts';

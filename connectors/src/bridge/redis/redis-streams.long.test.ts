@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { RedisServer } from '@grapevine/test/fixtures/redis-server.ts';
+import { RedisServer } from '@grapevine/test/fixtures/servers/redis-server.ts';
 import { partsInHeaders } from '../copied-headers.ts';
-import { jobOf } from '../job.fixture.ts';
-import type { SourceMessage, Start } from '../source.ts';
+import { jobOf } from '../outgoing/job.fixture.ts';
+import type { SourceMessage, Start } from '../incoming/source.ts';
 import { RedisConnection } from './redis-connection.ts';
 import { RedisSource } from './redis-source.ts';
 import { RedisTarget } from './redis-target.ts';

@@ -1,6 +1,6 @@
 /** Reads the entries of a stream, with commands that a user who may only read has. */
 import { createHash } from 'node:crypto';
-import type { SourcePosition } from '../source.ts';
+import type { SourcePosition } from '../incoming/source.ts';
 import type { RedisConnection } from './redis-connection.ts';
 
 /** The id before all entries. */

@@ -1,4 +1,4 @@
-import { coversPath } from '@grapevine/shared/config/route-problems.ts';
+import { coversPath } from '@grapevine/shared/config/gateway/route-problems.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Step } from '../../request/request-context.ts';
 import { pathOf } from '../../routes/request-target.ts';

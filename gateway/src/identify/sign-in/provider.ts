@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import type { SignInConfig } from '@grapevine/shared/config/sign-in-schema.ts';
+import type { SignInConfig } from '@grapevine/shared/config/gateway/sign-in-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { decodeText } from '@grapevine/shared/files/decode-text.ts';
 import * as oidc from 'openid-client';

@@ -1,4 +1,4 @@
-import type { CorsConfig } from '@grapevine/shared/config/cors-schema.ts';
+import type { CorsConfig } from '@grapevine/shared/config/gateway/cors-schema.ts';
 import { sessionHeader } from '@grapevine/shared/contracts/headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { AddressRates } from '../../limit/address-rates.ts';

@@ -1,5 +1,5 @@
 import { hash, randomUUID } from 'node:crypto';
-import type { SignInConfig } from '@grapevine/shared/config/sign-in-schema.ts';
+import type { SignInConfig } from '@grapevine/shared/config/gateway/sign-in-schema.ts';
 import { grantedScopeSchema } from '@grapevine/shared/contracts/scopes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';

@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { builtInBffs } from '@grapevine/shared/config/all-upstreams.ts';
+import { builtInBffs } from '@grapevine/shared/config/gateway/all-upstreams.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { apiKeyPrefix } from '@grapevine/shared/identity/api-key.ts';
 import type { AddressRates } from '../../limit/address-rates.ts';

@@ -1,4 +1,4 @@
-import { isProtectedUrl } from '@grapevine/shared/config/issuers-schema.ts';
+import { isProtectedUrl } from '@grapevine/shared/config/gateway/issuers-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { z } from 'zod';
 import { readCredentials } from '../credential-file.ts';

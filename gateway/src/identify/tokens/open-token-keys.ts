@@ -1,4 +1,4 @@
-import type { IssuerConfig } from '@grapevine/shared/config/issuers-schema.ts';
+import type { IssuerConfig } from '@grapevine/shared/config/gateway/issuers-schema.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import type { RefCountedMap } from '../../collections/ref-counted.ts';
 import type { Credentials } from '../credentials.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { test } from 'node:test';
-import { claims } from '@grapevine/shared/config/claims-schema.ts';
+import { claims } from '@grapevine/shared/config/gateway/claims-schema.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { decodeJwt, generateKeyPair, SignJWT } from 'jose';
 import { RevocationIndex } from '../revocations/revocation-index.ts';

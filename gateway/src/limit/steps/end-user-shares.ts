@@ -1,7 +1,7 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
-import { isEndUser } from '@grapevine/shared/shares/end-user.ts';
-import type { LimitedPrincipals } from '@grapevine/shared/shares/limited-principals.ts';
-import { Quota } from '@grapevine/shared/shares/quota.ts';
+import { isEndUser } from '@grapevine/shared/end-users/end-user.ts';
+import type { LimitedPrincipals } from '@grapevine/shared/end-users/limited-principals.ts';
+import { Quota } from '@grapevine/shared/end-users/quota.ts';
 import { keyIn } from '../../request/cell.ts';
 import type { Step } from '../../request/request-context.ts';
 import { asksForStream } from './shed-load.ts';

@@ -1,4 +1,4 @@
-import type { LimitedPrincipals } from '@grapevine/shared/shares/limited-principals.ts';
+import type { LimitedPrincipals } from '@grapevine/shared/end-users/limited-principals.ts';
 import { keyIn } from '../../request/cell.ts';
 import type { RequestContext, Step } from '../../request/request-context.ts';
 import type { Route } from '../../routes/route.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { cors } from '@grapevine/shared/config/cors-schema.ts';
+import { cors } from '@grapevine/shared/config/gateway/cors-schema.ts';
 import { originMatcher } from './cors.ts';
 
 test('a pattern stands for subdomains or ports, and for nothing else', () => {

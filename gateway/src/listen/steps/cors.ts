@@ -1,4 +1,4 @@
-import type { CorsConfig } from '@grapevine/shared/config/cors-schema.ts';
+import type { CorsConfig } from '@grapevine/shared/config/gateway/cors-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { RequestContext, Step } from '../../request/request-context.ts';
 

@@ -1,5 +1,5 @@
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
-import type { EdgeTlsConfig } from '@grapevine/shared/config/edge-tls-schema.ts';
+import type { EdgeTlsConfig } from '@grapevine/shared/config/gateway/edge-tls-schema.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { WatchedFiles } from '@grapevine/shared/files/watched-files.ts';
 import type { ShownCertificates } from '@grapevine/shared/http/certificate-expiry.ts';

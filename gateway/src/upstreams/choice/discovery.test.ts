@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { rename, writeFile } from 'node:fs/promises';
 import { describe, test } from 'node:test';
-import { upstream } from '@grapevine/shared/config/upstream-schema.ts';
+import { upstream } from '@grapevine/shared/config/gateway/upstream-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { DnsServer } from '@grapevine/test/fixtures/dns-server.ts';
+import { DnsServer } from '@grapevine/test/fixtures/servers/dns-server.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';

@@ -1,9 +1,9 @@
-import type { NamedUpstream } from '@grapevine/shared/config/all-upstreams.ts';
+import type { NamedUpstream } from '@grapevine/shared/config/gateway/all-upstreams.ts';
 import {
   type InstancesConfig,
   type UpstreamOptions,
   upstreamOptions,
-} from '@grapevine/shared/config/upstream-schema.ts';
+} from '@grapevine/shared/config/gateway/upstream-schema.ts';
 import { forbiddenTarget } from '@grapevine/shared/http/forbidden-target.ts';
 import { DnsRegistry } from '@grapevine/shared/registry/dns-registry.ts';
 import { FileRegistry } from '@grapevine/shared/registry/file-registry.ts';

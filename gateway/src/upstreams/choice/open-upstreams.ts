@@ -1,6 +1,6 @@
-import { allRoutes } from '@grapevine/shared/config/all-routes.ts';
-import { actsForCaller, allUpstreams } from '@grapevine/shared/config/all-upstreams.ts';
-import { revocationUpstreams } from '@grapevine/shared/config/revocations-schema.ts';
+import { allRoutes } from '@grapevine/shared/config/gateway/all-routes.ts';
+import { actsForCaller, allUpstreams } from '@grapevine/shared/config/gateway/all-upstreams.ts';
+import { revocationUpstreams } from '@grapevine/shared/config/gateway/revocations-schema.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { type Identity, IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';

@@ -4,7 +4,7 @@
  */
 
 import { hash } from 'node:crypto';
-import type { UpstreamOptions } from '@grapevine/shared/config/upstream-schema.ts';
+import type { UpstreamOptions } from '@grapevine/shared/config/gateway/upstream-schema.ts';
 import { rateKeyOf } from '../../limit/address-key.ts';
 import type { EdgeRequest, RequestContext } from '../../request/request-context.ts';
 import type { Affinity } from '../engines/exchange.ts';

@@ -1,4 +1,4 @@
-import type { NamedUpstream } from '@grapevine/shared/config/all-upstreams.ts';
+import type { NamedUpstream } from '@grapevine/shared/config/gateway/all-upstreams.ts';
 import type { InstanceStatus, UpstreamInstance } from '../health/upstream-instance.ts';
 import type { InstanceSource, OpenUpstream } from './discovery.ts';
 import type { FleetOptions, GatewayIdentity, UpstreamFleet } from './upstream-fleet.ts';

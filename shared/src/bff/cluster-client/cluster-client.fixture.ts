@@ -1,6 +1,6 @@
 /** Starts cluster clients with in-memory nodes or with scripted, possibly faulty servers. */
 import { createServer, type RequestListener } from 'node:http';
-import { type FakeCluster, startFakeCluster } from '@grapevine/test/fixtures/fake-node.ts';
+import { type FakeCluster, startFakeCluster } from '@grapevine/test/fixtures/nodes/fake-node.ts';
 import type { Logger } from 'pino';
 import type { Member } from '../../contracts/node-api.ts';
 import { scopes } from '../../contracts/scopes.ts';

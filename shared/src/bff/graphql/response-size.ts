@@ -1,8 +1,8 @@
 import { type ExecutionArgs, type ExecutionResult, getOperationAST } from 'graphql';
 import { isAsyncIterable, type Plugin } from 'graphql-yoga';
 import { GrapevineError, toGrapevineError } from '../../errors/grapevine-error.ts';
-import { isEndUser } from '../../shares/end-user.ts';
-import type { Shares } from '../shares/shares.ts';
+import { isEndUser } from '../../end-users/end-user.ts';
+import type { Shares } from '../quotas/shares.ts';
 import { fragmentsOf } from './document-limits.ts';
 import { graphQLErrorOf } from './graphql-errors.ts';
 import { ResultLimit, ResultSize } from './result-size.ts';

@@ -2,7 +2,7 @@ import type { ExecutionResult } from 'graphql';
 import { limits } from '../../contracts/limits.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 import type { Identity } from '../../identity/identity.ts';
-import { isEndUser } from '../../shares/end-user.ts';
+import { isEndUser } from '../../end-users/end-user.ts';
 
 /** Bytes of JSON for one character: `\u0000`. */
 const mostBytesPerCharacter = 6;

@@ -1,7 +1,7 @@
 import type { KeyValueReader } from '../../../storage/store/key-value.ts';
 import type { EntryReader } from '../../../storage/views/stored-entry.ts';
 import type { Views } from '../../../storage/views/views.ts';
-import type { JobViews } from '../job-statuses.ts';
+import type { JobViews } from '../requests/job-statuses.ts';
 
 /** What the files of this folder read. */
 export interface DiagnosisParts {

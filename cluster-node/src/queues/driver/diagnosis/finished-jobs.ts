@@ -3,11 +3,11 @@ import type { ListPart } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { unlessDamaged } from '../../../storage/store/damage.ts';
-import { resultPlaces } from '../../../storage/views/job-results.ts';
+import { resultPlaces } from '../../../storage/views/records/job-results.ts';
 import { compareMessages, type TopicPlace, walkBackward } from '../../../storage/views/postings.ts';
 import type { JobResult } from '../../core/jobs/job-result.ts';
 import { decodeResult } from '../../core/records/result-bytes.ts';
-import { cursorOf, placeOf } from '../place-cursor.ts';
+import { cursorOf, placeOf } from '../backlog/place-cursor.ts';
 import type { DiagnosisParts } from './diagnosis-parts.ts';
 import type { PacedReads } from './paced-reads.ts';
 

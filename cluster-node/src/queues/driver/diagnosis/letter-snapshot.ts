@@ -1,7 +1,7 @@
 import { decodeToken, encodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { TopicPlace } from '../../../storage/views/postings.ts';
-import { cursorOf, placeOf } from '../place-cursor.ts';
+import { cursorOf, placeOf } from '../backlog/place-cursor.ts';
 
 /**
  * The dead letters that a summary has counted: those that `vector` covers, up to `last` in topic order. The place alone

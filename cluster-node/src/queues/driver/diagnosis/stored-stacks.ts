@@ -5,10 +5,10 @@ import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { EntryDraft } from '../../../replication/wire/entry-draft.ts';
 import { unlessDamaged } from '../../../storage/store/damage.ts';
-import { resultPlaces } from '../../../storage/views/job-results.ts';
+import { resultPlaces } from '../../../storage/views/records/job-results.ts';
 import { compareTokens } from '../../core/records/records.ts';
 import type { QueueDriver, QueueNode } from '../queue-driver.ts';
-import { parseReceipt } from '../receipts.ts';
+import { parseReceipt } from '../requests/receipts.ts';
 import type { DiagnosisParts } from './diagnosis-parts.ts';
 import { decodeStack, encodeStack, type StackRecord } from './stack-bytes.ts';
 

@@ -1,6 +1,6 @@
 import { type GrapevineError, toGrapevineError } from '../../../errors/grapevine-error.ts';
-import { isEndUser } from '../../../shares/end-user.ts';
-import type { Shares } from '../../shares/shares.ts';
+import { isEndUser } from '../../../end-users/end-user.ts';
+import type { Shares } from '../../quotas/shares.ts';
 import { deliveryBytes, stepBytes } from './delivery-bytes.ts';
 import type { FeedSource } from './feed-source.ts';
 import type { FeedEvent, Sink, Subscription, SubscriptionRequest } from './subscription.ts';

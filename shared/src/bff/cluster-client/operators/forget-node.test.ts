@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { FakeNode } from '@grapevine/test/fixtures/fake-node.ts';
+import type { FakeNode } from '@grapevine/test/fixtures/nodes/fake-node.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import { ada, type ClientUnderTest, startClient } from '../cluster-client.fixture.ts';
 import { type ForgetCalls, forgetNode } from './forget-node.ts';

@@ -1,8 +1,8 @@
 import { hasEnded, type JobStatus, type KnownJobStatus } from '../../../contracts/queues/job-api.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import { isEndUser } from '../../../shares/end-user.ts';
-import type { Shares } from '../../shares/shares.ts';
+import { isEndUser } from '../../../end-users/end-user.ts';
+import type { Shares } from '../../quotas/shares.ts';
 import type { Caller } from '../caller.ts';
 import { ReadQueue } from '../feeds/read-queue.ts';
 import { Reader } from '../streams/reader.ts';

@@ -1,0 +1,58 @@
+import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
+import type { Transport } from '@grapevine/shared/bff/graphql/transport.ts';
+import type { Presence } from '@grapevine/shared/bff/presence/presence.ts';
+import type { Registry } from 'prom-client';
+import type { FigureRing } from '../metric-history/figures.ts';
+import type { GatewayMetrics } from '../metric-history/gateway-metrics.ts';
+import type { OldestMessages } from '../subscriptions/oldest-messages.ts';
+import { createLoaders, type Loaders } from './loaders.ts';
+
+/** Source of a page: the state of its topic, and a token that covers it. */
+export interface PageSource {
+  readonly topic: string;
+  readonly digest: string;
+  readonly token: string;
+}
+
+/** Data sources, shared by all requests. */
+export interface GraphSources {
+  readonly cluster: ClusterClient;
+  readonly presence: Presence;
+  readonly oldestMessages: OldestMessages;
+  /** Recent statistics. */
+  readonly figures: FigureRing;
+  readonly gateways: GatewayMetrics;
+  /** The metrics of this process. */
+  readonly registry: Registry;
+}
+
+/** Context of resolvers and plugins, created for each operation. */
+export interface GraphContext extends GraphSources, Transport {
+  readonly loaders: Loaders;
+  /** Called for every page that was read. */
+  readonly reportPage: (source: PageSource) => void;
+}
+
+export function contextOf(
+  transport: Transport,
+  { cluster, presence, oldestMessages, figures, gateways, registry }: GraphSources,
+): GraphContext {
+  const { caller, hasStreams, consistency, reportCost, reportToken } = transport;
+  const loaders = createLoaders(cluster, caller, consistency);
+  const reportPage = ({ token }: PageSource): void => reportToken(token);
+  return {
+    cluster,
+    presence,
+    oldestMessages,
+    figures,
+    gateways,
+    registry,
+    loaders,
+    caller,
+    hasStreams,
+    consistency,
+    reportCost,
+    reportToken,
+    reportPage,
+  };
+}

@@ -1,0 +1,123 @@
+import {
+  type ConsistencyReport,
+  consistencyReport,
+  quickReport,
+} from '@grapevine/shared/bff/cluster-client/operators/consistency-report.ts';
+import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
+import type { GraphContext } from '../../context/graph-context.ts';
+import { builder } from '../builder.ts';
+import { ComparisonType } from './comparison.ts';
+import { ClusterNodeType, ConsistencyReportType } from './consistency.ts';
+import { FiguresType } from './figures.ts';
+import { GatewayType } from './gateway.ts';
+import { ServiceType } from './service.ts';
+
+/** Cost of a request to every node for its heads. */
+const reportCost = 50;
+/**
+ * Milliseconds between two checks for `clusterChanged`. Together with the timeout below, changes are usually reported
+ * within two seconds.
+ */
+const pollMs = 500;
+/**
+ * Timeout of each step of a check in milliseconds. A node that does not respond in time is reported as unreachable
+ * until the next check.
+ */
+const nodeTimeoutMs = 1_000;
+
+/** The cluster within one GraphQL document: nodes and their consistency come from the same report. */
+class ClusterSnapshot {
+  readonly #context: GraphContext;
+  readonly #timeoutMs: number | undefined;
+  #report: Promise<ConsistencyReport> | undefined;
+
+  constructor(context: GraphContext, timeoutMs?: number) {
+    this.#context = context;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  report(): Promise<ConsistencyReport> {
+    const { cluster, caller } = this.#context;
+    this.#report ??=
+      this.#timeoutMs === undefined
+        ? consistencyReport(cluster, caller)
+        : quickReport(cluster, caller, this.#timeoutMs, systemClock);
+    return this.#report;
+  }
+}
+
+const ClusterType = builder.objectRef<ClusterSnapshot>('Cluster').implement({
+  fields: (t) => ({
+    nodes: t.field({ type: [ClusterNodeType], resolve: async (snapshot) => [...(await snapshot.report()).nodes] }),
+    figures: t.field({
+      type: [FiguresType],
+      description:
+        'Statistics of the last 15 minutes, oldest first. Their intervals are 5 s while they are being read, otherwise a minute.',
+      args: { since: t.arg({ type: 'DateTime', description: 'Only intervals after this time.' }) },
+      resolve: (_look, { since }, { figures }) => [...figures.since(since?.getTime() ?? 0)],
+    }),
+    services: t.field({
+      type: [ServiceType],
+      description: 'All gateways and BFFs. Empty if `bffWeb.gatewayMetrics` is not set.',
+      resolve: async (_look, _args, { gateways }) => [...(await gateways.services())],
+    }),
+    gateways: t.field({
+      type: [GatewayType],
+      description:
+        'The routes and instances of each gateway that responds. Empty if `bffWeb.gatewayMetrics` is not set.',
+      resolve: (_look, _args, { gateways }) => gateways.reports(),
+    }),
+    callerScopes: t.stringList({
+      description: 'The scopes of the caller, so that a console can offer only the actions that they allow.',
+      resolve: (_look, _args, { caller }) => [...caller.identity.scopes],
+    }),
+    consistency: t.field({ type: ConsistencyReportType, resolve: (snapshot) => snapshot.report() }),
+    compare: t.field({
+      type: ComparisonType,
+      description: 'Compares two nodes by name; `a` does the comparison and verifies the signatures of `b`.',
+      args: { a: t.arg.id({ required: true }), b: t.arg.id({ required: true }) },
+      resolve: (_look, { a, b }, { cluster, caller }) => cluster.callAt(caller, a, 'compare', { peer: b }),
+    }),
+  }),
+});
+
+const rules: FieldRules = { scope: operations.heads.scope, cost: reportCost };
+
+builder.queryField('cluster', (t) =>
+  t.field({
+    type: ClusterType,
+    extensions: { ...rules },
+    resolve: (_root, _args, context) => new ClusterSnapshot(context),
+  }),
+);
+
+builder.subscriptionField('clusterChanged', (t) =>
+  t.field({
+    type: ClusterType,
+    description: `The current state of the cluster, and the new state after every change. Changes are checked every ${pollMs} ms; those of \`disk\` do not count.`,
+    extensions: { ...rules },
+    subscribe: (_root, _args, context) => changes(context),
+    resolve: (snapshot) => snapshot,
+  }),
+);
+
+async function* changes(context: GraphContext): AsyncGenerator<ClusterSnapshot> {
+  const { signal } = context.caller;
+  let last = '';
+  while (signal?.aborted !== true) {
+    const snapshot = new ClusterSnapshot(context, nodeTimeoutMs);
+    // If the client has disconnected, an aborted check is not an error.
+    const report = await snapshot.report().catch((error: unknown) => {
+      if (signal?.aborted !== true) throw error;
+    });
+    if (report === undefined) return;
+    // Free space changes all the time, also in an idle cluster.
+    const now = JSON.stringify(report, (name, value: unknown) => (name === 'disk' ? undefined : value));
+    if (now !== last) yield snapshot;
+    last = now;
+    await pause(pollMs, signal);
+  }
+}

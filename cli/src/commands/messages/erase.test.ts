@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { fakeGateway, runCommand, sendJson } from '../command.fixture.ts';
+
+const ids = ['a', 'b', 'c', 'd'].map((digit) => digit.repeat(64));
+
+/**
+ * Runs `erase` against a gateway with one message per page: two by ada, and a redriven copy of hers. Returns what was
+ * erased.
+ */
+async function erase(args, options = {}) {
+  const erased = [];
+  await using gateway = await fakeGateway(({ path, body }, response) => {
+    if (path === '/web/graphql') {
+      erased.push(body.variables.id);
+      return sendJson(response, 200, { data: { eraseMessage: { consistencyToken: 'AQ' } } });
+    }
+    const page = Number(/since=(\d)/.exec(path)?.[1] ?? 0);
+    const headers = page === 3 ? { 'grapevine-job-author': 'ada' } : {};
+    const items = [{ id: ids[page], author: page % 2 === 1 ? 'bob' : 'ada', headers }];
+    return sendJson(response, 200, { items, token: String(page + 1), more: page < 3 });
+  });
+  return { ...(await runCommand(['erase', ...args, ...gateway.target], options)), erased };
+}
+
+test('erases messages by id, after a confirmation', async () => {
+  const [first, second] = ids;
+  const confirmed = await erase([first, second], { isTerminal: true, stdin: ['y\n'] });
+  assert.deepEqual([confirmed.code, confirmed.erased], [0, [first, second]]);
+  assert.match(confirmed.stderr, /Erase 2 messages on all nodes for good\? \[y\/N\]/);
+  const declined = await erase([first], { isTerminal: true, stdin: ['n\n'] });
+  assert.deepEqual([declined.code, declined.erased], [1, []]);
+  const unasked = await erase([first]);
+  assert.deepEqual([unasked.code, unasked.erased], [64, []]);
+});
+
+test('erases all messages of an author, and their redriven copies', async () => {
+  const { code, erased, stdout } = await erase(['--author', 'ada', '--yes', '--json']);
+  const hers = [ids[0], ids[2], ids[3]];
+  assert.deepEqual([code, erased, JSON.parse(stdout)], [0, hers, { erased: hers }]);
+});
+
+test('needs either ids or an author', async () => {
+  for (const args of [[], [ids[0], '--author', 'ada'], ['nonsense']]) {
+    const { code, erased } = await erase([...args, '--yes']);
+    assert.deepEqual([code, erased], [64, []]);
+  }
+});
+
+test('finds an author however the accents of the name are encoded', async () => {
+  const page = { items: [{ id: ids[0], author: 'zo\u00eb' }], token: 'AQ', more: false };
+  await using gateway = await fakeGateway((_request, response) => sendJson(response, 200, page));
+  const { stderr } = await runCommand(['erase', '--author', 'zoe\u0308', ...gateway.target]);
+  assert.match(stderr, /add --yes to erase one message/);
+});

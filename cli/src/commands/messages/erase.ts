@@ -1,0 +1,85 @@
+import { documents } from '@grapevine/client/documents/documents.ts';
+import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
+import { jobAuthorHeader } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { type Command, InvalidArgumentError } from 'commander';
+import { z } from 'zod';
+import { type GatewayClient, gatewayFor } from '../../calls/gateway-client.ts';
+import { addTargetOptions, type TargetOptions } from '../../calls/target.ts';
+import { CommandError } from '../../command-error.ts';
+import type { Context } from '../../context.ts';
+import { exitCodes } from '../../exit-codes.ts';
+import { parseAuthor } from '../../terminal/author-option.ts';
+import { requireConsent } from '../../terminal/confirm.ts';
+import { printableJson } from '../../terminal/printable.ts';
+
+interface EraseOptions extends TargetOptions {
+  readonly author?: string;
+  readonly yes?: boolean;
+  readonly json?: boolean;
+}
+
+const erasedSchema = z.object({ eraseMessage: z.object({ consistencyToken: tokenSchema }) });
+const syncSchema = z.object({
+  items: z.array(
+    z.object({ id: hashSchema, author: z.string(), headers: z.record(z.string(), z.string()).optional() }),
+  ),
+  token: tokenSchema,
+  more: z.boolean(),
+});
+
+export function addErase(program: Command, context: Context): void {
+  const command = program
+    .command('erase')
+    .description('Erase the bodies of messages on all nodes. This cannot be undone.')
+    .argument('[ids...]', 'message ids: 64 hexadecimal digits each', parseIds)
+    .option('--author <name>', 'all messages that this principal has published', parseAuthor)
+    .option('--yes', 'do not ask for confirmation')
+    .option('--json', 'print {"erased": [id, …]}')
+    .addHelpText(
+      'after',
+      `
+Body, headers, author and other texts disappear, also from nodes that are away now and from backups that are restored later. The id, the
+position and the proof remain. --author reads all messages that the token may read; repeat it when nodes that were away are back.
+Needs a token with the scope messages:erase, and messages:read for --author. With messages:post, a token erases its own messages, each with
+the earlier ones of its key.
+Exit codes: ${exitCodes.ok} erased · ${exitCodes.failed} refused, or not confirmed · ${exitCodes.unreachable} unreachable · ${exitCodes.usage} wrong usage
+Examples:
+  grapevine erase 93a7be0f25ea04046c1fd66f95e7110f14824d29eaa6cfc6c6f5e3e67059e21d
+  grapevine erase --author ada --yes`,
+    );
+  addTargetOptions(command);
+  command.action(async (ids: readonly string[], options: EraseOptions) => {
+    const { author, yes = false, json = false } = options;
+    if ((ids.length === 0) === (author === undefined)) {
+      throw new CommandError('name either message ids or --author.', exitCodes.usage);
+    }
+    const client = await gatewayFor(context, options);
+    const all = author === undefined ? ids : await messagesBy(client, author);
+    const what = all.length === 1 ? 'one message' : `${all.length} messages`;
+    if (!yes && all.length > 0) {
+      await requireConsent(context, `erase ${what}`, `Erase ${what} on all nodes for good?`);
+    }
+    for (const id of all) await client.graphql(erasedSchema, documents.erase, { id });
+    context.stdout.write(json ? `${printableJson({ erased: all })}\n` : `Erased ${what}.\n`);
+  });
+}
+
+/** Returns the ids of all messages of an author, with their redriven copies, oldest first for each node. */
+async function messagesBy(client: GatewayClient, author: string): Promise<readonly string[]> {
+  const ids: string[] = [];
+  for (let since: string | undefined, more = true; more; ) {
+    const page = await client.get(
+      syncSchema,
+      `/mobile/v1/sync?limit=100${since === undefined ? '' : `&since=${since}`}`,
+    );
+    const own = page.items.filter((item) => item.author === author || item.headers?.[jobAuthorHeader] === author);
+    ids.push(...own.map(({ id }) => id));
+    ({ token: since, more } = page);
+  }
+  return ids;
+}
+
+function parseIds(text: string, earlier: readonly string[] = []): readonly string[] {
+  if (hashSchema.safeParse(text).success) return [...earlier, text];
+  throw new InvalidArgumentError('Expected message ids with 64 hexadecimal digits.');
+}

@@ -1,0 +1,128 @@
+/** Reads what `status` shows: the reports of the servers, and what the nodes sign. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { elapsedMs, type SendDocument } from '@grapevine/shared/audit/graphql-prover.ts';
+import { agreementFields } from '@grapevine/shared/contracts/cluster/agreement.ts';
+import { nodeSpaceFields, nodeSpaceSchema } from '@grapevine/shared/contracts/cluster/node-space.ts';
+import type { CellList } from '@grapevine/shared/contracts/edge/cells.ts';
+import { hashSchema, originSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
+import { catchUpSchema, memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { type ReadGroups, readGroups } from '@grapevine/shared/health/read-groups.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import type { AgreementProver } from '@grapevine/shared/verifier/agreement/agreement-prover.ts';
+import { type Finding, maxProofAgeMs } from '@grapevine/shared/verifier/agreement/finding.ts';
+import { z } from 'zod';
+import type { GatewayClient } from '../../calls/gateway-client.ts';
+
+const instanceSchema = z.object({
+  upstream: z.string(),
+  url: z.string(),
+  state: z.string(),
+  inUse: z.boolean(),
+  reason: z.string(),
+});
+
+const reportSchema = z.object({
+  nodes: z.array(
+    z.object({
+      name: z.string(),
+      origin: originSchema,
+      state: memberStateSchema,
+      reachable: z.boolean(),
+      root: hashSchema.nullable(),
+      messages: z.int().nullable(),
+      catchUp: catchUpSchema.nullable().default(null),
+      quarantined: z.int().nullable().default(null),
+      mendedViews: z.int().nullable().default(null),
+      damage: z.object({ records: z.int(), lastFoundAt: z.iso.datetime().nullable() }).nullable().default(null),
+      forks: z.int().nullable().default(null),
+      brokenObjects: z.array(z.string()).nullable().default(null),
+      trouble: z.string().nullable().default(null),
+      version: z.string().nullable().default(null),
+      commit: z.string().nullable().default(null),
+      disk: nodeSpaceSchema.shape.disk,
+      pruning: nodeSpaceSchema.shape.pruning,
+      agreement: nodeSpaceSchema.shape.agreement,
+    }),
+  ),
+  services: z
+    .array(
+      z.object({
+        kind: z.enum(['gateway', 'bff']),
+        name: z.string(),
+        url: z.string(),
+        version: z.string().nullable(),
+        commit: z.string().nullable(),
+        available: z.boolean(),
+        certificates: z.array(z.object({ option: z.string(), expiresAt: z.iso.datetime() })),
+      }),
+    )
+    .default([]),
+  gateways: z
+    .array(z.object({ name: z.string(), instances: z.array(instanceSchema), troubles: z.array(z.string()) }))
+    .default([]),
+  consistency: z.object({
+    verdict: z.enum(['equal', 'behind', 'forked', 'unreachable']),
+    pairs: z.array(z.object({ a: z.string(), b: z.string(), state: z.string(), by: z.int() })),
+  }),
+});
+type Report = z.infer<typeof reportSchema>;
+
+export interface Status extends Report, ReadGroups, Partial<CellList> {
+  readonly finding: Finding;
+  /** How long ago the moment is up to which the replicas agree; undefined without a proof. */
+  readonly proofAgeMs: number | undefined;
+  readonly nowMs: number;
+}
+
+/** The fields that a BFF of release 0.4.0 lacks. */
+const addedFields = {
+  ofNodes: `${agreementFields} damage { records lastFoundAt }`,
+  ofCluster: 'gateways { name troubles instances { upstream url state inUse reason } }',
+};
+
+const queryWith = ({ ofNodes = '', ofCluster = '' }): string => `{
+  cluster {
+    nodes { name origin state reachable root messages catchUp { from entries of bytesPerSecond } quarantined mendedViews forks trouble version commit brokenObjects ${nodeSpaceFields} ${ofNodes} }
+    services { kind name url version commit available certificates { option expiresAt } }
+    consistency { verdict pairs { a b state by } }
+    ${ofCluster}
+  }
+}`;
+
+/** Milliseconds between two rounds of statements: time for pushes to arrive. */
+const roundPauseMs = 200;
+
+export function senderOf(client: GatewayClient): SendDocument {
+  return (document, variables) => client.graphql(z.record(z.string(), z.unknown()), document, variables);
+}
+
+export async function fetchStatus(client: GatewayClient, prover: AgreementProver): Promise<Status> {
+  const report = await fetchReport(client);
+  const cells = await client.cells();
+  const groups = await readGroups(senderOf(client));
+  const finding = await prove(prover, report);
+  const proofAgeMs = finding.kind === 'proven' ? Math.round(elapsedMs() - finding.upToMs) : undefined;
+  return { ...report, ...cells, ...groups, finding, proofAgeMs, nowMs: systemClock.wallMs() };
+}
+
+async function fetchReport(client: GatewayClient): Promise<Report> {
+  const schema = z.object({ cluster: reportSchema });
+  try {
+    return (await client.graphql(schema, queryWith(addedFields))).cluster;
+  } catch (error) {
+    // A BFF of release 0.4.0 names the first field that it does not know.
+    if (!(error instanceof Error && error.message.includes('"agreement"'))) throw error;
+    return (await client.graphql(schema, queryWith({}))).cluster;
+  }
+}
+
+/** Runs rounds until one has a result. That takes longest if a node lags. */
+async function prove(prover: AgreementProver, { nodes }: Report): Promise<Finding> {
+  const endMs = elapsedMs() + 2 * maxProofAgeMs;
+  do {
+    const finding = await prover.check(nodes);
+    if (finding.kind !== 'checking') return finding;
+    await delay(roundPauseMs);
+  } while (elapsedMs() < endMs);
+  return { kind: 'unproven', reason: 'The nodes respond too slowly.', isInStep: false };
+}

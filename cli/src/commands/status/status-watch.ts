@@ -1,0 +1,52 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { isRetryable } from '../../calls/gateway-errors.ts';
+import type { Output } from '../../context.ts';
+import { exitCodes } from '../../exit-codes.ts';
+import { printableLine } from '../../terminal/printable.ts';
+
+/** The state of the cluster at one moment, in its printed forms. */
+export interface Snapshot {
+  /** One line. */
+  readonly headline: string;
+  readonly text: string;
+  readonly json: string;
+  readonly exitCode: number;
+}
+
+/** Moves the cursor to the top left of the terminal and clears it (ECMA-48: CUP, ED). */
+const clearScreen = '\u001b[H\u001b[2J';
+
+/**
+ * Prints a snapshot every `seconds` until `stop`, and returns the exit code of the last one. Continues while the
+ * cluster is unreachable. Throws when a request is rejected.
+ */
+export async function watch(
+  takeSnapshot: () => Promise<Snapshot>,
+  seconds: number,
+  asJson: boolean,
+  stdout: Output,
+  stop: AbortSignal,
+): Promise<number> {
+  let exitCode: number = exitCodes.unreachable;
+  let previous: string | undefined;
+  while (!stop.aborted) {
+    const snapshot = await takeSnapshot().catch(unreachable);
+    // Its requests were aborted, so it says nothing about the cluster.
+    if (stop.aborted) break;
+    exitCode = snapshot.exitCode;
+    const time = new Date().toISOString();
+    if (asJson) stdout.write(`${snapshot.json}\n`);
+    else if (stdout.columns !== undefined) stdout.write(`${clearScreen}${time}\n\n${snapshot.text}\n`);
+    else if (snapshot.headline !== previous) stdout.write(`${time} ${snapshot.headline}\n`);
+    previous = snapshot.headline;
+    await delay(seconds * 1_000, undefined, { signal: stop }).catch(() => {});
+  }
+  return exitCode;
+}
+
+function unreachable(error: unknown): Snapshot {
+  if (!isRetryable(error)) throw error;
+  const headline = `unreachable: ${printableLine((error as Error).message)}`;
+  const json = JSON.stringify({ verdict: 'unreachable', nodes: [], pairs: [] });
+  return { headline, text: headline, json, exitCode: exitCodes.unreachable };
+}

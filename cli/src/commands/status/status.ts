@@ -1,0 +1,196 @@
+import { graphqlProver } from '@grapevine/shared/audit/graphql-prover.ts';
+import type { CatchUp } from '@grapevine/shared/contracts/node-api.ts';
+import { type Health, healthOf } from '@grapevine/shared/health/cluster-health.ts';
+import type { Problem } from '@grapevine/shared/health/problem.ts';
+import { isInStep } from '@grapevine/shared/verifier/agreement/finding.ts';
+import type { Command } from 'commander';
+import { gatewayFor } from '../../calls/gateway-client.ts';
+import { addTargetOptions, type TargetOptions } from '../../calls/target.ts';
+import { CommandError } from '../../command-error.ts';
+import { type Context, stopSignal } from '../../context.ts';
+import { exitCodes, type SetExitCode } from '../../exit-codes.ts';
+import { type Painter, painter } from '../../terminal/paint.ts';
+import { printableJson, printableLine } from '../../terminal/printable.ts';
+import { table } from '../../terminal/table.ts';
+import { describeDisks } from './status-disk.ts';
+import { headline } from './status-headline.ts';
+import { fetchStatus, type Status, senderOf } from './status-report.ts';
+import { type Snapshot, watch } from './status-watch.ts';
+
+interface StatusOptions extends TargetOptions {
+  readonly json?: boolean;
+  readonly disk?: boolean;
+  /** Seconds between two requests; true for the default. */
+  readonly watch?: string | true;
+}
+
+/** Default interval of `--watch`, in seconds: short enough for an operator, and a negligible load for the cluster. */
+const defaultWatchSeconds = 2;
+const longestWatchSeconds = 3_600;
+
+type Verdict = Status['consistency']['verdict'];
+
+const exitCodeByVerdict: Readonly<Record<Verdict, number>> = {
+  equal: exitCodes.ok,
+  behind: exitCodes.ok,
+  forked: exitCodes.failed,
+  unreachable: exitCodes.unreachable,
+};
+
+/** Digits of a root in the table: enough to compare by eye. `--json` prints all 64. */
+const shownRootDigits = 16;
+
+export function addStatus(program: Command, context: Context, setExitCode: SetExitCode): void {
+  const command = program
+    .command('status')
+    .description("Prove that all replicas agree, and list current problems. With cells: those of the token's cell.")
+    .option('--disk', 'also show what takes the space of each node, and when its disk is full')
+    .option(
+      '--json',
+      'print {"verdict", "nodes", "pairs", "services", "proof", "problems"}, and with cells {"cell", "cells"}',
+    )
+    .option('--watch [seconds]', `repeat every so many seconds (default: ${defaultWatchSeconds}) until Ctrl-C`)
+    .addHelpText(
+      'after',
+      `
+Exit codes: 0 replicas agree, or some are only behind · 1 forked, or a response does not verify · 2 a node is unreachable; with --watch, the last result counts
+Other problems do not change the exit code. If a node lags, the command waits 5 s for it.
+With --watch, a terminal shows the latest result. Otherwise a line is printed when the verdict changes, or with --json for every result.
+Examples:
+  grapevine status
+  grapevine status --disk
+  grapevine status --watch
+  grapevine status --json | jq -r .verdict
+  grapevine status --json | jq -e '.problems == []'`,
+    );
+  addTargetOptions(command);
+  command.action(async (options: StatusOptions) => {
+    const { stdout } = context;
+    if (options.watch !== undefined) {
+      using stop = stopSignal(context.host);
+      const takeSnapshot = await snapshotsOf(context, options, stop);
+      setExitCode(await watch(takeSnapshot, watchSeconds(options.watch), options.json === true, stdout, stop));
+      return;
+    }
+    const takeSnapshot = await snapshotsOf(context, options);
+    const { json, text, exitCode } = await takeSnapshot();
+    stdout.write(`${options.json === true ? json : text}\n`);
+    setExitCode(exitCode);
+  });
+}
+
+/** Returns the function that takes a snapshot. */
+async function snapshotsOf(
+  context: Context,
+  options: StatusOptions,
+  stop?: AbortSignal,
+): Promise<() => Promise<Snapshot>> {
+  const { stdout } = context;
+  const client = await gatewayFor(context, options, stop);
+  const prover = graphqlProver(senderOf(client));
+  return async () => snapshotOf(await fetchStatus(client, prover), painter(stdout), stdout.columns, options);
+}
+
+function snapshotOf(status: Status, paint: Painter, width: number | undefined, { disk }: StatusOptions): Snapshot {
+  const { nodes, services, consistency, cell, cells, finding, proofAgeMs, unchecked } = status;
+  const { verdict, pairs } = consistency;
+  const health = healthOf(status);
+  const proof = finding.kind === 'proven' ? { kind: finding.kind, ageMs: proofAgeMs } : finding;
+  const problems = health.problems.map(({ sentence, details = [], runbook }) => ({ sentence, details, runbook }));
+  const isDisproven = finding.kind === 'invalid' || finding.kind === 'forked';
+  const text = describe(status, health, paint, width);
+  return {
+    // Without the age, which differs every time.
+    headline: headline({ ...status, proofAgeMs: undefined }, health, paint),
+    text: [text, ...(disk === true ? [describeDisks(nodes, width)] : [])].join('\n\n'),
+    json: printableJson({ verdict, nodes, pairs, services, proof, problems, unchecked, cell, cells }),
+    exitCode: isDisproven ? exitCodes.failed : exitCodeByVerdict[verdict],
+  };
+}
+
+function watchSeconds(text: string | true): number {
+  if (text === true) return defaultWatchSeconds;
+  const seconds = Number(text);
+  if (seconds >= 0.1 && seconds <= longestWatchSeconds) return seconds;
+  throw new CommandError(`--watch: expected 0.1 to ${longestWatchSeconds} seconds, found ${text}`, exitCodes.usage);
+}
+
+function describe(status: Status, health: Health, paint: Painter, width: number | undefined): string {
+  const { nodes, consistency, finding, unchecked } = status;
+  const rows = nodes.map(({ name, state, reachable, root, messages }) => [
+    name,
+    reachable ? state : `${state}, no response`,
+    String(messages ?? '-'),
+    root?.slice(0, shownRootDigits) ?? '-',
+  ]);
+  const catchUps = nodes.flatMap(({ name, catchUp }) => (catchUp === null ? [] : describeCatchUp(name, catchUp)));
+  const problems = health.problems.flatMap((problem) => describeProblem(problem, paint));
+  const notes = [...nodes.flatMap(describeDamage), ...(unchecked === undefined ? [] : [unchecked])];
+  const versions = describeVersions(status);
+  const differing = consistency.pairs
+    .filter(({ state }) => state === 'forked' || state === 'unreachable' || (state !== 'equal' && !isInStep(finding)))
+    .map(describePair);
+  return [
+    headline(status, health, paint),
+    '',
+    table([['node', 'state', 'messages', 'root'], ...rows], width),
+    ...(problems.length === 0 ? [] : ['', ...problems]),
+    ...(notes.length === 0 ? [] : ['', ...notes.map(printableLine)]),
+    ...(versions.length === 0 ? [] : ['', ...versions]),
+    ...(catchUps.length === 0 ? [] : ['', ...catchUps.map(printableLine)]),
+    ...(differing.length === 0 ? [] : ['', ...differing.map(printableLine)]),
+    ...(status.cells === undefined ? [] : ['', cellTable(status, width)]),
+  ].join('\n');
+}
+
+/** The cells as the gateway sees them. Whether the replicas of another one agree takes a token of that cell. */
+function cellTable({ cell, cells = [] }: Status, width: number | undefined): string {
+  const rows = cells.map(({ name, status, hosts }) =>
+    [name === cell ? `${name} (above)` : name, status, hosts.join(' ') || '-'].map(printableLine),
+  );
+  return table([['cell', 'state', 'hosts'], ...rows], width);
+}
+
+function describeProblem({ sentence, details = [], runbook }: Problem, { yellow }: Painter): string[] {
+  return [...[sentence, ...details].map((line) => yellow(printableLine(line))), `  see ${runbook}`];
+}
+
+/** Unlike the problem of recent damage, this line stays. */
+function describeDamage({ name, damage, quarantined }: Status['nodes'][number]): string[] {
+  if (damage === null || damage.lastFoundAt === null) return [];
+  const repaired = Math.max(0, damage.records - (quarantined ?? 0));
+  return [`damaged records at ${name}: ${damage.records} found, ${repaired} repaired, last at ${damage.lastFoundAt}`];
+}
+
+/** Lists the versions if not all processes run the same one, as during an upgrade. */
+function describeVersions({ nodes, services }: Status): string[] {
+  const processes = new Map<string, string[]>();
+  const running = [
+    ...nodes.filter(({ reachable }) => reachable).map(({ name, version, commit }) => ({ name, version, commit })),
+    ...services
+      .filter(({ available }) => available)
+      .map(({ kind, name, url, version, commit }) => {
+        return { name: kind === 'gateway' ? `gateway ${name}` : `${name} ${url}`, version, commit };
+      }),
+  ];
+  for (const { name, version, commit } of running) {
+    const release = version === null ? 'unknown' : `${version} (${commit ?? 'unknown'})`;
+    processes.set(release, [...(processes.get(release) ?? []), name]);
+  }
+  if (processes.size < 2) return [];
+  const rows = [...processes].sort().map(([release, names]) => `  ${printableLine(`${release}: ${names.join(', ')}`)}`);
+  return ['different versions are running:', ...rows];
+}
+
+function describeCatchUp(name: string, { from, entries, of, bytesPerSecond }: CatchUp): string {
+  const share = of === 0 ? 0 : Math.floor((100 * entries) / of);
+  const rate = (bytesPerSecond / 1_000_000).toFixed(1);
+  return `${name} is catching up from ${from}: ${entries} of ${of} messages (${share} %) at ${rate} MB/s`;
+}
+
+function describePair({ a, b, state, by }: Status['consistency']['pairs'][number]): string {
+  if (state === 'behind') return `${a} lacks ${by} of ${b}`;
+  if (state === 'ahead') return `${b} lacks ${by} of ${a}`;
+  if (state === 'diverged') return `${a} and ${b} lack ${by} of each other`;
+  return `${a} and ${b}: ${state}`;
+}

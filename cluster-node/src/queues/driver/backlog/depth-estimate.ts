@@ -1,0 +1,126 @@
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
+import { readHeads } from '../../../storage/store/head-record.ts';
+import type { KeyValueReader } from '../../../storage/store/key-value.ts';
+import type { GroupState } from '../../core/groups/group-state.ts';
+import type { GroupRules, Token } from '../../core/records/records.ts';
+import { costPerMessage, unsettledMessages } from './unsettled-messages.ts';
+
+export interface DepthEstimateParts {
+  /** Everything that is flushed. */
+  readonly store: KeyValueReader;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly onError: (error: unknown) => void;
+}
+
+/**
+ * The pause after a count is `restMs` plus `restMsPerMessage` for each message counted, so that counting takes at most
+ * about a twentieth of a core.
+ */
+const restMs = 10;
+const restMsPerMessage = 0.02;
+/**
+ * Longest time for which publishes wait for one count, in milliseconds. It is short, because publishes of other callers
+ * can be in the same request, and wait too.
+ */
+const maxWaitMs = 50;
+
+/**
+ * How many messages a group has not settled, as far as this node knows: its last count, and what has come since.
+ * Settlements only lower the true number, so nothing has to be counted while there is much room.
+ */
+export class DepthEstimate {
+  readonly #state: GroupState;
+  readonly #parts: DepthEstimateParts;
+  /** The publishes in progress, oldest first, with the number of their messages that are not on the disk yet. */
+  readonly #publishes = new Set<{ unwritten: number }>();
+  /** The sum of these numbers. */
+  #writing = 0;
+  #counted = 0;
+  /** Messages that have reached the disk since the last complete count began. */
+  #arrived = 0;
+  /** What the last count was made with. */
+  #basis: { readonly rules: GroupRules; readonly replay: Token } | undefined;
+  /** Resolves when publishes have waited long enough for the count in progress. */
+  #counting: Promise<void> | undefined;
+  #restsUntilMs = 0;
+
+  constructor(state: GroupState, parts: DepthEstimateParts) {
+    this.#state = state;
+    this.#parts = parts;
+  }
+
+  /** How many more messages the group takes. */
+  get room(): number {
+    return this.#maxDepth - this.#counted - this.#arrived - this.#writing;
+  }
+
+  /** Takes room for the messages of a publish until they are on the disk, or the returned function is called. */
+  reserve(messages: number): () => void {
+    const publish = { unwritten: messages };
+    this.#publishes.add(publish);
+    this.#writing += messages;
+    return () => {
+      if (this.#publishes.delete(publish)) this.#writing -= publish.unwritten;
+    };
+  }
+
+  /**
+   * A message has reached the disk. `wasReserved`: whether this node has accepted it. Its publish can then still wait
+   * for other nodes, and must not take room twice.
+   */
+  arrived(wasReserved: boolean): void {
+    this.#arrived++;
+    const [oldest] = wasReserved ? this.#publishes : [];
+    if (oldest === undefined) return;
+    this.#writing--;
+    if (--oldest.unwritten === 0) this.#publishes.delete(oldest);
+  }
+
+  /**
+   * Counts again if `coming` messages would use half of the room that the last count found. Returns a promise if
+   * they should wait for it.
+   */
+  refresh(coming: number): Promise<void> | undefined {
+    const { rules, replay } = this.#state;
+    const isOutdated = this.#basis?.rules !== rules || this.#basis.replay !== replay;
+    const isHalfUsed = this.room - coming < Math.max(0, this.#maxDepth - this.#counted) / 2;
+    const isDue = isOutdated || (isHalfUsed && this.#parts.clock.monotonicMs() >= this.#restsUntilMs);
+    if (isDue && this.#counting === undefined) {
+      const ended = new AbortController();
+      this.#counting = pause(maxWaitMs, ended.signal);
+      void this.#count()
+        .catch(this.#parts.onError)
+        .finally(() => {
+          this.#basis = { rules, replay };
+          this.#counting = undefined;
+          ended.abort();
+        });
+    }
+    return isOutdated || this.room < coming ? this.#counting : undefined;
+  }
+
+  get #maxDepth(): number {
+    return this.#state.rules.maxDepth ?? Number.POSITIVE_INFINITY;
+  }
+
+  async #count(): Promise<void> {
+    const { store, clock } = this.#parts;
+    const maxDepth = this.#maxDepth;
+    const arrivedBefore = this.#arrived;
+    let depth = 0;
+    let cost = 0;
+    try {
+      const sizes = new Map(readHeads(store).map(({ head }) => [head.origin, head.size]));
+      for await (const { origin, seq, isSkipped } of unsettledMessages(store, this.#state)) {
+        cost += costPerMessage(this.#state);
+        // Messages that were flushed after this count began are left out, because `#arrived` includes them.
+        if (seq < (sizes.get(origin) ?? 0) && isSkipped !== true && ++depth >= maxDepth) break;
+      }
+      this.#counted = depth;
+      this.#arrived -= arrivedBefore;
+    } finally {
+      this.#restsUntilMs = clock.monotonicMs() + restMs + cost * restMsPerMessage;
+    }
+  }
+}

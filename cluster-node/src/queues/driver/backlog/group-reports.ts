@@ -1,0 +1,182 @@
+import type {
+  GroupList,
+  GroupReport,
+  GroupSummary,
+  ListPart,
+  WaitingMessage,
+} from '@grapevine/shared/contracts/queues/queue-api.ts';
+import { deadLetterTopic, jobKeyOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { hlcMs } from '@grapevine/shared/log/hlc.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { DataDamage, unlessDamaged } from '../../../storage/store/damage.ts';
+import type { KeyValueReader } from '../../../storage/store/key-value.ts';
+import { idAt } from '../../../storage/store/stored-log.ts';
+import type { PostedMessage } from '../../../storage/views/postings.ts';
+import type { StoredEntry } from '../../../storage/views/stored-entry.ts';
+import type { Views } from '../../../storage/views/views.ts';
+import { GroupState } from '../../core/groups/group-state.ts';
+import type { Place } from '../../core/records/records.ts';
+import type { WaitingReason } from '../../core/waiting/waiting-reason.ts';
+import { BacklogDepths } from './backlog-depths.ts';
+import { cursorOf, placeOf } from './place-cursor.ts';
+import type { QueueDriver, QueueNode } from '../queue-driver.ts';
+import type { GroupFilter } from '../queue-service.ts';
+import { topicAmong } from '../reading/topic-walk.ts';
+import { unsettledMessages } from './unsettled-messages.ts';
+import type { WorkerActivity } from './worker-activity.ts';
+
+export interface GroupReportsParts {
+  readonly driver: QueueDriver;
+  readonly node: Pick<QueueNode, 'members'>;
+  readonly views: Pick<Views, 'entry'>;
+  /** Everything that is flushed. */
+  readonly store: KeyValueReader;
+}
+
+/** Messages that the filter of a group can skip in one page, which then ends early. */
+const maxSkipped = 10_000;
+
+/** Describes groups: how much they have to do, and what each message waits for. */
+export class GroupReports {
+  readonly #parts: GroupReportsParts;
+  readonly #activity: WorkerActivity;
+  readonly #depths: BacklogDepths;
+
+  constructor(parts: GroupReportsParts, activity: WorkerActivity) {
+    this.#parts = parts;
+    this.#activity = activity;
+    this.#depths = new BacklogDepths(parts.store, systemClock);
+  }
+
+  /**
+   * Returns the groups in the log whose names follow `after`. It leaves out:
+   * - removed groups;
+   * - groups of dead letters, which are reported with the group that they belong to;
+   * - groups that have workers but no records: only their owners know them, and the list must be the same at every
+   *   node.
+   */
+  async list({ limit, after = '' }: ListPart, isVisible: GroupFilter): Promise<GroupList> {
+    const all = this.#parts.driver.queues.groups();
+    const deadLetters = new Set(all.map(deadLetterTopic));
+    const isListed = (name: string): boolean => {
+      const { rules, isEmpty, isRemoved } = this.#stateOf(name);
+      return name > after && !isEmpty && !isRemoved && !deadLetters.has(name) && isVisible(name, rules.topics);
+    };
+    const names = all.filter(isListed);
+    const groups: GroupSummary[] = [];
+    for (const group of names.slice(0, limit)) groups.push(await this.#summary(group));
+    return { groups, next: names.length > limit ? (groups.at(-1)?.group ?? null) : null };
+  }
+
+  /** Returns the state of a group that this node owns, and its unsettled messages after the cursor `after`. */
+  async report(group: string, { limit, after }: ListPart): Promise<GroupReport> {
+    const { driver, store } = this.#parts;
+    driver.queues.inspect(group, driver.now());
+    const summary = await this.#summary(group);
+    const start = after === undefined ? undefined : placeOf(after);
+    const page: { readonly message: WaitingMessage; readonly cursor: string }[] = [];
+    let next: string | undefined;
+    let skipped = 0;
+    for await (const place of unsettledMessages(store, this.#stateOf(group), start)) {
+      // Only the owner knows why messages wait.
+      if (driver.queues.inFlight(group) === undefined) throw moved(group);
+      if (place.isSkipped === true && ++skipped === maxSkipped) {
+        next = cursorOf(place);
+        break;
+      }
+      const message = place.isSkipped === true ? undefined : this.#describe(group, place);
+      if (message === undefined) continue;
+      // Finding one message more than fits shows that there is a next page.
+      if (page.length === limit) {
+        next = page.at(-1)?.cursor;
+        break;
+      }
+      page.push({ message, cursor: cursorOf(place) });
+    }
+    const unsettled = page.map(({ message }) => message);
+    return { ...summary, owner: driver.nodeName, inFlight: summary.inFlight ?? 0, unsettled, next: next ?? null };
+  }
+
+  async #summary(group: string): Promise<GroupSummary> {
+    const { driver, node } = this.#parts;
+    const state = this.#stateOf(group);
+    const { topics, keepsResults = false, isOrderedAcrossAuthors = false, ...limits } = state.rules;
+    // Without enough voters, the owner cannot deliver.
+    const ownerOrigin = driver.hasQuorum ? driver.queues.ownerOf(group) : undefined;
+    const owner =
+      node.members().find(({ origin, state: now }) => origin === ownerOrigin && now === 'alive')?.name ?? null;
+    const { depth, oldestMs } = await this.#depths.of(state);
+    const { depth: deadLetters } = await this.#depths.of(this.#stateOf(deadLetterTopic(group)));
+    const inFlight = driver.queues.inFlight(group) ?? null;
+    const rules = {
+      ...limits,
+      topics: [...topics],
+      keepResults: keepsResults,
+      orderAcrossAuthors: isOrderedAcrossAuthors,
+    };
+    const summary = { group, owner, ...rules, depth, oldestMs, retrying: state.retrying, deadLetters, inFlight };
+    return inFlight === null ? summary : { ...summary, activity: this.#activity.of(group) };
+  }
+
+  #stateOf(group: string): GroupState {
+    return this.#parts.driver.queues.state(group) ?? new GroupState(group);
+  }
+
+  /** Returns undefined if the message was settled or erased meanwhile. */
+  #describe(group: string, place: PostedMessage): WaitingMessage | undefined {
+    const { driver, store } = this.#parts;
+    const stored = this.#read(place);
+    const waiting = driver.queues.explain(group, place, driver.now());
+    if (stored === undefined || waiting === undefined) return undefined;
+    const state = this.#stateOf(group);
+    const { attempts = 0, reason } = state.failure(place) ?? {};
+    const history = { publishedMs: hlcMs(place.hlc), attempts, reason };
+    if (stored !== 'damaged') {
+      const { id, entry } = stored;
+      return { id, topic: entry.topic, key: jobKeyOf(entry) ?? null, ...history, ...this.#waiting(waiting) };
+    }
+    const id = this.#idOf(place);
+    const topic = topicAmong(store, state.rules.topics, place);
+    if (id === undefined || topic === undefined) return undefined;
+    const isDelivered = waiting.kind === 'in-flight' || waiting.kind === 'recording';
+    return { id, topic, key: null, ...history, ...(isDelivered ? this.#waiting(waiting) : { why: 'damaged' }) };
+  }
+
+  #read({ origin, seq }: Place): StoredEntry | 'damaged' | undefined {
+    try {
+      return this.#parts.views.entry(origin, seq);
+    } catch (error) {
+      if (error instanceof DataDamage) return 'damaged';
+      throw error;
+    }
+  }
+
+  /** The Merkle tree also has the ids of damaged messages. */
+  #idOf({ origin, seq }: Place): string | undefined {
+    return unlessDamaged(() => idAt(this.#parts.store, origin, seq)?.toHex());
+  }
+
+  #waiting(reason: WaitingReason): Pick<WaitingMessage, 'why' | 'atMs' | 'behind'> {
+    switch (reason.kind) {
+      case 'in-flight':
+      case 'previous-owner':
+      case 'repair':
+      case 'rate-limit':
+        return { why: reason.kind, atMs: reason.untilMs };
+      case 'retry':
+      case 'scheduled':
+        return { why: reason.kind, atMs: reason.atMs };
+      case 'key': {
+        const behind = this.#idOf(reason.behind);
+        return behind === undefined ? { why: reason.kind } : { why: reason.kind, behind };
+      }
+      default:
+        return { why: reason.kind };
+    }
+  }
+}
+
+function moved(group: string): GrapevineError {
+  return new GrapevineError('UNAVAILABLE', `The group ${group} is moving to another node.`, { retryAfterSeconds: 1 });
+}

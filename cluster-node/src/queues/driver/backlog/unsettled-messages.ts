@@ -1,0 +1,73 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { MessageFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
+import type { Segment } from '../../../replication/wire/segment.ts';
+import { unlessDamaged } from '../../../storage/store/damage.ts';
+import type { KeyValueReader } from '../../../storage/store/key-value.ts';
+import { entryIn, segmentFrom } from '../../../storage/store/stored-log.ts';
+import type { PostedMessage, TopicPlace } from '../../../storage/views/postings.ts';
+import type { GroupState } from '../../core/groups/group-state.ts';
+import { isSkippedBy } from '../../core/groups/job-filter.ts';
+import { startAfter, walkUnsettled } from '../reading/topic-walk.ts';
+
+/** Messages to find before other work of the node continues: a few milliseconds. */
+const sliceSize = 4_096;
+/** A filter needs the message itself instead of its posting, which takes about this many times as long. */
+const filterCost = 16;
+/**
+ * Messages that one walk compares with a filter, in about a second. Later ones count as waiting, so that a report comes
+ * in time.
+ */
+const maxFiltered = 50_000;
+
+export interface UnsettledMessage extends PostedMessage {
+  /** The filter of the group skips it, so it waits for nothing. The owner settles it when a worker asks for jobs. */
+  readonly isSkipped?: boolean;
+}
+
+/** Returns how long it takes to find a message of this group, compared with a group without a filter. */
+export function costPerMessage({ rules }: GroupState): number {
+  return rules.filter === undefined ? 1 : filterCost;
+}
+
+/**
+ * The messages that a group has not settled, in topic order, from the disk. Any node can tell, not only the owner of
+ * the group.
+ */
+export async function* unsettledMessages(
+  reader: KeyValueReader,
+  state: GroupState,
+  after?: TopicPlace,
+): AsyncGenerator<UnsettledMessage> {
+  let start = after ?? startAfter(reader, state.floor());
+  for (let walked = 0; start !== undefined; ) {
+    const { topics } = state.rules;
+    const filter = walked < maxFiltered ? state.rules.filter : undefined;
+    const size = filter === undefined ? sliceSize : sliceSize / filterCost;
+    const found = walkUnsettled(reader, topics, start, (place) => state.settledUntil(place))
+      .take(size)
+      .toArray();
+    yield* filter === undefined ? found : withSkips(reader, filter, found);
+    if (found.length < size) return;
+    walked += size;
+    start = found.at(-1);
+    await nextTurn();
+  }
+}
+
+/** A damaged message is not skipped, because it may pass the filter. */
+function withSkips(
+  reader: KeyValueReader,
+  filter: MessageFilter,
+  messages: readonly PostedMessage[],
+): UnsettledMessage[] {
+  // Most neighbours in a topic are from the same segment.
+  let segment: Segment | undefined;
+  return messages.map((message) => {
+    const { origin, firstSeq, seq } = message;
+    const entry = unlessDamaged(() => {
+      if (segment?.origin !== origin || segment.firstSeq !== firstSeq) segment = segmentFrom(reader, origin, firstSeq);
+      return entryIn(segment, seq);
+    });
+    return { ...message, isSkipped: entry !== undefined && isSkippedBy(filter, entry) };
+  });
+}

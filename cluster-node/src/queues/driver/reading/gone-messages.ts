@@ -1,0 +1,70 @@
+import { isDeepStrictEqual } from 'node:util';
+import { groupHeader, repetitionOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
+import { hlcMs } from '@grapevine/shared/log/hlc.ts';
+import type { LocalEntry } from '../../../replication/wire/archived-record.ts';
+import { unlessDamaged } from '../../../storage/store/damage.ts';
+import type { KeyValueReader } from '../../../storage/store/key-value.ts';
+import { isHidden } from '../../../storage/views/duplicates.ts';
+import { compareMessages } from '../../../storage/views/postings.ts';
+import { keyOfTopic } from '../../../storage/views/state-records.ts';
+import { walkKey } from '../../../storage/views/topic-state.ts';
+import type { Views } from '../../../storage/views/views.ts';
+import type { Place } from '../../core/records/records.ts';
+
+interface Stored {
+  /** Everything that is flushed. */
+  readonly store: KeyValueReader;
+  readonly views: Pick<Views, 'entry' | 'hasEnded'>;
+}
+
+/**
+ * The most newer messages of a key that are read before each run of a repeated message, which takes some milliseconds.
+ * Earlier runs have checked the older ones.
+ */
+const maxNewer = 1_000;
+
+/**
+ * Whether a message was erased, is a hidden duplicate, or is repeated but has no runs from the time `runMs` on. False
+ * while it is damaged.
+ */
+export function isGone(stored: Stored, group: string, { origin, seq }: Place, runMs: number): boolean {
+  const found = unlessDamaged(() => stored.views.entry(origin, seq) ?? 'erased');
+  if (found === undefined || found === 'erased') return found === 'erased';
+  // Another message owns its idempotency key, and is delivered instead.
+  if (isHidden(stored.store, found.entry)) return true;
+  if (repetitionOf(found.entry.headers) === undefined) return false;
+  return stored.views.hasEnded(found.id, group) || isReplaced(stored, group, found.entry, runMs);
+}
+
+/**
+ * Whether a newer message with the same key has replaced a repeated one for this group. This is how clients change or
+ * end a repetition. If the newer message is identical, it replaces only the runs after its own publication, which is
+ * where its own runs begin. If damaged data hides the answer, the repetition continues, because ending it cannot be
+ * undone.
+ */
+function isReplaced({ store, views }: Stored, group: string, repeated: LocalEntry, runMs: number): boolean {
+  const { topic, key } = repeated;
+  if (key === undefined) return false;
+  const hasReplacement = (): boolean => {
+    for (const message of walkKey(store, keyOfTopic(topic, key), { forward: false }).take(maxNewer)) {
+      if (compareMessages(message, repeated) <= 0) break;
+      const newer = views.entry(message.origin, message.seq)?.entry;
+      if (newer === undefined || (newer.headers[groupHeader] ?? group) !== group) continue;
+      if (runMs > hlcMs(newer.hlc) || !isUnchanged(repeated, newer)) return true;
+    }
+    return false;
+  };
+  return unlessDamaged(hasReplacement) === true;
+}
+
+/**
+ * Whether two messages have the same content. Of an archived body, only the length is known here. Bodies of equal
+ * length then count as equal, so that in doubt a run that was due takes place.
+ */
+function isUnchanged(a: LocalEntry, b: LocalEntry): boolean {
+  const lengthOf = (entry: LocalEntry): number => (entry.body === undefined ? entry.bodyLength : entry.body.length);
+  const isSameBody =
+    a.body === undefined || b.body === undefined ? lengthOf(a) === lengthOf(b) : equalBytes(a.body, b.body);
+  return isSameBody && a.contentType === b.contentType && isDeepStrictEqual(a.headers, b.headers);
+}

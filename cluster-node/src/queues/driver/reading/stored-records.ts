@@ -1,0 +1,57 @@
+import { setImmediate as eventLoopRound } from 'node:timers/promises';
+import { plansTopic, queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
+import type { LocalEntry } from '../../../replication/wire/archived-record.ts';
+import type { Segment } from '../../../replication/wire/segment.ts';
+import type { KeyValueReader } from '../../../storage/store/key-value.ts';
+import { entryIn, segmentFrom } from '../../../storage/store/stored-log.ts';
+import { type TopicPlace, walkForward } from '../../../storage/views/postings.ts';
+import type { StoredPlan } from '../../core/plans/plan.ts';
+import { planIn } from '../../core/plans/plan-bytes.ts';
+import { decodeRecord } from '../../core/records/record-bytes.ts';
+import type { PlacedRecord } from '../../core/records/records.ts';
+
+/** Entries that are read at once, in some milliseconds. A busy cluster has millions from its last hour. */
+const pageRecords = 500;
+/** A plan can have 1 MiB. */
+const pagePlans = 50;
+
+/**
+ * Yields the records of the work queues on disk in pages, between which the node does other work. It may miss records
+ * that are committed meanwhile. Throws `DataDamage` if one cannot be read: without it, a settled message would return.
+ * Ends early when `stop` is aborted.
+ */
+export function readQueueRecords(reader: KeyValueReader, stop: AbortSignal): AsyncGenerator<PlacedRecord[]> {
+  return readPages(reader, queuesTopic, pageRecords, stop, ({ origin, seq, body }) => {
+    const record = body && decodeRecord(body);
+    return record && { origin, seq, record };
+  });
+}
+
+/** The same for plans. Without the latest one, a message that an earlier owner has appended could be overlooked. */
+export function readPlans(reader: KeyValueReader, stop: AbortSignal): AsyncGenerator<StoredPlan[]> {
+  return readPages(reader, plansTopic, pagePlans, stop, planIn);
+}
+
+async function* readPages<Item>(
+  reader: KeyValueReader,
+  topic: string,
+  pageEntries: number,
+  stop: AbortSignal,
+  decode: (entry: LocalEntry) => Item | undefined,
+): AsyncGenerator<Item[]> {
+  for (let after: TopicPlace | undefined; !stop.aborted; await eventLoopRound()) {
+    const places = walkForward(reader, topic, after).take(pageEntries).toArray();
+    const items: Item[] = [];
+    // Most neighbours in the topic are from the same segment.
+    let segment: Segment | undefined;
+    for (const { origin, firstSeq, seq } of places) {
+      if (segment?.origin !== origin || segment.firstSeq !== firstSeq) segment = segmentFrom(reader, origin, firstSeq);
+      const entry = entryIn(segment, seq);
+      const item = entry && decode(entry);
+      if (item !== undefined) items.push(item);
+    }
+    yield items;
+    if (places.length < pageEntries) return;
+    after = places.at(-1);
+  }
+}

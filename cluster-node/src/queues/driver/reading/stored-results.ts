@@ -1,0 +1,86 @@
+import {
+  deadAttemptsIn,
+  deadLetterHeaders,
+  deadLetterTopic,
+  repetitionOf,
+} from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
+import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
+import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
+import type { EntryDraft } from '../../../replication/wire/entry-draft.ts';
+import { DataDamage, unlessDamaged } from '../../../storage/store/damage.ts';
+import type { KeyValueReader } from '../../../storage/store/key-value.ts';
+import { gapAt, treeOf } from '../../../storage/store/stored-log.ts';
+import { resultPlaces } from '../../../storage/views/records/job-results.ts';
+import type { EntryReader } from '../../../storage/views/stored-entry.ts';
+import type { Views } from '../../../storage/views/views.ts';
+import type { Ending, JobResult, ResultReader } from '../../core/jobs/job-result.ts';
+import type { Place } from '../../core/records/records.ts';
+import { decodeResult, encodeResult } from '../../core/records/result-bytes.ts';
+
+export interface StoredResultsParts {
+  /** Everything that is flushed. */
+  readonly store: KeyValueReader;
+  readonly readRecord: EntryReader;
+  readonly views: Pick<Views, 'entry' | 'page'>;
+  readonly onDamage: (damage: DataDamage) => void;
+}
+
+/** The results of jobs in the logs. */
+export class StoredResults implements ResultReader {
+  readonly #parts: StoredResultsParts;
+
+  constructor(parts: StoredResultsParts) {
+    this.#parts = parts;
+  }
+
+  /** Throws `DataDamage`. */
+  draftOf(result: JobResult, author: string): EntryDraft {
+    const [key, body] = [this.#idOf(result), encodeResult(result)];
+    return { topic: resultsTopic, key, author, contentType: 'application/octet-stream', headers: {}, body };
+  }
+
+  isErased({ origin, seq }: Place): boolean {
+    return unlessDamaged(() => this.#parts.views.entry(origin, seq) === undefined) === true;
+  }
+
+  resultsOf(group: string, job: Place, lastEpoch?: number): readonly JobResult[] | 'damaged' {
+    const { store, readRecord, onDamage } = this.#parts;
+    if (gapAt(store, job.origin, job.seq) !== undefined) return [];
+    try {
+      const results: JobResult[] = [];
+      for (const { origin, firstSeq, seq } of resultPlaces(store, this.#idOf(job))) {
+        const body = readRecord(origin, firstSeq, seq)?.body;
+        const result = body && decodeResult(job, body);
+        if (result?.group !== group) continue;
+        // One owner writes its results in the order of their tokens.
+        if (result.token.epoch === lastEpoch) return [result];
+        results.push(result);
+      }
+      return results;
+    } catch (error) {
+      if (!(error instanceof DataDamage)) throw error;
+      onDamage(error);
+      return 'damaged';
+    }
+  }
+
+  /** Searches as many of the dead letters after the job as one page can. */
+  deadLetterOf(group: string, { origin, seq }: Place): Ending | undefined {
+    const { views } = this.#parts;
+    const headers = unlessDamaged(() => {
+      const job = views.entry(origin, seq);
+      // The dead letter of one run does not end a repeated job.
+      if (job === undefined || repetitionOf(job.entry.headers) !== undefined) return undefined;
+      const after = { hlc: hlcToHex(job.entry.hlc), origin, seq };
+      const filter = { headers: { [deadLetterHeaders.id]: job.id } };
+      const { items } = views.page({ topic: deadLetterTopic(group), limit: 1, direction: 'forward', after, filter });
+      return items[0]?.entry.headers;
+    });
+    return headers && { state: 'dead', attempts: deadAttemptsIn(headers), reason: headers[deadLetterHeaders.reason] };
+  }
+
+  #idOf({ origin, seq }: Place): string {
+    return toHex(treeOf(this.#parts.store, origin).node(0, seq));
+  }
+}

@@ -1,0 +1,148 @@
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { type Segment, segmentFirstHlc } from '../../../replication/wire/segment.ts';
+import { unlessDamaged } from '../../../storage/store/damage.ts';
+import { readHeads } from '../../../storage/store/head-record.ts';
+import type { KeyValueReader } from '../../../storage/store/key-value.ts';
+import { postingKey, seqOfKey, seqsFrom } from '../../../storage/store/keys.ts';
+import { decodeStoredSegment, segmentAt } from '../../../storage/store/stored-log.ts';
+import {
+  compareMessages,
+  type PostedMessage,
+  postedRecords,
+  type TopicPlace,
+  walkForward,
+} from '../../../storage/views/postings.ts';
+import type { Place } from '../../core/records/records.ts';
+
+/** After this many settled messages in a row, it is faster to look for the next one that is not settled. */
+const maxSettled = 512;
+
+/** Returns the sequence number of the first entry of a log, from a place on, that a group may not have settled. */
+export type SettledUntil = (place: Place) => number;
+
+/**
+ * Like `walkTopics`, without the messages that are settled. Skips long stretches of them, such as those after a job
+ * that waits for a year. `next` gets the entry after the previous message of each log, settled or not; it lacks the
+ * logs for which that is not known.
+ */
+export function* walkUnsettled(
+  reader: KeyValueReader,
+  topics: readonly string[],
+  after: TopicPlace,
+  settledUntil: SettledUntil,
+  next = new Map<string, number>(),
+): Generator<PostedMessage> {
+  for (let start: TopicPlace | undefined = after; start !== undefined; ) {
+    let settled = 0;
+    let last: PostedMessage | undefined;
+    for (const message of walkTopics(reader, topics, start)) {
+      if (settledUntil(message) === message.seq) {
+        settled = 0;
+        yield message;
+      } else if (++settled === maxSettled) {
+        last = message;
+        next.clear();
+        break;
+      }
+      next.set(message.origin, message.seq + 1);
+    }
+    start = last && nextUnsettled(reader, last, settledUntil);
+  }
+}
+
+/** Returns a place after `last` and before everything after it that is not settled; undefined if everything is. */
+function nextUnsettled(
+  reader: KeyValueReader,
+  last: PostedMessage,
+  settledUntil: SettledUntil,
+): TopicPlace | undefined {
+  const heads = readHeads(reader).map(({ head }) => head);
+  const settled = heads.map(({ origin, size }): [string, number] => {
+    return [origin, settledUntil({ origin, seq: entriesBefore(reader, origin, size, last.hlc) })];
+  });
+  const start = startAfter(reader, new Map(settled));
+  return start !== undefined && start.hlc <= last.hlc ? last : start;
+}
+
+/** The messages of all these topics after a place, in topic order. */
+export function* walkTopics(
+  reader: KeyValueReader,
+  topics: readonly string[],
+  after: TopicPlace,
+): Generator<PostedMessage> {
+  const walks = topics.map((topic) => walkForward(reader, topic, after));
+  const heads = walks.map((walk) => walk.next().value ?? undefined);
+  for (;;) {
+    let first: number | undefined;
+    for (const [i, message] of heads.entries()) {
+      const earliest = first === undefined ? undefined : heads[first];
+      if (message === undefined) continue;
+      if (earliest === undefined || compareMessages(message, earliest) < 0) first = i;
+    }
+    const message = first === undefined ? undefined : heads[first];
+    if (first === undefined || message === undefined) return;
+    yield message;
+    heads[first] = walks[first]?.next().value ?? undefined;
+  }
+}
+
+/**
+ * Returns which of these topics has a message. Unlike the message itself, this can be read while its segment is
+ * damaged.
+ */
+export function topicAmong(
+  reader: KeyValueReader,
+  topics: readonly string[],
+  { hlc, origin, seq, firstSeq }: PostedMessage,
+): string | undefined {
+  const segment = { hlc: hlc - BigInt(seq - firstSeq), origin, firstSeq };
+  return topics.find((topic) => {
+    const posting = reader.get('postings', postingKey(topic, segment));
+    return posting !== undefined && postedRecords(posting).includes(seq - firstSeq);
+  });
+}
+
+/**
+ * A place before all entries that a vector does not cover; undefined if it covers everything. Clock values ascend
+ * within a log.
+ */
+export function startAfter(reader: KeyValueReader, covered: Vector): TopicPlace | undefined {
+  let start: bigint | undefined;
+  for (const { head } of readHeads(reader)) {
+    const { origin, size } = head;
+    const seq = covered.get(origin) ?? 0;
+    if (seq >= size) continue;
+    const segment = unlessDamaged(() => segmentAt(reader, origin, seq));
+    // Without the segment, the search starts earlier than necessary.
+    const hlc = segment === undefined ? 0n : segmentFirstHlc(segment) + BigInt(seq - segment.firstSeq);
+    if (start === undefined || hlc < start) start = hlc;
+  }
+  return start === undefined ? undefined : { hlc: start, origin: '', seq: 0 };
+}
+
+/**
+ * Returns how many entries of a log come before a clock value, considering only the first `size`. Damaged entries count
+ * only if a later one does.
+ */
+export function entriesBefore(reader: KeyValueReader, origin: string, size: number, hlc: bigint): number {
+  let [low, high] = [0, size];
+  while (low < high) {
+    const seq = Math.floor((low + high) / 2);
+    const segment = readableFrom(reader, origin, seq);
+    if (segment === undefined || segmentFirstHlc(segment) >= hlc) high = Math.min(seq, segment?.firstSeq ?? seq);
+    else if (segment.head.hlc < hlc) low = segment.head.size;
+    else return Math.min(size, segment.firstSeq + Number(hlc - segmentFirstHlc(segment)));
+  }
+  return Math.min(size, low);
+}
+
+/** Returns the segment with entry `seq` or, if that is damaged, the next one that can be read. */
+function readableFrom(reader: KeyValueReader, origin: string, seq: number): Segment | undefined {
+  const own = unlessDamaged(() => segmentAt(reader, origin, seq));
+  if (own !== undefined) return own;
+  for (const [key, bytes] of reader.range('segments', seqsFrom(origin, seq))) {
+    const next = unlessDamaged(() => decodeStoredSegment(origin, seqOfKey(key), bytes));
+    if (next !== undefined) return next;
+  }
+  return undefined;
+}

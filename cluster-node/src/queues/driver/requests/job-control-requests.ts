@@ -1,0 +1,96 @@
+import type {
+  Cancellation,
+  CancellationsRequest,
+  DeadLetterLease,
+} from '@grapevine/shared/contracts/queues/job-control-api.ts';
+import type { Job } from '@grapevine/shared/contracts/queues/queue-api.ts';
+import { isDeadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { KeyValueReader } from '../../../storage/store/key-value.ts';
+import type { Delivery } from '../../core/events.ts';
+import type { JobQuery } from '../../core/jobs/job-states.ts';
+import { findJob, type JobViews } from './job-statuses.ts';
+import type { OwnerRequests } from './owner-requests.ts';
+import type { QueueDriver } from '../queue-driver.ts';
+import type { JobControl, JobFilter } from '../queue-service.ts';
+import { fencingToken } from './receipts.ts';
+import { RecentCancellations } from './recent-cancellations.ts';
+
+export interface JobControlParts {
+  readonly driver: Pick<QueueDriver, 'queues'>;
+  readonly views: JobViews;
+  /** Everything that is flushed. */
+  readonly store: KeyValueReader;
+  /** Aborted when this node stops. */
+  readonly stopping: AbortSignal;
+  readonly owner: OwnerRequests;
+  /** Returns undefined, and ends the lease, if the message cannot be read. */
+  readonly readJob: (group: string, delivery: Delivery) => Promise<Job | undefined>;
+}
+
+/**
+ * Time after which a request that waits for cancellations checks whether this node still owns the group, in
+ * milliseconds.
+ */
+const ownerCheckMs = 2_000;
+
+/** Serves the requests about single jobs at this node. */
+export class JobControlRequests implements JobControl {
+  readonly #parts: JobControlParts;
+  readonly #cancellations = new RecentCancellations();
+
+  constructor(parts: JobControlParts) {
+    this.#parts = parts;
+  }
+
+  async cancel(group: string, id: string, isAllowed: JobFilter): Promise<void> {
+    const job = await this.#find(group, id, isAllowed);
+    // A repeated publish may have stored it twice.
+    for (const place of [job?.original, job]) {
+      if (place === undefined) continue;
+      const { origin, seq } = place;
+      const placeId = this.#parts.views.entry(origin, seq)?.id ?? id;
+      const response = await this.#parts.owner.confirmed({ type: 'cancel-job', group, place: { origin, seq } });
+      if (response.type !== 'job-cancelled' || response.token === undefined) continue;
+      this.#cancellations.add(group, { id: placeId, fencingToken: fencingToken(response.token) });
+    }
+  }
+
+  async cancellations(
+    group: string,
+    { after, waitMs }: CancellationsRequest,
+    signal: AbortSignal,
+  ): Promise<Cancellation[]> {
+    const { stopping } = this.#parts;
+    const deadlineMs = performance.now() + waitMs;
+    for (;;) {
+      await this.#parts.owner.requireOwnership(group);
+      const leftMs = Math.max(0, Math.ceil(deadlineMs - performance.now()));
+      const found = await this.#cancellations.after(group, BigInt(after), Math.min(leftMs, ownerCheckMs), [
+        signal,
+        stopping,
+      ]);
+      if (found.length > 0 || leftMs <= ownerCheckMs || signal.aborted) return found;
+      if (stopping.aborted) throw new GrapevineError('UNAVAILABLE', 'This node is stopping.', { retryAfterSeconds: 1 });
+    }
+  }
+
+  async leaseDeadLetter(group: string, id: string, call: string | undefined): Promise<DeadLetterLease> {
+    const letter = await this.#find(group, id, (_, job) => job.topic === group && isDeadLetterTopic(group));
+    if (letter === undefined) return {};
+    const place = { origin: letter.origin, seq: letter.seq };
+    const response = await this.#parts.owner.confirmed({ type: 'lease-job', group, place, call });
+    const [delivery] = response.type === 'leased' ? response.deliveries : [];
+    if (delivery === undefined) return {};
+    const job = await this.#parts.readJob(group, delivery);
+    if (job !== undefined) return { job };
+    throw new GrapevineError('UNAVAILABLE', 'The dead letter cannot be read at present.', { retryAfterSeconds: 5 });
+  }
+
+  async #find(group: string, id: string, isVisible: JobFilter): Promise<JobQuery | undefined> {
+    const { driver } = this.#parts;
+    await this.#parts.owner.requireOwnership(group);
+    const job = findJob(this.#parts, group, driver.queues.state(group)?.rules ?? { topics: [group] }, id, isVisible);
+    return typeof job === 'string' ? undefined : job;
+  }
+}

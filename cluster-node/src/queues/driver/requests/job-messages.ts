@@ -1,0 +1,89 @@
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import { isArchiveFailure } from '../../../storage/archive/archive-failure.ts';
+import { DataDamage } from '../../../storage/store/damage.ts';
+import { type CompleteEntry, isComplete, type StoredEntry } from '../../../storage/views/stored-entry.ts';
+import type { Views } from '../../../storage/views/views.ts';
+import type { Place } from '../../core/records/records.ts';
+import type { QueueNode } from '../queue-driver.ts';
+import type { RecentMessages } from '../reading/recent-messages.ts';
+
+export interface JobMessagesParts {
+  readonly node: Pick<QueueNode, 'bodies' | 'suspect'>;
+  readonly views: Pick<Views, 'entry' | 'hasEnded'>;
+  /** Messages that need not be read from the disk. */
+  readonly recent: Pick<RecentMessages, 'take'>;
+}
+
+/** What is on disk in the place of a message; undefined if it was erased. */
+export type Found<Entry extends StoredEntry> = Entry | 'damaged' | undefined;
+
+/** Reads the messages that are being delivered: from memory, the disk or the archive. */
+export class JobMessages {
+  readonly #parts: JobMessagesParts;
+  /**
+   * From a failed fetch until the next successful one. Workers do not wait for the archive then, so that they get the
+   * other messages.
+   */
+  #isArchiveDown = false;
+
+  constructor(parts: JobMessagesParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns as many of the messages, from the first one on, as fit into one response: at least one. */
+  async read(topics: readonly string[], places: readonly Place[]): Promise<readonly Found<CompleteEntry>[]> {
+    const found: Found<StoredEntry>[] = [];
+    let bytes = 0;
+    for (const place of places) {
+      const one = this.#find(topics, place);
+      if (typeof one === 'object') bytes += bytesOf(one);
+      if (bytes > limits.responseBytes && found.length > 0) break;
+      found.push(one);
+    }
+    return found.every(isHere) ? found : Promise.all(found.map((one) => (isHere(one) ? one : this.#complete(one))));
+  }
+
+  #find(topics: readonly string[], place: Place): Found<StoredEntry> {
+    const recent = this.#parts.recent.take(topics, place);
+    if (recent !== undefined) return recent;
+    const { origin, seq } = place;
+    try {
+      return this.#parts.views.entry(origin, seq);
+    } catch (error) {
+      return this.#damaged(error);
+    }
+  }
+
+  /** Fetches the body from the archive. */
+  async #complete(stored: StoredEntry): Promise<Found<CompleteEntry>> {
+    const { bodies } = this.#parts.node;
+    try {
+      if (!this.#isArchiveDown) return (await bodies.complete([stored]))[0];
+      const fetched = bodies.ready(stored);
+      this.#isArchiveDown = fetched === undefined;
+      return fetched ?? 'damaged';
+    } catch (error) {
+      if (!isArchiveFailure(error)) return this.#damaged(error);
+      this.#isArchiveDown = true;
+      return 'damaged';
+    }
+  }
+
+  #damaged(error: unknown): 'damaged' {
+    if (!(error instanceof DataDamage)) throw error;
+    this.#parts.node.suspect(error);
+    return 'damaged';
+  }
+}
+
+/** The size of the body and the headers. */
+function bytesOf({ entry }: StoredEntry): number {
+  let bytes = entry.body === undefined ? entry.bodyLength : entry.body.length;
+  for (const name in entry.headers) bytes += name.length + Buffer.byteLength(entry.headers[name] ?? '');
+  return bytes;
+}
+
+/** Whether nothing has to be fetched from the archive. */
+function isHere(found: Found<StoredEntry>): found is Found<CompleteEntry> {
+  return found === undefined || found === 'damaged' || isComplete(found);
+}

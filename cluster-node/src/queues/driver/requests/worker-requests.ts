@@ -1,0 +1,327 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
+import { type AddedSetting, addedSettings } from '@grapevine/shared/contracts/queues/group-settings.ts';
+import type { JobChangesResponse, JobStatus, ProgressRequest } from '@grapevine/shared/contracts/queues/job-api.ts';
+import type {
+  ExtendResponse,
+  GroupList,
+  GroupReport,
+  GroupSettings,
+  Job,
+  LeaseResponse,
+  ListPart,
+  ReplayRequest,
+  SettleRequest,
+  SettleResponse,
+} from '@grapevine/shared/contracts/queues/queue-api.ts';
+import {
+  asksForResult,
+  deadLetterTopic,
+  jobAuthorOf,
+  jobKeyOf,
+  runHeader,
+} from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import type { ClosedLogs } from '../../../replication/closed-logs/closed-logs.ts';
+import type { KeyValueReader } from '../../../storage/store/key-value.ts';
+import { messageJson } from '../../../storage/views/reading/message-json.ts';
+import type { CompleteEntry } from '../../../storage/views/stored-entry.ts';
+import { isSettlementAwaited } from '../../core/delivery/awaited-settlements.ts';
+import { leaseEndedReason } from '../../core/delivery/suspects.ts';
+import type { Delivery, DeliveryOutcome } from '../../core/events.ts';
+import { keyInGroup } from '../../core/groups/key-in-group.ts';
+import type { JobQuery, JobState } from '../../core/jobs/job-states.ts';
+import type { GroupRules } from '../../core/records/records.ts';
+import type { DiagnosisParts } from '../diagnosis/diagnosis-parts.ts';
+import { DiagnosisRequests } from '../diagnosis/diagnosis-requests.ts';
+import { StackWriter } from '../diagnosis/stored-stacks.ts';
+import { addedSettingsIn, givenRules } from './given-rules.ts';
+import { isGone } from '../reading/gone-messages.ts';
+import { GroupReports } from '../backlog/group-reports.ts';
+import { JobControlRequests } from './job-control-requests.ts';
+import { type Found, JobMessages, type JobMessagesParts } from './job-messages.ts';
+import { findJob, statusOf } from './job-statuses.ts';
+import { noQuorum, OwnerRequests } from './owner-requests.ts';
+import type { QueueDriver, QueueNode, QueueRequest } from '../queue-driver.ts';
+import type {
+  Diagnosis,
+  GroupFilter,
+  JobControl,
+  JobFilter,
+  LeaseWait,
+  QueueService,
+  TopicFilter,
+} from '../queue-service.ts';
+import { fencingToken, parseReceipt, receiptText } from './receipts.ts';
+import { SettlementBatches } from './settlement-batches.ts';
+import type { Vote, VoteQuestion } from '../voters.ts';
+import { type Attempts, WorkerActivity } from '../backlog/worker-activity.ts';
+
+export interface WorkerRequestsParts extends JobMessagesParts {
+  readonly driver: QueueDriver;
+  readonly node: Pick<QueueNode, 'append' | 'bodies' | 'members' | 'suspect'>;
+  readonly views: JobMessagesParts['views'] & DiagnosisParts['views'];
+  readonly readRecord: DiagnosisParts['readRecord'];
+  readonly closedLogs: Pick<ClosedLogs, 'summarise'>;
+  /** Everything that is flushed. */
+  readonly store: KeyValueReader;
+}
+
+/** Serves the requests of workers at this node. */
+export class WorkerRequests implements QueueService {
+  readonly control: JobControl;
+  readonly diagnosis: Diagnosis;
+  readonly #parts: WorkerRequestsParts;
+  readonly #owner: OwnerRequests;
+  readonly #reports: GroupReports;
+  readonly #stacks: StackWriter;
+  readonly #messages: JobMessages;
+  readonly #activity = new WorkerActivity(systemClock);
+  readonly #stop = new AbortController();
+  readonly #settlements = new SettlementBatches(async (group, settlements) => {
+    const response = await this.#owner.confirmed({ type: 'settle', group, settlements });
+    return response.type === 'settled' ? response.results : [];
+  });
+
+  constructor(parts: WorkerRequestsParts) {
+    this.#parts = parts;
+    this.#owner = new OwnerRequests(parts);
+    this.#reports = new GroupReports(parts, this.#activity);
+    this.#messages = new JobMessages(parts);
+    this.#stacks = new StackWriter(parts);
+    this.diagnosis = new DiagnosisRequests({ ...parts, owner: this.#owner });
+    parts.driver.onFailure = ({ group, reason }) => {
+      if (reason === leaseEndedReason) this.#activity.noteEndedLease(group);
+    };
+    this.control = new JobControlRequests({
+      ...parts,
+      stopping: this.#stop.signal,
+      owner: this.#owner,
+      readJob: async (group, delivery) =>
+        this.#jobOf(group, delivery, (await this.#messages.read([group], [delivery]))[0]),
+    });
+  }
+
+  get isAboutToVote(): boolean {
+    return this.#parts.driver.isAboutToVote;
+  }
+
+  async topicsOf(group: string, ifNew?: readonly string[]): Promise<readonly string[]> {
+    const { driver } = this.#parts;
+    if (!driver.hasStarted) await this.#owner.waitForStart();
+    const state = driver.queues.state(group);
+    const exists = state?.isNew === false;
+    // The owner may have confirmed a definition that has not arrived here. Without it, the caller would be refused for
+    // the wrong topics.
+    if (!exists) this.#owner.requireNoOtherOwner(group);
+    return (exists ? undefined : ifNew) ?? state?.rules.topics ?? [group];
+  }
+
+  async lease(
+    group: string,
+    { count, waitMs, signal, calls = [] }: LeaseWait,
+    principal: string,
+  ): Promise<LeaseResponse> {
+    const deadlineMs = performance.now() + waitMs;
+    const leftMs = (): number => Math.max(0, deadlineMs - performance.now());
+    const signals = [signal, this.#stop.signal];
+    for (;;) {
+      const timeoutMs = (): number => (this.#parts.driver.isWorthWaiting(group) ? leftMs() : 0);
+      const request = (): QueueRequest => ({ type: 'lease', group, count, timeoutMs: timeoutMs(), calls });
+      const response = await this.#activity.waitFor(group, principal, this.#owner.request(request, waitMs, signals));
+      if (response.type !== 'leased') return { jobs: [] };
+      const { deliveries } = response;
+      this.#parts.driver.jobChanges.noteJobs(group, deliveries);
+      const topics = this.#parts.driver.queues.state(group)?.rules.topics ?? [];
+      const stored = await this.#messages.read(topics, deliveries);
+      const jobs: Job[] = [];
+      let used = 0;
+      for (const delivery of deliveries.slice(0, signal.aborted ? 0 : stored.length)) {
+        const job = this.#jobOf(group, delivery, stored[used++]);
+        if (job !== undefined) jobs.push(job);
+        // After a gap, a job would go to another worker than the one that can abandon it.
+        else if (calls.length > 1) break;
+      }
+      this.#release(group, deliveries.slice(used));
+      if (jobs.length > 0 || leftMs() === 0 || signals.some(({ aborted }) => aborted)) return { jobs };
+      // Thousands of messages in a row may be unreadable, so other work of the node continues between the tries.
+      await nextTurn();
+    }
+  }
+
+  async settle(group: string, { settlements }: SettleRequest, principal: string): Promise<SettleResponse> {
+    const parsed = settlements.map((one) => ({ receipt: parseReceipt(one.receipt), outcome: outcomeOf(one) }));
+    const results = await this.#settlements.settle(group, parsed);
+    this.#activity.noteSettlement(group, principal, attemptsIn(settlements, results));
+    const withStacks = settlements.filter((one, i) => 'stack' in one && results[i] === 'settled');
+    if (withStacks.length > 0) await this.#stacks.store(group, principal, withStacks);
+    return { results };
+  }
+
+  async extend(group: string, receipts: readonly string[], principal: string): Promise<ExtendResponse> {
+    this.#activity.noteExtension(group, principal);
+    const response = await this.#owner.confirmed({ type: 'extend', group, receipts: receipts.map(parseReceipt) });
+    return { leaseMs: response.type === 'extended' ? [...response.leaseMs] : [] };
+  }
+
+  async reportProgress(group: string, request: ProgressRequest): Promise<void> {
+    const reports = request.reports.map(({ receipt, progress }) => ({ receipt: parseReceipt(receipt), progress }));
+    await this.#owner.confirmed({ type: 'progress', group, reports });
+    this.#parts.driver.jobChanges.noteJobs(
+      group,
+      reports.map(({ receipt }) => receipt),
+    );
+  }
+
+  async readJobs(group: string, ids: readonly string[], isVisible: JobFilter): Promise<JobStatus[]> {
+    const { driver } = this.#parts;
+    const topics = await this.topicsOf(group);
+    this.#owner.requireNoOtherOwner(group);
+    const rules = { ...driver.queues.state(group)?.rules, topics };
+    const found = ids.map((id) => ({ id, job: findJob(this.#parts, group, rules, id, isVisible) }));
+    const jobs = found.flatMap(({ id, job }) => {
+      if (typeof job === 'string') return [];
+      for (const place of [job, job.original ?? job]) driver.jobChanges.watch(group, place, id);
+      return [job];
+    });
+    // A caller without a job in the group must not give it an owner. If it was removed, the owner says so.
+    const states = jobs.length === 0 && topics.length > 0 ? [] : [...(await this.#statesOf(group, jobs))];
+    return found.map(({ id, job }) => statusOf(id, typeof job === 'string' ? job : (states.shift() ?? 'unknown')));
+  }
+
+  async jobChanges(
+    group: string,
+    after: string | undefined,
+    { waitMs, signal }: Pick<LeaseWait, 'waitMs' | 'signal'>,
+  ): Promise<JobChangesResponse> {
+    await this.#statesOf(group, []);
+    return this.#parts.driver.jobChanges.wait(group, after, waitMs, AbortSignal.any([signal, this.#stop.signal]));
+  }
+
+  async abandon(group: string, calls: readonly string[]): Promise<void> {
+    const { driver } = this.#parts;
+    await this.#owner.confirmed({ type: 'abandon', group, calls });
+    // If this node is cut off, the next owner may know the leases but not their release. The BFF has to tell it too.
+    if (!driver.queues.mayDeliver(group, driver.now().monotonicMs)) throw noQuorum(driver);
+  }
+
+  async define(group: string, { skipBeforeMs, ...settings }: GroupSettings, mayLimit: TopicFilter): Promise<void> {
+    const dead = deadLetterTopic(group);
+    if (settings.topics?.includes(dead) === true) {
+      throw new GrapevineError('INVALID_ARGUMENT', `topics: a group cannot read its own dead letters, ${dead}.`);
+    }
+    const rules = givenRules(settings);
+    for (const name of addedSettingsIn(settings)) await this.#requireKnownToVoters(name);
+    await this.#owner.confirmed({ type: 'define', group, rules, skipBeforeMs, mayLimit });
+  }
+
+  async remove(group: string): Promise<void> {
+    await this.#owner.confirmed({ type: 'remove', group });
+  }
+
+  async replay(group: string, { fromMs }: ReplayRequest): Promise<void> {
+    await this.#owner.confirmed({ type: 'replay', group, fromMs });
+  }
+
+  async inspect(group: string, part: ListPart): Promise<GroupReport> {
+    await this.#owner.requireOwnership(group);
+    const { driver } = this.#parts;
+    // Otherwise every message would seem to wait for a worker.
+    if (!driver.hasQuorum || !driver.isWorthWaiting(group)) throw noQuorum(driver);
+    return this.#reports.report(group, part);
+  }
+
+  list(part: ListPart, isVisible: GroupFilter): Promise<GroupList> {
+    return this.#reports.list(part, isVisible);
+  }
+
+  vote(request: VoteQuestion): Vote {
+    const { driver, closedLogs } = this.#parts;
+    const vote = driver.vote(request);
+    return { ...vote, vector: closedLogs.summarise(vote.vector) };
+  }
+
+  endWaits(): void {
+    this.#stop.abort();
+  }
+
+  async #statesOf(group: string, jobs: readonly JobQuery[]): Promise<readonly JobState[]> {
+    const { driver } = this.#parts;
+    const response = await this.#owner.confirmed({ type: 'read-jobs', group, jobs });
+    // Another node may own the group by now.
+    if (!driver.isWorthWaiting(group)) throw noQuorum(driver);
+    return response.type === 'jobs' ? response.states : [];
+  }
+
+  /** Any voter can become the owner of a group, and one of an earlier release would not follow this setting. */
+  async #requireKnownToVoters(name: AddedSetting): Promise<void> {
+    const old = await this.#parts.driver.votersLacking(name);
+    if (old.length === 0) return;
+    throw new GrapevineError(
+      'INVALID_ARGUMENT',
+      `${name}: expected release ${addedSettings[name]} on all voters; upgrade ${old.join(', ')} first.`,
+    );
+  }
+
+  /** The worker has disconnected meanwhile, or its response has no room for these jobs. They go to the next request. */
+  #release(group: string, deliveries: readonly Delivery[]): void {
+    if (deliveries.length === 0) return;
+    const settlements = deliveries.map((receipt) => ({ receipt, outcome: { kind: 'release' } }) as const);
+    void this.#parts.driver.request({ type: 'settle', group, settlements });
+  }
+
+  /** Returns undefined for a message that cannot be delivered: it was erased since, or has to be repaired first. */
+  #jobOf(group: string, delivery: Delivery, stored: Found<CompleteEntry>): Job | undefined {
+    const { token, attempt, runMs, leaseMs } = delivery;
+    const hasEnded =
+      stored === undefined ||
+      (stored !== 'damaged' && runMs !== undefined && isGone(this.#parts, group, delivery, runMs));
+    if (hasEnded || stored === 'damaged') {
+      const outcome: DeliveryOutcome = { kind: hasEnded ? 'gone' : 'unreadable' };
+      void this.#parts.driver.request({ type: 'settle', group, settlements: [{ receipt: delivery, outcome }] });
+      return undefined;
+    }
+    const { queues } = this.#parts.driver;
+    const rules = queues.state(group)?.rules;
+    const message = jobMessage(stored, rules, runMs);
+    const { idempotencyKey } = stored.entry;
+    const job: Job = { message, receipt: receiptText(delivery), fencingToken: fencingToken(token), attempt, leaseMs };
+    const isAsked = asksForResult(message.headers) || rules?.keepsResults;
+    const keepsResult = isAsked === true && runMs === undefined;
+    if (keepsResult) job.keepsResult = true;
+    const inFlight = queues.inFlight(group) ?? Number.POSITIVE_INFINITY;
+    const delivered = { attempt, runMs, keepsResult, hasKey: message.key !== null, inFlight };
+    if (rules !== undefined && !isSettlementAwaited(delivered, rules)) job.maySettleLater = true;
+    return idempotencyKey === undefined ? job : { ...job, idempotencyKey };
+  }
+}
+
+/** The message as its worker gets it. `runMs`: the time of this run, if it is repeated. */
+function jobMessage(stored: CompleteEntry, rules: GroupRules | undefined, runMs: number | undefined): Message {
+  const message = messageJson(stored);
+  const key = keyInGroup(rules, jobKeyOf(message)) ?? null;
+  const author = jobAuthorOf(message);
+  if (runMs === undefined)
+    return key === message.key && author === message.author ? message : { ...message, key, author };
+  return { ...message, key, author, headers: { ...message.headers, [runHeader]: new Date(runMs).toISOString() } };
+}
+
+function outcomeOf(settlement: SettleRequest['settlements'][number]): DeliveryOutcome {
+  if (settlement.outcome === 'done') return { kind: 'done', result: settlement.result };
+  if (settlement.outcome === 'release') return { kind: 'release' };
+  const { outcome: kind, reason } = settlement;
+  if (kind === 'reject') return { kind, reason };
+  return { kind, reason, delayMs: settlement.delayMs, isPostponed: settlement.postpone === true };
+}
+
+/** A job that is released or postponed has not failed. */
+function attemptsIn(settlements: SettleRequest['settlements'], results: SettleResponse['results']): Attempts {
+  const attempts = { done: 0, failed: 0 };
+  settlements.forEach((one, i) => {
+    if (results[i] !== 'settled') return;
+    if (one.outcome === 'done') attempts.done++;
+    else if (one.outcome === 'reject' || (one.outcome === 'retry' && one.postpone !== true)) attempts.failed++;
+  });
+  return attempts;
+}

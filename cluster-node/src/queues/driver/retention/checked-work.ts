@@ -1,0 +1,105 @@
+import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { UnfinishedMessage, UnfinishedWork } from '../../../storage/retention/unfinished-work.ts';
+import type { Place } from '../../core/records/records.ts';
+import type { Survey } from '../voters.ts';
+
+/**
+ * How long the responses of the voters count, in milliseconds. A node that is cut off for longer may miss a new group.
+ */
+const validMs = 10_000;
+/**
+ * Least time between two questions, in milliseconds: under load, a small size limit always has newer messages to erase.
+ */
+const pauseMs = 500;
+
+export interface CheckedWorkParts {
+  /** Tells which messages are needed by the groups that this node knows. */
+  readonly work: UnfinishedWork;
+  /** What this node has on disk. */
+  flushed(): Vector;
+  survey(): Promise<Survey>;
+  /** Whether any group has ever had an owner, as far as this node knows. */
+  isUsed(): boolean;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+}
+
+/** One question to the voters. */
+interface Check extends Survey {
+  readonly askedMs: number;
+  /** The messages that this node had before it asked. */
+  readonly messages: Vector;
+}
+
+/**
+ * Keeps retention from erasing the jobs of groups that this node does not know yet, because it is behind. A majority of
+ * the voters has the definition of each group. So this node asks the voters what they have, and once it has that too,
+ * it knows every group that needs a message from before the question.
+ */
+export class CheckedWork implements UnfinishedWork {
+  readonly #parts: CheckedWorkParts;
+  /** The last check for which this node has everything that enough voters had. */
+  #passed: Check | undefined;
+  /** A later check, for which this node still lacks entries. */
+  #open: Check | undefined;
+  /** The time of the first check since `#passed` for which entries were missing. */
+  #behindSinceMs: number | undefined;
+  /** Whether `isNeeded` has kept a message only for lack of a check. The voters are asked only then. */
+  #wasUnsure = false;
+
+  constructor(parts: CheckedWorkParts) {
+    this.#parts = parts;
+  }
+
+  get isKnown(): boolean {
+    return this.#parts.work.isKnown;
+  }
+
+  isNeeded(topic: string, place: Place): boolean {
+    if (this.#parts.work.isNeeded(topic, place)) return true;
+    const isChecked = this.#isValid(this.#passed) && place.seq < (this.#passed.messages.get(place.origin) ?? 0);
+    this.#wasUnsure ||= !isChecked;
+    return !isChecked;
+  }
+
+  expire(messages: readonly UnfinishedMessage[]): Promise<boolean> {
+    return this.#parts.work.expire(messages);
+  }
+
+  async catchUp(): Promise<boolean> {
+    const isRecent = this.#passed !== undefined && this.#parts.clock.monotonicMs() < this.#passed.askedMs + pauseMs;
+    if (!this.#wasUnsure || isRecent) return false;
+    this.#wasUnsure = false;
+    const check = this.#isValid(this.#open) ? this.#open : await this.#ask();
+    const flushed = this.#parts.flushed();
+    const covered = check.vectors.filter((vector) => covers(flushed, vector));
+    const hasPassed = covered.length >= Math.min(check.needed, check.vectors.length);
+    this.#open = hasPassed ? undefined : check;
+    if (hasPassed) this.#passed = check;
+    this.#behindSinceMs = hasPassed ? undefined : (this.#behindSinceMs ?? check.askedMs);
+    if (this.#behindSinceMs !== undefined && check.askedMs > this.#behindSinceMs) throw stillBehind();
+    return hasPassed;
+  }
+
+  async #ask(): Promise<Check> {
+    const { clock, flushed, survey, isUsed } = this.#parts;
+    const [askedMs, messages] = [clock.monotonicMs(), new Map(flushed())];
+    const { vectors, needed } = await survey();
+    // In a cluster without work queues, the voters that respond are enough.
+    if (vectors.length >= needed || !isUsed()) return { askedMs, messages, vectors, needed };
+    throw new GrapevineError(
+      'NO_QUORUM',
+      'Only a majority of the voters can tell which messages the work queues need.',
+    );
+  }
+
+  #isValid(check: Check | undefined): check is Check {
+    return check !== undefined && this.#parts.clock.monotonicMs() - check.askedMs < validMs;
+  }
+}
+
+function stillBehind(): GrapevineError {
+  const found = 'This node lacks entries that a majority of the voters has, because it catches up or has a forked log.';
+  return new GrapevineError('UNAVAILABLE', `${found} It cannot tell yet which messages the work queues need.`);
+}

@@ -1,0 +1,65 @@
+import type { UnfinishedMessage, UnfinishedWork } from '../../../storage/retention/unfinished-work.ts';
+import { unlessDamaged } from '../../../storage/store/damage.ts';
+import type { Views } from '../../../storage/views/views.ts';
+import type { Place } from '../../core/records/records.ts';
+import type { QueueDriver } from '../queue-driver.ts';
+
+/** Messages that move to the dead letters at once. */
+const maxMessages = 64;
+/** No more of them move once their bodies have this many bytes. The copies have to fit into the smallest reserve. */
+const maxBytes = 512 * 1024;
+
+/** How long retention waits for the records about them. Without enough voters, it tries again later. */
+const waitMs = 2_000;
+
+/** Keeps retention from erasing messages that no worker has processed. */
+export class Expiry implements UnfinishedWork {
+  readonly #driver: QueueDriver;
+  readonly #views: Pick<Views, 'entry'>;
+
+  constructor(driver: QueueDriver, views: Pick<Views, 'entry'>) {
+    this.#driver = driver;
+    this.#views = views;
+  }
+
+  get isKnown(): boolean {
+    return this.#driver.hasStarted;
+  }
+
+  isNeeded(topic: string, message: Pick<UnfinishedMessage, 'origin' | 'seq'>): boolean {
+    return !this.isKnown || this.#driver.queues.known.groups.isNeeded(topic, message);
+  }
+
+  async expire(messages: readonly UnfinishedMessage[]): Promise<boolean> {
+    if (!this.isKnown) return false;
+    const { queues } = this.#driver;
+    const byGroup = Map.groupBy(
+      messages.flatMap(({ topic, ...place }) =>
+        queues.known.groups.needing(topic, place).map((group) => ({ group, place })),
+      ),
+      ({ group }) => group,
+    );
+    const counts = Array.from(byGroup, async ([group, needed]) => {
+      const places = this.#firstOf(
+        group,
+        needed.map(({ place }) => place),
+      );
+      const response = await this.#driver.request({ type: 'expire', group, places }, AbortSignal.timeout(waitMs));
+      return response.type === 'expired' ? response.count : 0;
+    });
+    return (await Promise.all(counts)).some((count) => count > 0);
+  }
+
+  /** Returns the messages for one write. Those that workers have will stay, so their bytes do not count. */
+  #firstOf(group: string, places: readonly Place[]): Place[] {
+    const first = places.slice(0, maxMessages);
+    let bytes = 0;
+    const last = first.findIndex((place) => {
+      if (this.#driver.queues.isWorkedOn(group, place)) return false;
+      const entry = unlessDamaged(() => this.#views.entry(place.origin, place.seq))?.entry;
+      if (entry !== undefined) bytes += entry.body === undefined ? entry.bodyLength : entry.body.length;
+      return bytes >= maxBytes;
+    });
+    return last === -1 ? first : first.slice(0, last + 1);
+  }
+}

@@ -1,0 +1,26 @@
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
+import type { Frontier } from '@grapevine/shared/merkle/frontier.ts';
+import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { CheckedSegment } from '../../../storage/store/log-store.ts';
+import { treeAfterGap, treeBeforeGap } from '../../wire/gap.ts';
+import type { GrownTree, NodeRun } from '../../wire/grown-tree.ts';
+import { isGap } from '../../wire/segment.ts';
+
+/** Appends leaf hashes, concatenated, to a copy of a tree. */
+export function withLeaves(before: Frontier, leafHashes: Uint8Array): GrownTree {
+  const frontier = before.clone();
+  const nodes: NodeRun[] = [];
+  frontier.append(leafHashes, (level, first, hashes) => nodes.push({ level, first, hashes }));
+  return { frontier, nodes };
+}
+
+/** Appends a segment or a gap to a copy of a tree. Undefined if the result does not have the root of its head. */
+export function withSegment(
+  hash: TreeHash,
+  before: Frontier,
+  { segment, leafHashes }: Pick<CheckedSegment, 'segment' | 'leafHashes'>,
+): GrownTree | undefined {
+  if (isGap(segment) && !equalBytes(treeBeforeGap(hash, segment).root(), before.root())) return undefined;
+  const grown = isGap(segment) ? treeAfterGap(hash, segment) : withLeaves(before, leafHashes);
+  return equalBytes(grown.frontier.root(), segment.head.root) ? grown : undefined;
+}

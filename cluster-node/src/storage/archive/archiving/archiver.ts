@@ -1,0 +1,343 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { hlcMs } from '@grapevine/shared/log/hlc.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import { BackgroundTask } from '../../../background/background-task.ts';
+import type { Segment } from '../../../replication/wire/segment.ts';
+import type { CopySource } from '../../../replication/wire/segment-copies.ts';
+import { useArchive } from '../../erasure-notes/archived-remains.ts';
+import { applyRemovals, type Removal, removableBodies, removalOf } from '../../retention/body-remover.ts';
+import type { UnfinishedWork } from '../../retention/unfinished-work.ts';
+import { type ArchivedObject, blockEntries, nextBlock, objectsOf } from '../../store/archive-blocks.ts';
+import { DataDamage, unlessDamaged } from '../../store/damage.ts';
+import type { LogStore } from '../../store/log-store.ts';
+import { segmentAt, treeOf } from '../../store/stored-log.ts';
+import { allOf } from './all-of.ts';
+import type { ErasedEverywhere } from './erasable-bodies.ts';
+import { ObjectEraser } from './object-eraser.ts';
+import { ObjectRepairer } from './object-repairer.ts';
+import { ObjectUpdater, type ObjectUpdaterParts } from './object-updater.ts';
+import { readBack } from '../objects.ts';
+import { type OldBlock, OldBlocks } from './old-blocks.ts';
+import { removeOrphans } from './orphans.ts';
+import { readUploaded, writeUploaded } from './progress.ts';
+
+/** When bodies are removed from this node. */
+export interface RemovalOptions {
+  /** Bytes that the node's database may use. The oldest bodies are removed beyond that. */
+  readonly maxDiskBytes?: number | undefined;
+  readonly removeAfterSeconds?: number | undefined;
+}
+
+export interface ArchiverParts extends ObjectUpdaterParts {
+  readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
+  /** Bytes that the database uses now, without free space in its file. */
+  readonly usedBytes: () => number;
+  /** The log that this node writes. */
+  readonly ownOrigin: string;
+  readonly options: RemovalOptions;
+  /** While the archive is being copied, it must not change. The node only notes what it has to erase from the copy. */
+  readonly isReadOnly?: boolean;
+  readonly work: Pick<UnfinishedWork, 'isKnown' | 'isNeeded'>;
+  readonly clock: Clock;
+  /** The copies that other nodes have of a segment. */
+  readonly copies: CopySource;
+  readonly erasedEverywhere: ErasedEverywhere;
+  /** Where the gap begins that has overtaken this node's copy of a log; undefined if there is none. */
+  readonly overtakenFrom?: (origin: string) => number | undefined;
+}
+
+/** Time between passes in milliseconds. One that finds nothing to do takes a tenth of a millisecond. */
+const pauseMs = 250;
+/** Time after a failure, in milliseconds. */
+const retryMs = 1_000;
+/** Time between two looks at the broken objects, in milliseconds. */
+const repairMs = 15_000;
+/** Nodes begin their passes over expired messages up to this much later than each other, in milliseconds. */
+const maxOffsetMs = 5 * 60_000;
+/** Time from the end of a search until all logs are searched again for bodies that had to stay, in milliseconds. */
+const searchAgainMs = 10 * 60_000;
+/**
+ * Time between two searches for orphans, and after one that failed, in milliseconds. Each reads the descriptions of all
+ * objects.
+ */
+const orphansMs = 24 * 3_600_000;
+const orphansRetryMs = 60_000;
+/**
+ * Time until the database shows removals, in milliseconds. It receives changes a quarter of a second after the journal.
+ */
+const shownMs = 500;
+/**
+ * Bytes of segments that are stored at the same time, and as many that are removed. While one object is on its way, the
+ * node prepares the next. A single block can have more: up to 16 MiB, and its large messages.
+ */
+const batchBytes = 8 * 1024 * 1024;
+/** Blocks in a batch, if their messages are short. */
+const batchBlocks = 16;
+/** Bytes of segments to verify before other work of the node continues: a millisecond. */
+const sliceBytes = 512 * 1024;
+
+const storing = { stores: true, erases: new Set<number>() };
+
+/** Bodies that can be removed, by segment. */
+interface Removable {
+  readonly block: OldBlock;
+  readonly object: ArchivedObject;
+  readonly seqs: ReadonlyMap<Segment, readonly number[]>;
+}
+
+/**
+ * Connects a node with the archive, in the background:
+ *
+ * - It stores this node's own log, block by block. Other nodes do the same with theirs, so each object is usually
+ *   stored once.
+ * - It removes old bodies from the disk, after they were read back from the archive and verified. If the archive lacks
+ *   any of them, this node stores them first, also those of other nodes' logs.
+ * - It erases from the archive what was erased on request, or has expired on every member.
+ * - It repairs broken objects, and removes what interrupted writes have left.
+ */
+export class Archiver implements Stoppable {
+  readonly name = 'archiver';
+  readonly #task: BackgroundTask;
+  readonly #repairTask: BackgroundTask;
+  readonly #orphansTask: BackgroundTask;
+  /** Counts since the start. */
+  readonly counts = { uploads: 0, uploadedBytes: 0, removedBytes: 0, failures: 0 };
+  readonly #parts: ArchiverParts;
+  readonly #blocks: OldBlocks;
+  readonly #updater: ObjectUpdater;
+  readonly #eraser: ObjectEraser;
+  readonly #repairer: ObjectRepairer;
+  /** The end of the last turn. Only the turns of one step and of one repair wait for it. */
+  #turn: Promise<unknown> = Promise.resolve();
+  /** The end of the blocks of this node's own log that are on their way to the archive. */
+  #uploadsEnd = 0;
+  /** Undefined until the search has passed all blocks that are due, which can take long in a large database. */
+  #searchAgainAtMs: number | undefined;
+  /** Suspects hurry the repairs, but the noted objects are not examined before this time. */
+  #repairAtMs = 0;
+  /** Removals that the database may not show yet, oldest first. */
+  #removals: { readonly ms: number; readonly bytes: number }[] = [];
+  #isNoting = false;
+
+  constructor(parts: ArchiverParts) {
+    this.#parts = parts;
+    this.#blocks = new OldBlocks(parts.store.flushed, parts.onDamage);
+    const updater = new ObjectUpdater(parts);
+    this.#updater = updater;
+    const offsetMs = Number.parseInt(parts.ownOrigin.slice(0, 8), 16) % maxOffsetMs;
+    this.#eraser = new ObjectEraser({ ...parts, updater, offsetMs });
+    this.#repairer = new ObjectRepairer({ ...parts, updater, inTurn: (work) => this.#inTurn(work) });
+    this.#task = new BackgroundTask({
+      name: this.name,
+      everyMs: pauseMs,
+      retryMs,
+      run: (stop) => this.#repeat(() => this.step(), stop),
+      activity: 'archiving',
+      logger: parts.logger,
+    });
+    this.#repairTask = new BackgroundTask({
+      name: 'archive repairs',
+      everyMs: repairMs,
+      run: (stop) => this.#repeat(() => this.repair(), stop),
+      activity: 'repairing objects of the archive',
+      logger: parts.logger,
+    });
+    parts.broken.onSuspect = () => this.#repairTask.hurry(pauseMs);
+    this.#orphansTask = new BackgroundTask({
+      name: 'archive orphans',
+      everyMs: orphansMs,
+      retryMs: orphansRetryMs,
+      run: async (stop) => {
+        await removeOrphans(parts, stop);
+        return undefined;
+      },
+      activity: 'removing orphans from the archive',
+      logger: parts.logger,
+    });
+  }
+
+  start(): void {
+    this.#task.start();
+    if (this.#parts.isReadOnly === true) return;
+    this.#repairTask.start(retryMs);
+    this.#orphansTask.start(retryMs);
+  }
+
+  /** Waits for the blocks in progress. */
+  async stop(): Promise<void> {
+    await Promise.all([this.#task.stop(), this.#repairTask.stop(), this.#orphansTask.stop()]);
+  }
+
+  /** For how long the oldest work has been due, in milliseconds: a block that is not stored, or an erasure. */
+  get backlogMs(): { readonly storing: number; readonly erasing: number } {
+    const { store, ownOrigin, clock } = this.#parts;
+    const end = readUploaded(store.flushed, ownOrigin) + blockEntries;
+    // If that segment is damaged, the block waits for its repair, and an earlier one tells since when.
+    const last = unlessDamaged(() => ({ segment: segmentAt(store.flushed, ownOrigin, end - 1) })) ?? {
+      segment: unlessDamaged(() => segmentAt(store.flushed, ownOrigin, end - blockEntries)),
+    };
+    const storing = last.segment === undefined ? 0 : Math.max(0, clock.wallMs() - hlcMs(last.segment.head.hlc));
+    return { storing, erasing: this.#eraser.backlogMs };
+  }
+
+  /**
+   * Gives each kind of work one turn, even if another one fails, and then rejects with the first failure. Returns
+   * whether more may be left to do.
+   */
+  async step(): Promise<boolean> {
+    // From now on, this node notes what it erases, also from objects that other nodes have stored.
+    if (!this.#isNoting) await this.#parts.store.maintain(useArchive);
+    this.#isNoting = true;
+    if (this.#parts.isReadOnly === true) return false;
+    const worked = await allOf([
+      this.#inTurn(() => this.#eraser.eraseUrgent()),
+      this.#inTurn(() => this.#eraser.eraseExpired()),
+      this.#inTurn(async () => (await allOf([this.#upload(), this.#remove()])).includes(true)),
+    ]);
+    return worked.includes(true);
+  }
+
+  /** Examines objects that reads have reported, and some of the broken ones. Returns whether to go on at once. */
+  async repair(): Promise<boolean> {
+    const { clock } = this.#parts;
+    const stop = this.#repairTask.stopSignal;
+    await this.#repairer.examineSuspects(stop);
+    if (clock.monotonicMs() < this.#repairAtMs) return false;
+    this.#repairAtMs = clock.monotonicMs() + repairMs / 2;
+    const hasRepaired = await this.#repairer.examineNoted(stop);
+    if (hasRepaired) this.#repairAtMs = 0;
+    return hasRepaired;
+  }
+
+  async #repeat(work: () => Promise<boolean>, stop: AbortSignal): Promise<undefined> {
+    try {
+      while (!stop.aborted && (await work()));
+    } catch (error) {
+      this.counts.failures += 1;
+      throw error;
+    }
+  }
+
+  /** Nothing is erased while a body is on its way to the archive, which would then keep it. */
+  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+    const result = this.#turn.then(work);
+    this.#turn = result.catch(() => undefined);
+    return result;
+  }
+
+  async #upload(): Promise<boolean> {
+    const { store, ownOrigin } = this.#parts;
+    const start = readUploaded(store.flushed, ownOrigin);
+    const objects: ArchivedObject[] = [];
+    let end = start;
+    for (let bytes = 0; bytes < batchBytes && end < start + batchBlocks * blockEntries; ) {
+      const found = this.#objectsOf(ownOrigin, end);
+      if (found === undefined) break;
+      objects.push(...found);
+      bytes += found.reduce((sum, { segments }) => sum + bytesOf(segments), 0);
+      end = nextBlock(store.flushed, ownOrigin, end);
+    }
+    this.#uploadsEnd = end;
+    if (end === start) return false;
+    await allOf(
+      objects.map(async (object) => this.#countUpload((await this.#updater.update(object, storing)).written)),
+    );
+    await store.maintain((batch) => writeUploaded(batch, ownOrigin, end));
+    return true;
+  }
+
+  async #remove(): Promise<boolean> {
+    const { options, work } = this.#parts;
+    if (!work.isKnown || (options.maxDiskBytes ?? options.removeAfterSeconds) === undefined) return false;
+    const removable = await this.#oldest();
+    await allOf((removable ?? []).map((one) => this.#removeObject(one)));
+    return removable !== undefined;
+  }
+
+  /**
+   * What can be removed of the oldest blocks, up to the limit of a batch. Undefined if no block has to leave this node.
+   */
+  async #oldest(): Promise<Removable[] | undefined> {
+    const { clock, options, work, usedBytes, ownOrigin, store } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    if (this.#searchAgainAtMs !== undefined && nowMs >= this.#searchAgainAtMs) {
+      this.#blocks.startOver();
+      this.#searchAgainAtMs = undefined;
+    }
+    this.#removals = this.#removals.filter(({ ms }) => nowMs - ms < shownMs);
+    const used = usedBytes() - this.#removals.reduce((sum, { bytes }) => sum + bytes, 0);
+    const tooMany = used - (options.maxDiskBytes ?? Number.POSITIVE_INFINITY);
+    const dueMs = clock.wallMs() - (options.removeAfterSeconds ?? Number.POSITIVE_INFINITY) * 1_000;
+    if (tooMany <= 0 && options.removeAfterSeconds === undefined) return undefined;
+    const uploaded = readUploaded(store.flushed, ownOrigin);
+    const found: Removable[] = [];
+    let [blocks, bytes] = [0, 0];
+    await this.#blocks.search();
+    for (; blocks < batchBlocks && bytes < batchBytes; blocks++) {
+      const block = this.#blocks.oldest;
+      if (block === undefined || (bytes >= tooMany && hlcMs(block.hlc) >= dueMs)) {
+        this.#searchAgainAtMs ??= nowMs + searchAgainMs;
+        break;
+      }
+      if (block.origin === ownOrigin && block.start >= uploaded && block.start < this.#uploadsEnd) break;
+      for (const object of this.#objectsOf(block.origin, block.start) ?? []) {
+        const all = this.#updater.local(() => object.segments.map((one) => [one, removableBodies(one, work)] as const));
+        if (all === 'damaged') continue;
+        const seqs = new Map(all.filter(([, ofSegment]) => ofSegment.length > 0));
+        if (seqs.size > 0) found.push({ block, object, seqs });
+        bytes += bytesOf([...seqs.keys()]);
+      }
+      await this.#blocks.take(block);
+      await nextTurn();
+    }
+    return blocks === 0 ? undefined : found;
+  }
+
+  async #removeObject({ block, object, seqs }: Removable): Promise<void> {
+    const { archive, store, hash, clock, onDamage } = this.#parts;
+    try {
+      const { stored: before, written, isBroken } = await this.#updater.update(object, storing);
+      this.#countUpload(written);
+      // Its bodies stay until a search after the repair finds them again.
+      if (isBroken) return;
+      const stored = written === 0 ? before : await readBack(archive, object);
+      const removals: Removal[] = [];
+      let verified = 0;
+      for (const [segment, ofSegment] of seqs) {
+        const tree = treeOf(store.flushed, segment.origin);
+        const removal = removalOf(segment, ofSegment, stored.get(segment.firstSeq), tree, hash);
+        if (removal !== undefined) removals.push(removal);
+        verified += segment.bytes.length;
+        if (verified < sliceBytes) continue;
+        await nextTurn();
+        verified = 0;
+      }
+      const bytes = await store.maintain((batch) => applyRemovals(batch, removals));
+      this.#removals.push({ ms: clock.monotonicMs(), bytes });
+      this.counts.removedBytes += bytes;
+    } catch (error) {
+      if (error instanceof DataDamage) return onDamage(error);
+      this.#blocks.putBack(block);
+      throw error;
+    }
+  }
+
+  #countUpload(bytes: number): void {
+    if (bytes > 0) this.counts.uploads += 1;
+    this.counts.uploadedBytes += bytes;
+  }
+
+  /** Undefined if the block cannot be stored now. */
+  #objectsOf(origin: string, start: number): ArchivedObject[] | undefined {
+    // The other members have erased such a block from the archive. This node is about to prune it, and could not find
+    // its objects afterwards.
+    if (start + blockEntries > (this.#parts.overtakenFrom?.(origin) ?? Number.POSITIVE_INFINITY)) return undefined;
+    const objects = this.#updater.local(() => objectsOf(this.#parts.store.flushed, origin, start));
+    return objects === 'damaged' ? undefined : objects;
+  }
+}
+
+function bytesOf(segments: readonly Segment[]): number {
+  return segments.reduce((sum, { bytes }) => sum + bytes.length, 0);
+}

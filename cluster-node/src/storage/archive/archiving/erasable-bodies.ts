@@ -1,0 +1,34 @@
+import { isRequested } from '../../erasure-notes/archived-remains.ts';
+import { wasRequested } from '../../erasure-notes/erased-on-request.ts';
+import type { ArchivedObject } from '../../store/archive-blocks.ts';
+import type { KeyValueReader } from '../../store/key-value.ts';
+import { erasedIn } from '../objects.ts';
+
+/** Returns those of the entries `seqs`, in ascending order, that every other member has erased too. */
+export type ErasedEverywhere = (origin: string, seqs: readonly number[]) => Promise<ReadonlySet<number>>;
+
+/** The entries of an object that this node has erased. */
+export interface ErasableBodies {
+  /** Their bodies may leave the archive. */
+  readonly erases: ReadonlySet<number>;
+  /** Their bodies have to stay for now. */
+  readonly spared: ReadonlySet<number>;
+}
+
+/**
+ * All members share the archive. So a body leaves it only on request, or once every member has erased it. A request
+ * does not wait for other members: an object with an open one gets no other change.
+ */
+export async function erasableBodies(
+  data: KeyValueReader,
+  erasedEverywhere: ErasedEverywhere,
+  { segments }: ArchivedObject,
+): Promise<ErasableBodies> {
+  const origin = segments[0]?.origin ?? '';
+  const erased = erasedIn(segments);
+  const open = erased.filter((seq) => isRequested(data, { origin, seq }));
+  // A backup or an orphan can bring back the bodies of earlier requests.
+  const earlier = erased.filter((seq) => wasRequested(data, origin, seq));
+  const erases = new Set([...earlier, ...(open.length > 0 ? open : await erasedEverywhere(origin, erased))]);
+  return { erases, spared: new Set(erased).difference(erases) };
+}

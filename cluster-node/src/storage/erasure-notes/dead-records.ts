@@ -1,0 +1,66 @@
+/** Removes the records of pruned entries from the indexes of ids and of idempotency keys. */
+
+import { hashIn, locate } from '@grapevine/shared/merkle/tiles.ts';
+import type { Gap } from '../../replication/wire/segment.ts';
+import type { Batch } from '../store/batch.ts';
+import { type Indexes, indexNumbers, recentMessages } from '../store/indexes/indexes.ts';
+import type { KeyValueReader } from '../store/key-value.ts';
+import { ordinalKey, tileKey } from '../store/keys.ts';
+import type { Place } from '../store/indexes/place-record.ts';
+import { readManifest } from '../store/indexes/run-manifest.ts';
+import { recordsPerChunk } from '../store/indexes/run-search.ts';
+import { continueFullMerge, isInFullMerge, startFullMerge } from '../store/indexes/sorted-runs.ts';
+import { gapAt } from '../store/stored-log.ts';
+import { decodeNote, encodeNote, noteKey } from './pruning-notes.ts';
+
+/** The key of a note with the number of entries that were pruned since the last full merge began. */
+const deadKey = noteKey('dead');
+/** A full merge reads all records of the indexes, so it waits until this share of them belongs to pruned entries. */
+const deadShare = 0.5;
+
+export function countDeadRecords(batch: Batch, entries: number): void {
+  batch.put('meta', deadKey, encodeNote(decodeNote(batch.get('meta', deadKey)) + entries));
+}
+
+/** Does some milliseconds of a full merge, if one is due. Returns whether it did. Throws `DataDamage`. */
+export function dropDeadRecords(batch: Batch, indexes: Indexes): boolean {
+  const unfinished = indexNumbers.find((index) => isInFullMerge(batch, index));
+  if (unfinished !== undefined) {
+    continueFullMerge(batch, unfinished, recentMessages, isUnprunedIn(batch));
+    // The filters in memory follow the runs after each flush.
+    if (!isInFullMerge(batch, unfinished)) indexes.flush(batch);
+    return true;
+  }
+  if (!isDue(batch)) return false;
+  indexes.flush(batch);
+  for (const index of indexNumbers) startFullMerge(batch, index);
+  batch.delete('meta', deadKey);
+  return true;
+}
+
+function isDue(reader: KeyValueReader): boolean {
+  const chunksOf = (index: number): number =>
+    readManifest(reader, index).runs.reduce((sum, { first, end }) => sum + end - first, 0);
+  const records = Math.max(...indexNumbers.map(chunksOf)) * recordsPerChunk;
+  return records > 0 && decodeNote(reader.get('meta', deadKey)) >= deadShare * records;
+}
+
+/**
+ * Returns a function that tells whether an entry is not pruned. It remembers gaps, so it is valid only while the data
+ * of `reader` does not change. An entry whose place cannot be read counts as not pruned.
+ */
+function isUnprunedIn(reader: KeyValueReader): (place: Place) => boolean {
+  const lastGaps = new Map<number, Gap>();
+  return ({ ordinal, seq }) => {
+    const last = lastGaps.get(ordinal);
+    if (last !== undefined && seq >= last.firstSeq && seq < last.head.size) return false;
+    const origin = last?.origin ?? reader.get('origins', ordinalKey(ordinal))?.toHex();
+    if (origin === undefined) return true;
+    // The leaf of a retained message is quicker to read than its segment.
+    const { tile, offset } = locate(0, seq);
+    if (hashIn(reader.get('tiles', tileKey(origin, 0, tile)), offset) !== undefined) return true;
+    const gap = gapAt(reader, origin, seq);
+    if (gap !== undefined) lastGaps.set(ordinal, gap);
+    return gap === undefined;
+  };
+}

@@ -1,0 +1,137 @@
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
+import { sha256 } from '../../../replication/crypto/node-tree-hash.ts';
+import type { LocalEntry } from '../../../replication/wire/archived-record.ts';
+import type { Batch } from '../batch.ts';
+import { DataDamage, readStored } from '../damage.ts';
+import { encodedSize, readHeads } from '../head-record.ts';
+import type { KeyValueReader } from '../key-value.ts';
+import { everything, metaKey, seqOfKey, seqsFrom } from '../keys.ts';
+import { maxOrigins, Ordinals } from './ordinals.ts';
+import { PlaceIndex } from './place-index.ts';
+import { isManifestKey } from './run-manifest.ts';
+import { decodeStoredSegment, entriesLeftIn, storedLeaves } from '../stored-log.ts';
+
+/**
+ * Messages whose index records are only in memory. A larger number means fewer runs to search, but longer flushes,
+ * during which all commits wait (about 2 ms for this number). It also means a longer start, because a start reads these
+ * messages again.
+ */
+export const recentMessages = 4096;
+const checkpointKey = metaKey('checkpoint');
+
+/** The numbers of the two indexes in the table `runs`. */
+export const indexNumbers = [0, 1];
+
+/** The two indexes from hashes to places: by message id, and by author and idempotency key. */
+export class Indexes {
+  readonly ids = new PlaceIndex(0, recentMessages, { mostlyNew: false });
+  readonly keys = new PlaceIndex(1, recentMessages, { mostlyNew: true });
+  /** Places name origins by these. */
+  readonly ordinals = new Ordinals();
+  #recent = 0;
+  #flushes = 0;
+
+  /** How often the records in memory were flushed to disk. */
+  get flushes(): number {
+    return this.#flushes;
+  }
+
+  /** Reserves space for the records of up to 256 more messages. Flushes first if there is not enough. */
+  reserve(batch: Batch, messages: number): void {
+    if (this.#recent + messages > recentMessages) this.flush(batch);
+    this.#recent += messages;
+  }
+
+  /** Flushes the records in memory to disk, so that a start does not have to read them from the logs. */
+  flush(batch: Batch): void {
+    this.#flushes += 1;
+    this.ids.flush(batch, this.#flushes);
+    this.keys.flush(batch, this.#flushes);
+    batch.put('meta', checkpointKey, encodeCheckpoint(batch));
+    this.#recent = 0;
+  }
+
+  /**
+   * Copies what flushes wrote to `lost`, a batch that is given up, into `batch`. The records are no longer in memory.
+   * Those of messages that are given up too do no harm.
+   */
+  keepFlushed(lost: Batch, batch: Batch): void {
+    for (const change of lost.changesTo('runs')) batch.add(change);
+    for (const { key, value } of lost.changesTo('meta')) {
+      if (value !== undefined && isManifestKey(key)) batch.put('meta', key, value);
+    }
+    batch.put('meta', checkpointKey, encodeCheckpoint(batch));
+  }
+
+  /** Drops the records of the first `flushes` flushes from memory, because they are visible in `flushed` now. */
+  settle(flushes: number, flushed: KeyValueReader): void {
+    this.ids.settle(flushes, flushed);
+    this.keys.settle(flushes, flushed);
+  }
+
+  /** Rebuilds the records in memory from the flushed logs, starting at the last checkpoint. */
+  load(reader: KeyValueReader): void {
+    // Read first: if the database is closed, the records in memory have to stay for later reads.
+    const [checkpoint, heads] = [readCheckpoint(reader), readHeads(reader)];
+    this.ids.clear();
+    this.keys.clear();
+    this.ordinals.load(reader);
+    let [ids, keys] = [0, 0];
+    for (const { ordinal, head } of heads) {
+      const indexed = checkpoint.get(head.origin) ?? 0;
+      for (const [seq, id] of storedLeaves(reader, { origin: head.origin, firstSeq: indexed, endSeq: head.size })) {
+        this.ids.add(id, { ordinal, seq });
+        ids += 1;
+      }
+      for (const [key, bytes] of reader.range('segments', seqsFrom(head.origin, indexed))) {
+        for (const entry of readableEntries(head.origin, seqOfKey(key), bytes)) {
+          if (entry.idempotencyKey === undefined) continue;
+          this.keys.add(hashOfKey(entry.author, entry.idempotencyKey), { ordinal, seq: entry.seq });
+          keys += 1;
+        }
+      }
+    }
+    // A damaged tree can lack the ids of entries with keys.
+    this.#recent = Math.max(ids, keys);
+  }
+}
+
+/**
+ * The entries of a stored segment. Returns none for a damaged segment, so that the node can start. A repair adds them
+ * later.
+ */
+function readableEntries(origin: string, firstSeq: number, bytes: Uint8Array): LocalEntry[] {
+  try {
+    return entriesLeftIn(decodeStoredSegment(origin, firstSeq, bytes));
+  } catch (error) {
+    if (error instanceof DataDamage) return [];
+    throw error;
+  }
+}
+
+/** The hash under which an author's idempotency key is indexed. */
+export function hashOfKey(author: string, idempotencyKey: NonNullable<LocalEntry['idempotencyKey']>): Uint8Array {
+  return sha256(`${author}\0${idempotencyKey}`);
+}
+
+/** How far the runs cover the log of each origin: `(origin 16 · size u48) × origins`. */
+function encodeCheckpoint(reader: KeyValueReader): Uint8Array {
+  const writer = new ByteWriter(maxOrigins * 22);
+  for (const [origin, record] of reader.range('heads', everything)) {
+    writer.bytes(origin);
+    writer.bytes(encodedSize(record));
+  }
+  return writer.finish();
+}
+
+function readCheckpoint(reader: KeyValueReader): Vector {
+  const sizes = new Map<string, number>();
+  const bytes = reader.get('meta', checkpointKey);
+  if (bytes === undefined) return sizes;
+  return readStored('Checkpoint of the indexes', () => {
+    const fields = new ByteReader(bytes);
+    while (fields.remaining > 0) sizes.set(toHex(fields.bytes(16)), fields.u48());
+    return sizes;
+  });
+}

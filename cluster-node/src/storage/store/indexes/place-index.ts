@@ -1,0 +1,70 @@
+import type { Batch } from '../batch.ts';
+import type { KeyValueReader } from '../key-value.ts';
+import { Memtable } from './memtable.ts';
+import { type Place, placeOf, prefixBytes } from './place-record.ts';
+import { RunFilters } from './run-filters.ts';
+import { findInRuns } from './run-search.ts';
+import { addRun, mergeRuns } from './sorted-runs.ts';
+
+/**
+ * An index from the first bytes of a hash to places in the logs. The newest records are in memory, the others in sorted
+ * runs. Results are only candidates: different hashes may begin alike, and a record may belong to a commit that is not
+ * flushed yet.
+ */
+export class PlaceIndex {
+  readonly #index: number;
+  readonly #capacity: number;
+  readonly #filters: RunFilters | undefined;
+  #recent: Memtable;
+  /** Records that pending transactions write to disk. They are kept for reads until the transactions are visible. */
+  #flushing: { readonly flush: number; readonly memtable: Memtable }[] = [];
+
+  /**
+   * `index` is its number in the table `runs`, and `capacity` the number of records between two flushes (see
+   * `Memtable`). `mostlyNew`: most searches are for hashes that it does not have. Filters then save reading the runs,
+   * but they have to be built from them after every start.
+   */
+  constructor(index: number, capacity: number, { mostlyNew }: { readonly mostlyNew: boolean }) {
+    this.#index = index;
+    this.#capacity = capacity;
+    this.#filters = mostlyNew ? new RunFilters(index) : undefined;
+    this.#recent = new Memtable(capacity);
+  }
+
+  add(hash: Uint8Array, place: Place): void {
+    this.#recent.add(hash, place);
+  }
+
+  find(reader: KeyValueReader, hash: Uint8Array): Place[] {
+    const prefix = hash.subarray(0, prefixBytes);
+    const memtables = [this.#recent, ...this.#flushing.map(({ memtable }) => memtable)];
+    const recent = memtables.flatMap((memtable) => memtable.find(prefix));
+    // The filters know only flushed runs, but the records of later ones are still in memory.
+    if (this.#filters?.excludesAll(prefix) === true) return recent.map(placeOf);
+    return [...recent, ...findInRuns(reader, this.#index, prefix, this.#filters)].map(placeOf);
+  }
+
+  /** Writes the records in memory to a run, and merges runs to keep up. The number `flush` must ascend. */
+  flush(batch: Batch, flush: number): void {
+    addRun(batch, this.#index, this.#recent.sorted());
+    mergeRuns(batch, this.#index, this.#capacity);
+    this.#flushing.push({ flush, memtable: this.#recent });
+    this.#recent = new Memtable(this.#capacity);
+  }
+
+  /** Drops the records of flushes up to `flush`, which are visible in `flushed` now. */
+  settle(flush: number, flushed: KeyValueReader): void {
+    if (this.#flushing.some((flushing) => flushing.flush <= flush)) {
+      this.#flushing = this.#flushing.filter((flushing) => flushing.flush > flush);
+      this.#filters?.noteChange();
+    }
+    this.#filters?.extend(flushed);
+  }
+
+  /** Drops all records in memory. */
+  clear(): void {
+    this.#recent = new Memtable(this.#capacity);
+    this.#flushing = [];
+    this.#filters?.clear();
+  }
+}

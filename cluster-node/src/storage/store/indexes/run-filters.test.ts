@@ -1,0 +1,89 @@
+import assert from 'node:assert/strict';
+import { hash } from 'node:crypto';
+import { test } from 'node:test';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { Batch } from '../batch.ts';
+import { DataDamage } from '../damage.ts';
+import { chunkKey, metaKey } from '../keys.ts';
+import { MemoryKeyValue } from '../memory-key-value.fixture.ts';
+import { Memtable } from './memtable.ts';
+import { placeOf, prefixBytes } from './place-record.ts';
+import { RunFilters } from './run-filters.ts';
+import { readManifest } from './run-manifest.ts';
+import { findInRuns } from './run-search.ts';
+import { addRun, mergeRuns } from './sorted-runs.ts';
+
+const index = 1;
+const perRun = 600;
+const hashOf = (seq) => hash('sha256', String(seq), 'buffer');
+
+/** Adds runs of `perRun` records each, and merges them. Calls `settled` after each. */
+async function fill(data, runs, settled = () => {}) {
+  for (let seq = 0; seq < runs * perRun; ) {
+    const memtable = new Memtable(1_024);
+    for (let i = 0; i < perRun; i++, seq++) memtable.add(hashOf(seq), { ordinal: 1, seq });
+    const batch = new Batch(data);
+    addRun(batch, index, memtable.sorted());
+    mergeRuns(batch, index, perRun);
+    await data.write([...batch.changes()]);
+    settled(seq);
+  }
+}
+
+test('filters never hide a record, whenever they are extended during merges', async () => {
+  const data = new MemoryKeyValue();
+  const filters = new RunFilters(index);
+  const random = new SeededRandom(5);
+  await fill(data, 40, (size) => {
+    filters.noteChange();
+    for (let steps = random.below(4); steps > 0; steps--) filters.extend(data);
+    for (let i = 0; i < 200; i++) {
+      const seq = random.below(size);
+      const found = findInRuns(data, index, hashOf(seq), filters).map((record) => placeOf(record).seq);
+      assert.ok(found.includes(seq), `${seq} of ${size}`);
+      assert.equal(filters.excludesAll(hashOf(seq)), false, `${seq} of ${size}`);
+    }
+  });
+});
+
+test('complete filters exclude nearly every run that does not have a record', async () => {
+  const data = new MemoryKeyValue();
+  await fill(data, 11);
+  const filters = new RunFilters(index);
+  const { runs } = readManifest(data, index);
+  const excluded = () => {
+    let count = 0;
+    for (let seq = 1e6; seq < 1e6 + 1_000; seq++) {
+      count += runs.filter((run) => filters.excludes(run, hashOf(seq).subarray(0, prefixBytes))).length;
+    }
+    return count / 1_000 / runs.length;
+  };
+  assert.equal(excluded(), 0);
+  for (let steps = 0; steps < 10; steps++) filters.extend(data);
+  assert.ok(excluded() > 0.97, `${excluded()}`);
+  const absent = Array.from({ length: 1_000 }, (_, i) => hashOf(1e6 + i));
+  assert.ok(absent.filter((prefix) => filters.excludesAll(prefix)).length > 900);
+  filters.clear();
+  assert.equal(excluded(), 0);
+});
+
+test('a run with a damaged chunk is always searched, so that the damage is reported', async () => {
+  const data = new MemoryKeyValue();
+  await fill(data, 1);
+  const [run] = readManifest(data, index).runs;
+  await data.write([{ table: 'runs', key: chunkKey(index, run.id, run.first + 1), value: new Uint8Array(5) }]);
+  const filters = new RunFilters(index);
+  for (let steps = 0; steps < 3; steps++) filters.extend(data);
+  for (let seq = 0; seq < perRun; seq++) {
+    assert.equal(filters.excludes(run, hashOf(seq).subarray(0, prefixBytes)), false);
+  }
+});
+
+test('a damaged manifest is left to searches', async () => {
+  const data = new MemoryKeyValue();
+  await fill(data, 1);
+  await data.write([{ table: 'meta', key: metaKey(`runs/${index}`), value: Uint8Array.of(1) }]);
+  const filters = new RunFilters(index);
+  assert.doesNotThrow(() => filters.extend(data));
+  assert.throws(() => findInRuns(data, index, hashOf(1).subarray(0, prefixBytes), filters), DataDamage);
+});

@@ -1,0 +1,383 @@
+import { existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { type Database as LmdbDatabase, open, type RangeOptions, type RootDatabase } from 'lmdb';
+import { z } from 'zod';
+import { diskSpace, marginBytes, requireRoom, transactionSpace, usualSpace } from '../disk/disk-room.ts';
+import { diskTrouble } from '../disk/disk-trouble.ts';
+import {
+  type Change,
+  type Database,
+  type KeyRange,
+  type KeyValue,
+  type Place,
+  type Table,
+  tables,
+} from '../key-value.ts';
+import { metaKey } from '../keys.ts';
+import { carefulDeletion, type PackedFile, packingChanges } from './pack-pages.ts';
+import { type InTurn, type PageCounts, wipePages } from './wipe-pages.ts';
+
+type BinaryDatabase = LmdbDatabase<Uint8Array, Uint8Array>;
+
+interface OpenOptions {
+  readonly readOnly: boolean;
+}
+
+export interface DatabaseSizes {
+  readonly usedBytes: number;
+  readonly reusableBytes: number;
+  /** Bytes of each table's pages. The rest of `usedBytes` are LMDB's own records. */
+  readonly byTable: ReadonlyMap<Table, number>;
+}
+
+const binary = { encoding: 'binary', keyEncoding: 'binary' } as const;
+
+/** With less free space, in bytes, the file must not grow without need. It is as much as four full journals. */
+const tightBytes = 32 * 1024 * 1024;
+/** Smaller transactions make the file grow too little to be worth two more. */
+const largeBytes = 64 * 1024;
+const withoutEffect: readonly Change[] = [
+  { table: 'meta', key: metaKey('unused'), value: new Uint8Array(0) },
+  { table: 'meta', key: metaKey('unused'), value: undefined },
+];
+
+/** One LMDB environment (`data.mdb` and `lock.mdb`) in an existing folder, with one database per table. */
+export class LmdbKeyValue implements Database {
+  spareBytes = Number.POSITIVE_INFINITY;
+  readonly #folder: string;
+  readonly #options: OpenOptions;
+  #env: RootDatabase<Uint8Array, Uint8Array> | undefined;
+  /** Empty while the environment is closed. A read from a closed environment would end the process some time later. */
+  #databases: ReadonlyMap<Table, BinaryDatabase> = new Map();
+  /** Identifies the opened file, even if another file has its name now. */
+  readonly #identity: string | undefined;
+  /** Settles with the newest write. */
+  #written: Promise<void> = Promise.resolve();
+
+  private constructor(folder: string, options: OpenOptions) {
+    this.#folder = folder;
+    this.#options = options;
+    this.#open();
+    this.#identity = identityOf(folder);
+  }
+
+  /** Throws `DATA_DIR_UNUSABLE` if LMDB cannot open the file, or if it does not exist and `readOnly` is set. */
+  static open(folder: string, options: OpenOptions): LmdbKeyValue {
+    if (options.readOnly) requireDatabase(folder);
+    return new LmdbKeyValue(folder, options);
+  }
+
+  get(table: Table, key: Uint8Array): Uint8Array | undefined {
+    const temporary = this.#database(table).getBinaryFast(key);
+    return temporary === undefined ? undefined : copyOf(temporary);
+  }
+
+  /**
+   * Reads in chunks, and closes LMDB's cursor before it yields. An open cursor holds a snapshot, whose pages are
+   * neither reused nor wiped, so a caller that abandons the iterator must not be able to leave one behind.
+   */
+  *range(table: Table, { from, to, reverse = false }: KeyRange): Generator<KeyValue> {
+    let bounds: RangeOptions = reverse
+      ? { start: to, exclusiveStart: true, end: from, inclusiveEnd: true, reverse }
+      : { start: from, end: to };
+    // Many callers need only the first pair.
+    for (let limit = 1; ; limit = Math.min(4 * limit, maxChunkPairs)) {
+      const { pairs, continueAfter, failure } = readChunk(this.#database(table), bounds, limit);
+      yield* pairs;
+      if (failure !== undefined) throw failure;
+      if (continueAfter === undefined) return;
+      bounds = { ...bounds, start: continueAfter, exclusiveStart: true };
+    }
+  }
+
+  write(changes: Iterable<Change>): Promise<void> {
+    const all = [...changes];
+    const deleted = all.filter(({ table, value }) => value === undefined && table === 'segments').map(({ key }) => key);
+    // Segments contain the texts of messages, which an erasure has to find later.
+    const careful = (): Change[] => [...carefulDeletion(this.#packedFile(), 'segments', deleted), ...all];
+    return this.#enqueue(deleted.length === 0 ? () => all : careful);
+  }
+
+  /** Bytes of all pages with data. The file is larger by its free pages, which later writes use. */
+  get usedBytes(): number {
+    const { all, free, bytes } = countPages(this.#databases.values(), 0);
+    return (all - free) * bytes;
+  }
+
+  /** Bytes of the free pages inside the file; 0 while it is closed. */
+  get reusableBytes(): number {
+    if (this.#env === undefined) return 0;
+    const { free, bytes } = countPages(this.#databases.values(), 0);
+    return free * bytes;
+  }
+
+  /** Reads only LMDB's counters, so it takes the same time for any amount of data. Throws while it is closed. */
+  sizes(): DatabaseSizes {
+    const { all, free, bytes } = countPages(this.#databases.values(), 0);
+    const bytesOf = (table: Table): number => bytes * pagesOf(treeSchema.parse(this.#database(table).getStats()));
+    const byTable = new Map(tables.map((table) => [table, bytesOf(table)]));
+    return { usedBytes: (all - free) * bytes, reusableBytes: free * bytes, byTable };
+  }
+
+  async reopen(): Promise<void> {
+    this.#requireFile();
+    await this.close();
+    this.#open();
+  }
+
+  wipe(places: readonly Place[], inTurn: InTurn, stop: AbortSignal): Promise<void> {
+    const file = {
+      pages: () => countPages(this.#databases.values(), statSync(dataFile(this.#folder)).size),
+      keys: this.#keys.bind(this),
+      // Wiping occupies all free pages, so they do not count.
+      spareBytes: () => requireRoom(this.#folder, marginBytes),
+      write: (changes: readonly Change[]) => this.#enqueue(() => changes),
+    };
+    return wipePages(file, places, inTurn, stop);
+  }
+
+  async pack(table: Table, range: KeyRange, inTurn: InTurn): Promise<void> {
+    let refusal: unknown;
+    await inTurn(async () => {
+      let changes: Change[];
+      try {
+        changes = packingChanges(this.#packedFile(), table, range);
+        await this.#requireRoom(changes);
+      } catch (error) {
+        // An error in a turn counts as a failed write, after which the store refuses publishes for a while.
+        refusal = error;
+        return;
+      }
+      if (changes.length > 0) await this.#enqueue(() => changes);
+    });
+    if (refusal !== undefined) throw refusal;
+  }
+
+  /** Throws after closing if a reader was still open, which is a defect of this class. */
+  async close(): Promise<void> {
+    const env = this.#env;
+    if (env === undefined) return;
+    this.#env = undefined;
+    this.#databases = new Map();
+    // The list includes other processes, and one that only reads may run beside the one that writes.
+    const readers = this.#options.readOnly ? 0 : countOpenReaders(env);
+    await env.close();
+    if (readers > 0) throw new Error(`Expected no open reader of the database at its end, found ${readers}.`);
+  }
+
+  #open(): void {
+    const env = openEnvironment(this.#folder, this.#options);
+    this.#env = env;
+    this.#databases = databasesOf(env);
+  }
+
+  async #commit(changes: readonly Change[]): Promise<void> {
+    // If the file was removed, LMDB would continue in a file without a name, and the next start would not find the
+    // data.
+    this.#requireFile();
+    // LMDB prints to standard error when a page does not fit, calls it an I/O error, and sometimes ends the process.
+    const freeBytes = await this.#requireRoom(changes);
+    // Twice, because `transactionSpace` may have counted one margin as free.
+    this.spareBytes = freeBytes - 2 * marginBytes;
+    if (freeBytes < tightBytes && usualSpace(changes) > largeBytes) {
+      // LMDB uses a free page only after two more transactions. Without them, the file would grow in spite of the pages
+      // that retention has just freed, and it never shrinks.
+      await this.#transact(withoutEffect);
+      await this.#transact(withoutEffect);
+    }
+    await this.#transact(changes);
+  }
+
+  async #transact(changes: readonly Change[]): Promise<void> {
+    if (this.#env === undefined) throw closed();
+    try {
+      await this.#env.batch(() => {
+        for (const { table, key, value } of changes) {
+          const database = this.#database(table);
+          void (value === undefined ? database.remove(key) : database.put(key, value));
+        }
+      });
+    } catch (error) {
+      const cause = await commitErrorOf(error);
+      // LMDB calls it an I/O error when only a part of its pages fitted on the disk.
+      const isFull = ((await diskSpace(this.#folder))?.freeBytes ?? Number.POSITIVE_INFINITY) < marginBytes;
+      throw diskTrouble(isFull ? new Error('No space left for the database to grow.', { cause }) : cause);
+    }
+  }
+
+  #requireRoom(changes: readonly Change[]): Promise<number> {
+    return requireRoom(this.#folder, transactionSpace(changes), () => this.reusableBytes);
+  }
+
+  /** Calls `changes` after all earlier writes, and applies exactly these. */
+  #enqueue(changes: () => readonly Change[]): Promise<void> {
+    const written = this.#written.then(() => this.#commit(changes()));
+    this.#written = written;
+    return written.catch((error: unknown) => {
+      // Writes called meanwhile fail with this one. Later ones may succeed.
+      if (this.#written === written) this.#written = Promise.resolve();
+      throw error;
+    });
+  }
+
+  #packedFile(): PackedFile {
+    return {
+      pageBytes: countPages([this.#database('segments')], 0).bytes,
+      keys: this.#keys.bind(this),
+      shortValue: (of: Table, key: Uint8Array, maxBytes: number) => {
+        const lent = this.#database(of).getBinaryFast(key);
+        return lent === undefined || lent.length > maxBytes ? undefined : copyOf(lent);
+      },
+    };
+  }
+
+  #keys(table: Table, { from, to, reverse = false }: KeyRange, limit: number): Uint8Array[] {
+    const bounds = reverse ? { start: to, exclusiveStart: true, end: from, reverse } : { start: from, end: to };
+    return [...this.#database(table).getKeys({ ...bounds, limit })];
+  }
+
+  #requireFile(): void {
+    if (identityOf(this.#folder) === this.#identity) return;
+    throw new GrapevineError('DISK_FAILED', 'The file data.mdb was removed or replaced while it was in use.');
+  }
+
+  #database(table: Table): BinaryDatabase {
+    const database = this.#databases.get(table);
+    if (database === undefined) throw closed();
+    return database;
+  }
+}
+
+/** Limits of what a range reads ahead. Larger chunks would save few seeks, and waste more if the caller stops early. */
+const maxChunkPairs = 256;
+const maxChunkBytes = 64 * 1024;
+
+interface Chunk {
+  readonly pairs: readonly KeyValue[];
+  /** The last key, if more may follow. */
+  readonly continueAfter?: Uint8Array;
+  /** Why the pair after these cannot be read. The pairs before a damaged page are still valid. */
+  readonly failure?: unknown;
+}
+
+function readChunk(database: BinaryDatabase, bounds: RangeOptions, limit: number): Chunk {
+  const pairs: KeyValue[] = [];
+  let bytes = 0;
+  try {
+    for (const { key, value } of database.getRange(bounds)) {
+      pairs.push([key, value]);
+      bytes += value.length;
+      if (pairs.length === limit || bytes >= maxChunkBytes) return { pairs, continueAfter: key };
+    }
+    return { pairs };
+  } catch (failure) {
+    return { pairs, failure };
+  }
+}
+
+/**
+ * Copies a value, which LMDB only lends until the next read. Copies share no buffer: one that is cached would keep all
+ * of it alive.
+ */
+function copyOf(lent: Buffer): Uint8Array {
+  const copy = new Uint8Array(lent.length);
+  lent.copy(copy, 0, 0, lent.length);
+  return copy;
+}
+
+/** Counts the snapshots that cursors hold. LMDB lists a reader as `PID THREAD TRANSACTION`, an idle one with `-`. */
+function countOpenReaders(env: RootDatabase<Uint8Array, Uint8Array>): number {
+  env.resetReadTxn();
+  return env.readerList().match(/^ *\d+ +\w+ +\d+$/gm)?.length ?? 0;
+}
+
+function openEnvironment(folder: string, options: OpenOptions): RootDatabase<Uint8Array, Uint8Array> {
+  try {
+    return open<Uint8Array, Uint8Array>(folder, {
+      ...binary,
+      ...options,
+      // Without overlapping sync, a transaction becomes visible only after its fsync. So everything that can be read is
+      // durable.
+      overlappingSync: false,
+      // `batch` already groups changes. With both, lmdb would create a promise that nothing handles, and its rejection
+      // would end the process.
+      eventTurnBatching: false,
+      maxDbs: tables.length,
+    });
+  } catch (error) {
+    throw new GrapevineError('DATA_DIR_UNUSABLE', `Cannot open the database in ${folder}: ${messageOf(error)}`, {
+      cause: error,
+    });
+  }
+}
+
+function closed(): GrapevineError {
+  return new GrapevineError('UNAVAILABLE', 'The database is closed.', { retryAfterSeconds: 1 });
+}
+
+function databasesOf(env: RootDatabase<Uint8Array, Uint8Array>): ReadonlyMap<Table, BinaryDatabase> {
+  return new Map(tables.map((table) => [table, env.openDB({ ...binary, name: table })]));
+}
+
+const treeSchema = z.object({
+  treeBranchPageCount: z.number(),
+  treeLeafPageCount: z.number(),
+  overflowPages: z.number(),
+});
+const statsSchema = treeSchema.extend({
+  pageSize: z.number(),
+  lastPageNumber: z.number(),
+  /** The tree of all databases. */
+  root: treeSchema,
+  /** The tree of free pages. */
+  free: treeSchema,
+});
+/** The file starts with two pages that point to the trees. */
+const metaPages = 2;
+
+function pagesOf(tree: z.infer<typeof treeSchema>): number {
+  return tree.treeBranchPageCount + tree.treeLeafPageCount + tree.overflowPages;
+}
+
+function countPages(databases: Iterable<BinaryDatabase>, fileBytes: number): PageCounts {
+  const stats = Array.from(databases, (database) => statsSchema.parse(database.getStats()));
+  const [first] = stats;
+  if (first === undefined) throw closed();
+  const used = [...stats, first.root, first.free].reduce((sum, tree) => sum + pagesOf(tree), metaPages);
+  const all = first.lastPageNumber + 1;
+  return { all, free: all - used, onDisk: Math.floor(fileBytes / first.pageSize), bytes: first.pageSize };
+}
+
+/** The file that contains all data of the database in `folder`. */
+export function dataFile(folder: string): string {
+  return join(folder, 'data.mdb');
+}
+
+/** Returns undefined if the file does not exist. */
+function identityOf(folder: string): string | undefined {
+  const found = statSync(dataFile(folder), { throwIfNoEntry: false });
+  return found === undefined ? undefined : `${found.dev}/${found.ino}`;
+}
+
+/**
+ * Returns the reason of a failed commit. lmdb attaches it to the error as a rejected promise, which would end the
+ * process if nothing handled it.
+ */
+async function commitErrorOf(error: unknown): Promise<unknown> {
+  const reason: unknown = error instanceof Error && 'commitError' in error ? error.commitError : undefined;
+  return Promise.resolve(reason).then(
+    () => error,
+    (rejection: unknown) => rejection,
+  );
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+/** Throws `DATA_DIR_UNUSABLE` if the folder contains no database. */
+export function requireDatabase(folder: string): void {
+  if (existsSync(dataFile(folder))) return;
+  throw new GrapevineError('DATA_DIR_UNUSABLE', `Expected a database in ${folder}, found none.`);
+}

@@ -1,0 +1,89 @@
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
+import { hashAt, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { LocalEntry } from '../../../replication/wire/archived-record.ts';
+import { noteRemains } from '../../erasure-notes/remains.ts';
+import { Batch } from '../../store/batch.ts';
+import { unlessDamaged } from '../../store/damage.ts';
+import type { Indexes } from '../../store/indexes/indexes.ts';
+import type { CheckedSegment } from '../../store/log-store.ts';
+import { entryIn, segmentAt, treeOf } from '../../store/stored-log.ts';
+import { carriersOf, firstOf, isHidden, rethrow } from '../duplicates.ts';
+import { eraseEntries } from './erasure.ts';
+import { locate } from '../reading/locate.ts';
+import { erasedBy } from './requested-erasures.ts';
+
+/**
+ * Messages that one transaction erases. Each may need a segment of 64 KiB to be rewritten, and publishes wait
+ * meanwhile.
+ */
+const maxMessages = 16;
+
+export interface ErasureParts {
+  /** The transaction, which already includes the new segments. */
+  readonly batch: Batch;
+  readonly indexes: Indexes;
+  readonly hash: TreeHash;
+  /** Whether the erasure of a message was requested, also by the new segments. */
+  readonly isRequested: (id: string) => boolean;
+}
+
+/**
+ * Erases the messages that new records name, in the transaction that makes reads leave them out. The digests of their
+ * topics change with it, so caches stop showing them. Reads also show the next message with an idempotency key from the
+ * same moment on: if that happened later, a reader that passed both in between would never get either. `Eraser` erases
+ * all others: those that arrive later, or cannot be read now.
+ */
+export function eraseAtOnce(parts: ErasureParts, segments: readonly CheckedSegment[]): void {
+  const { batch, isRequested } = parts;
+  let left = maxMessages;
+  for (const { entries, leafHashes } of segments) {
+    for (const [i, entry] of entries.entries()) {
+      if (entry === undefined) continue;
+      for (const { id } of erasedBy(entry)) {
+        const named = find(parts, id);
+        releaseKey(parts, named);
+        if (named !== undefined && left-- > 0) unlessDamaged(() => erase(parts, named));
+      }
+      if (entry.idempotencyKey === undefined) continue;
+      const id = toHex(hashAt(leafHashes, i));
+      if (isRequested(id) || isHidden(batch, entry)) releaseKey(parts, entry);
+    }
+  }
+}
+
+/** Erases the owner of the entry's idempotency key, as long as that is requested and another message has the key. */
+function releaseKey(parts: ErasureParts, entry: LocalEntry | undefined): void {
+  const { batch, indexes, isRequested } = parts;
+  const { author, idempotencyKey } = entry ?? {};
+  if (author === undefined || idempotencyKey === undefined) return;
+  unlessDamaged(() => {
+    for (;;) {
+      const carriers = [...carriersOf(batch, indexes, author, idempotencyKey, rethrow)];
+      const owner = firstOf(carriers);
+      if (owner === undefined || carriers.length === 1) return;
+      const { origin, seq } = owner.entry;
+      if (!isRequested(toHex(treeOf(batch, origin).node(0, seq)))) return;
+      erase(parts, owner.entry);
+    }
+  });
+}
+
+/** Throws `DataDamage` without any change if its segment cannot be read. */
+function erase({ batch, indexes, hash }: ErasureParts, { origin, seq }: Pick<LocalEntry, 'origin' | 'seq'>): void {
+  const segment = segmentAt(batch, origin, seq);
+  if (segment === undefined || entryIn(segment, seq) === undefined) return;
+  // Partial changes to a damaged segment must not be written.
+  const own = new Batch(batch);
+  // The note comes first: it tells the horizons that the message has not expired.
+  noteRemains(own, origin, seq);
+  eraseEntries(own, indexes, hash, segment, [seq]);
+  for (const change of own.changes()) batch.add(change);
+}
+
+function find({ batch, indexes }: ErasureParts, id: string): LocalEntry | undefined {
+  return unlessDamaged(() => {
+    const place = locate(batch, indexes, id);
+    const segment = place === undefined ? undefined : segmentAt(batch, place.origin, place.seq);
+    return place === undefined || segment === undefined ? undefined : entryIn(segment, place.seq);
+  });
+}

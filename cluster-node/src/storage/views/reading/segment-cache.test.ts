@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
+import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
+import { MemoryLogStore } from '../memory-log-store.fixture.ts';
+import { SegmentCache } from './segment-cache.ts';
+
+test('short messages count with the memory of their decoded form, not only with their stored bytes', async () => {
+  const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
+  const origin = new OriginLog('a');
+  const [segments, length] = [60, 250];
+  for (let i = 0; i < segments; i++)
+    await log.commit([origin.segment(Array.from({ length }, () => ({ body: 'hello' })))]);
+  const cache = new SegmentCache(disk, nodeTreeHash);
+  const read = (seq: number) => cache.entry(origin.id, seq - (seq % length), seq);
+  const entries = Array.from({ length: segments * length }, (_, seq) => read(seq));
+  assert.equal(read(entries.length - 1_000), entries.at(-1_000), 'recent entries are cached');
+  assert.notEqual(read(0), entries[0], 'the oldest one was evicted');
+  assert.deepEqual(read(0), entries[0]);
+});

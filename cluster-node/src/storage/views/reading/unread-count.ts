@@ -1,0 +1,58 @@
+/** Counts the messages of a topic that a reader has not read. It walks the topic's postings, and reads no message. */
+
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import type { MessageCount } from '@grapevine/shared/contracts/messages/message-count.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { segmentFirstHlc } from '../../../replication/wire/segment.ts';
+import { unlessDamaged } from '../../store/damage.ts';
+import type { KeyValueReader } from '../../store/key-value.ts';
+import { segmentAt } from '../../store/stored-log.ts';
+import { maxSkipped } from './message-filter.ts';
+import { type TopicPlace, walkBackward } from '../postings.ts';
+import type { ReadProgress } from './read-progress.ts';
+import type { StoredHeads } from '../stored-heads.ts';
+import { unreadFrom } from './unread-from.ts';
+
+/** What a reader has not read. */
+export interface Unread {
+  /** No unread message has a lower clock value. */
+  readonly fromHlc: bigint;
+  readonly includes: (message: TopicPlace) => boolean;
+}
+
+/** Returns which messages are unread for a reader of pages that has got as far as `progress`. */
+export function unreadAfter(reader: KeyValueReader, heads: StoredHeads, progress: ReadProgress): Unread {
+  return { fromHlc: unreadFrom(reader, heads, progress).hlc, includes: (message) => !progress.covers(message) };
+}
+
+/**
+ * Returns which messages are unread for a subscriber that has read what `since` covers. The vector must name each log.
+ */
+export function unreadSince(reader: KeyValueReader, heads: StoredHeads, since: Vector): Unread {
+  let fromHlc = 2n ** 64n;
+  for (const { origin, size } of heads.all()) {
+    const seq = since.get(origin) ?? 0;
+    if (seq >= size) continue;
+    const segment = unlessDamaged(() => segmentAt(reader, origin, seq));
+    // If the log cannot be read now, the walk goes further back than necessary.
+    const hlc = segment === undefined ? 0n : segmentFirstHlc(segment);
+    if (hlc < fromHlc) fromHlc = hlc;
+  }
+  return { fromHlc, includes: ({ origin, seq }) => seq >= (since.get(origin) ?? 0) };
+}
+
+/**
+ * Begins with the newest message, because most unread ones are there. Late ones can lie among very many that were read.
+ */
+export function countUnread(reader: KeyValueReader, topic: string, { fromHlc, includes }: Unread): MessageCount {
+  let count = 0;
+  let skipped = 0;
+  for (const message of walkBackward(reader, topic)) {
+    if (message.hlc < fromHlc) break;
+    const isUnread = includes(message);
+    if (isUnread ? count === limits.countedMessages : skipped === maxSkipped) return { count, exact: false };
+    if (isUnread) count++;
+    else skipped++;
+  }
+  return { count, exact: true };
+}

@@ -1,0 +1,133 @@
+import type { EndUsersConfig } from '../../config/end-users-schema.ts';
+import type { ErrorCode } from '../../errors/catalogue.ts';
+import { GrapevineError } from '../../errors/grapevine-error.ts';
+import type { Identity } from '../../identity/identity.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { Turns } from '../../resilience/turns.ts';
+import { isEndUser } from '../../end-users/end-user.ts';
+import type { LimitedPrincipals } from '../../end-users/limited-principals.ts';
+import { Quota } from '../../end-users/quota.ts';
+import { Allowance } from './allowance.ts';
+
+/**
+ * Reads of one end user that run at nodes at the same time. Their size and cost are known only afterwards, and a node
+ * serves one at a time.
+ */
+const maxRunningReads = 2;
+/**
+ * Milliseconds for which a read may wait for its turn. After that it would time out, which looks like a fault of the
+ * node.
+ */
+const maxWaitMs = 5_000;
+
+/** After these errors, the messages of a publish may be stored. */
+const mayBeStored: ReadonlySet<ErrorCode> = new Set([
+  'INTERNAL',
+  'OUTCOME_UNKNOWN',
+  'TOO_FEW_COPIES',
+  'UPSTREAM_FAILED',
+  'UPSTREAM_TIMEOUT',
+]);
+
+/**
+ * What each end user may use of one BFF. Methods take the principal of an end user, and throw `RATE_LIMITED` above a
+ * share.
+ */
+export class Shares {
+  /** Calls for messages, and the events of subscriptions. */
+  readonly responseBytes: Allowance;
+  /** Published messages and operations over WebSockets. */
+  readonly operations: Allowance;
+  /**
+   * The reads of subscriptions that are behind, at most one for each. They have their own turns, so that pages do not
+   * wait for them.
+   */
+  readonly catchUps = new Turns(maxRunningReads);
+  readonly #storedBytes: readonly Allowance[];
+  readonly #subscriptions: Quota;
+  readonly #reads: Quota;
+  readonly #turns = new Turns(maxRunningReads);
+  readonly #limited: LimitedPrincipals;
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+
+  constructor(config: EndUsersConfig, limited: LimitedPrincipals, clock: Pick<Clock, 'monotonicMs'>) {
+    this.#clock = clock;
+    this.#limited = limited;
+    const allowance = (option: keyof EndUsersConfig, what: string, seconds: number): Allowance =>
+      new Allowance({ limit: `endUsers.${option}`, what, amount: config[option], seconds }, (principal, limit) =>
+        limited.add(principal, limit),
+      );
+    this.responseBytes = allowance('responseBytesPer10Seconds', 'bytes of responses to one user in 10 s', 10);
+    this.operations = allowance('operationsPerSecond', 'messages and operations of one user a second', 1);
+    this.#storedBytes = [
+      allowance('storedBytesPerHour', 'bytes of messages from one user in an hour', 3_600),
+      allowance('storedBytesPerDay', 'bytes of messages from one user in a day', 86_400),
+    ];
+    this.#subscriptions = new Quota('subscriptions (endUsers.maxSubscriptions)', config.maxSubscriptions);
+    this.#reads = new Quota('waiting reads (endUsers.maxWaitingReads)', config.maxWaitingReads);
+  }
+
+  /**
+   * Runs a publish of `bytes`. After an error, only `spent` of them count: by default all, or none if it is certain
+   * that nothing was stored.
+   */
+  async store<Result>(
+    principal: string,
+    bytes: number,
+    publish: () => Promise<Result>,
+    spent = ({ code }: GrapevineError): number => (mayBeStored.has(code) ? bytes : 0),
+  ): Promise<Result> {
+    const taken: Allowance[] = [];
+    try {
+      for (const allowance of this.#storedBytes) {
+        await allowance.take(principal, bytes);
+        taken.push(allowance);
+      }
+      return await publish();
+    } catch (error) {
+      const unused = error instanceof GrapevineError ? bytes - spent(error) : 0;
+      if (unused > 0) for (const allowance of taken) await allowance.giveBack(principal, unused);
+      throw error;
+    }
+  }
+
+  /** Runs a read in its turn, and counts its result as JSON. */
+  async read<Result>(principal: string, read: () => Promise<Result>): Promise<Result> {
+    const release = this.#hold(this.#reads, principal, 'endUsers.maxWaitingReads');
+    const latestMs = this.#clock.monotonicMs() + maxWaitMs;
+    return this.#turns
+      .run(principal, async () => {
+        await this.responseBytes.take(principal, 0);
+        if (this.#clock.monotonicMs() > latestMs) throw this.#waitedTooLong(principal);
+        const result = await read();
+        await this.responseBytes.add(principal, Buffer.byteLength(JSON.stringify(result ?? null)));
+        return result;
+      })
+      .finally(release);
+  }
+
+  /** Counts a subscription until the returned function is called, once. */
+  subscribe(principal: string): () => void {
+    return this.#hold(this.#subscriptions, principal, 'endUsers.maxSubscriptions');
+  }
+
+  /** Like `subscribe`, for any caller: the subscriptions of services are not counted. */
+  subscribeAs(identity: Identity): () => void {
+    return isEndUser(identity) ? this.subscribe(identity.subject) : () => {};
+  }
+
+  #waitedTooLong(principal: string): GrapevineError {
+    this.#limited.add(principal, 'endUsers.maxWaitingReads');
+    const message = `The reads of one user take turns (endUsers.maxWaitingReads), and this one had none within ${maxWaitMs} ms.`;
+    return new GrapevineError('RATE_LIMITED', message, { retryAfterSeconds: 1 });
+  }
+
+  #hold(quota: Quota, principal: string, limit: string): () => void {
+    try {
+      return quota.take(principal);
+    } catch (error) {
+      this.#limited.add(principal, limit);
+      throw error;
+    }
+  }
+}

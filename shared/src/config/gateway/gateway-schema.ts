@@ -1,0 +1,351 @@
+import { z } from 'zod';
+import { actsForCaller, allUpstreams, builtInBffs, upstreamNames } from './all-upstreams.ts';
+import { auth } from './auth-schema.ts';
+import { builtInRoutes } from './built-in-routes.ts';
+import { cellProblems } from './cell-problems.ts';
+import { cellOptions } from './cells-schema.ts';
+import { cors } from './cors-schema.ts';
+import { edgeTls } from './edge-tls-schema.ts';
+import { host, hostPattern, largestRequestBytes, networks, port } from '../fields.ts';
+import { rateLimit } from './rate-limit-schema.ts';
+import { revocations } from './revocations-schema.ts';
+import { routeProblems } from './route-problems.ts';
+import { routeList } from './route-schema.ts';
+import { healthCheckPath, upstream, upstreamTls } from './upstream-schema.ts';
+
+export const gateway = z
+  .strictObject({
+    host: host.prefault('127.0.0.1').describe('Address to listen on; 0.0.0.0 or :: for all addresses.'),
+    port: port.default(8_080).describe('Port for clients.'),
+    healthPath: z
+      .string()
+      .regex(/^\/[\w.~/-]*$/, 'expected a path such as /healthz')
+      .max(512)
+      .optional()
+      .describe(
+        'Path for health checks of load balancers on the public port. Returns 200 while the gateway accepts requests, else 503; needs no token and overrides all routes. Default: none.',
+      ),
+    adminHost: host
+      .prefault('127.0.0.1')
+      .describe(
+        'Address of the admin listener. It has no authentication, and its clients can also purge the cache: use a loopback address or a network that only operators can reach.',
+      ),
+    adminNames: z
+      .array(hostPattern)
+      .max(64)
+      .default([])
+      .describe(
+        'Public host names by which operators call the admin listener. Addresses and private names always work.',
+      ),
+    adminPort: port.default(9_080).describe('Port of the admin listener, which serves health checks and metrics.'),
+    workers: z
+      .union([z.literal('auto'), z.int().min(1).max(64)])
+      .default('auto')
+      .describe(
+        'Worker processes. auto: one per core on Linux and FreeBSD, else one. Each takes about 80 MB and has its own circuit breakers.',
+      ),
+    tls: edgeTls,
+    http2: z
+      .boolean()
+      .default(true)
+      .describe(
+        'Offers HTTP/2 on the same port as HTTP/1.1: clients choose it in the TLS handshake, or without TLS by prior knowledge.',
+      ),
+    upstreamTls,
+    cors,
+    auth,
+    revocations,
+    ipAccess: z
+      .strictObject({
+        allow: networks.describe('Addresses and networks that may send requests; empty allows all.'),
+        deny: networks.describe('Addresses and networks to reject, even if `allow` contains them.'),
+        trustedProxies: networks.describe(
+          'Proxies in front of the gateway whose `X-Forwarded-For` and `X-Forwarded-Proto` are trusted. List only proxies that set these headers themselves.',
+        ),
+      })
+      .prefault({})
+      .describe('Which addresses may send requests, and which are proxies.'),
+    upstreams: z
+      .object({
+        web: upstream.default(['http://127.0.0.1:8081']).describe('The web BFF.'),
+        mobile: upstream.default(['http://127.0.0.1:8082']).describe('The mobile BFF.'),
+        // Configurations of earlier releases list their upstreams without this one, and may not run the service.
+        service: upstream
+          .optional()
+          .describe('The BFF for services. Default: http://127.0.0.1:8083 if `upstreams` is not set, else none.'),
+      })
+      .catchall(upstream)
+      .prefault({ service: ['http://127.0.0.1:8083'] })
+      .describe('Services behind the gateway, by name: a list of URLs, or a source for service discovery.'),
+    ...cellOptions,
+    routes: routeList
+      .prefault(builtInRoutes)
+      .describe(
+        'Replaces the built-in routes. The first route whose host, path, headers and method match handles the request.',
+      ),
+    extraRoutes: routeList
+      .default([])
+      .describe('Routes to your own services. They are matched in order, after the built-in routes.'),
+    bffs: z
+      .array(z.string())
+      .max(64)
+      .optional()
+      .describe(
+        'Names of the upstreams that are BFFs, and get an identity that every BFF accepts. Others get one that is valid only for them. Default: web, mobile, service, and the upstreams of `routes`.',
+      ),
+    rateLimit,
+    cache: z
+      .strictObject({
+        maxBytes: z
+          .int()
+          .min(0)
+          .max(8 * 1024 ** 3)
+          .default(64 * 1024 ** 2)
+          .describe(
+            'Memory for cached responses in each worker, in bytes. The least recently used ones are evicted first.',
+          ),
+        maxEntries: z.int().min(0).max(1_000_000).default(10_000).describe('Cached responses in each worker.'),
+        maxEntryBytes: z
+          .int()
+          .min(0)
+          .max(64 * 1024 ** 2)
+          .default(1024 ** 2)
+          .describe(
+            'Largest body to cache, in bytes. Higher: a few large responses can fill the cache, and each takes more memory while it arrives.',
+          ),
+        joinMs: z
+          .int()
+          .min(0)
+          .max(60_000)
+          .default(5_000)
+          .describe(
+            'Longest time that a request waits for the response to an identical request by another client. Higher: a slow upstream gets fewer requests, but one slow response delays more clients.',
+          ),
+      })
+      .prefault({})
+      .describe('Response cache for routes with `cache: true`.'),
+    breaker: z
+      .strictObject({
+        failureRatio: z
+          .number()
+          .min(0.01)
+          .max(1)
+          .default(0.5)
+          .describe(
+            'Share of failed requests at which an instance is checked at once. A failed check opens its breaker.',
+          ),
+        volume: z
+          .int()
+          .min(1)
+          .max(100_000)
+          .default(20)
+          .describe('Minimum number of requests in the window before the ratio applies.'),
+        windowMs: z
+          .int()
+          .min(100)
+          .max(600_000)
+          .default(10_000)
+          .describe('Time over which requests and failures are counted.'),
+        resetMs: z
+          .int()
+          .min(100)
+          .max(600_000)
+          .default(2_000)
+          .describe('Time until a trial request after a failed check or connection has opened the breaker.'),
+      })
+      .prefault({})
+      .describe('Circuit breaker of each upstream instance.'),
+    ejection: z
+      .strictObject({
+        failures: z
+          .int()
+          .min(1)
+          .max(1_000)
+          .default(3)
+          .describe(
+            'Failed or late requests, beyond what another instance would have had, after which an instance gets only trial requests. Higher: more requests go to a failing instance.',
+          ),
+        baseMs: z
+          .int()
+          .min(100)
+          .max(300_000)
+          .default(10_000)
+          .describe(
+            'Time until the first trial request. After each failed trial, it is longer by this time, up to 30 s unless this is more.',
+          ),
+      })
+      .prefault({})
+      .describe('Takes an instance that is much worse than another out of the balancing.'),
+    healthCheck: z
+      .strictObject({
+        path: healthCheckPath
+          .default('/readyz')
+          .describe('Path for health checks of upstreams without their own; any status below 400 means healthy.'),
+        intervalMs: z
+          .int()
+          .min(100)
+          .max(3_600_000)
+          .default(5_000)
+          .describe(
+            'Time between two checks of an instance, ±20 %. Lower: failures are detected sooner, with more idle traffic.',
+          ),
+        timeoutMs: z.int().min(10).max(60_000).default(1_000).describe('Timeout of a check.'),
+        unhealthyAfter: z
+          .int()
+          .min(1)
+          .max(100)
+          .default(3)
+          .describe('Consecutive failed checks after which an instance is unhealthy.'),
+        healthyAfter: z
+          .int()
+          .min(1)
+          .max(100)
+          .default(1)
+          .describe('Consecutive successful checks after which an instance is healthy again.'),
+      })
+      .prefault({})
+      .describe('Active health checks of upstream instances.'),
+    retry: z
+      .strictObject({
+        attempts: z
+          .int()
+          .min(1)
+          .max(5)
+          .default(3)
+          .describe('Attempts for a request that is safe to retry, including the first; 1 disables retries.'),
+        budgetRatio: z
+          .number()
+          .min(0)
+          .max(1)
+          .default(0.2)
+          .describe(
+            'Sustained retries per request, in addition to 10 per second. Higher: more load on upstreams that already fail.',
+          ),
+        backoffMs: z
+          .int()
+          .min(1)
+          .max(10_000)
+          .default(25)
+          .describe('Mean delay before the first retry at the same instance; doubles with each further retry.'),
+      })
+      .prefault({})
+      .describe('Retries of failed requests to upstreams.'),
+    deadlineMs: z
+      .int()
+      .min(10)
+      .max(3_600_000)
+      .default(60_000)
+      .describe(
+        'Time until the response to a request must begin, including retries. Upstreams are told the remaining time.',
+      ),
+    load: z
+      .strictObject({
+        maxInFlight: z
+          .int()
+          .min(1)
+          .max(1_000_000)
+          .default(8_192)
+          .describe(
+            'Maximum concurrent requests in each process, without streams; further ones get 503. Operators may exceed it by 10 %. Higher: more memory, longer waits for all.',
+          ),
+        maxStreams: z
+          .int()
+          .min(1)
+          .max(1_000_000)
+          .default(16_000)
+          .describe(
+            'Maximum open WebSockets, event streams, streaming calls and long polls in each process; further ones get 503. One principal can take nine tenths. Each takes up to two file descriptors. Keep it below maxConnections, to leave room for requests.',
+          ),
+        maxLoopDelayMs: z
+          .int()
+          .min(10)
+          .max(60_000)
+          .default(1_000)
+          .describe(
+            'Event loop delay above which a process rejects the requests of its busy routes with 503, except those of operators. Higher: responses become slower before load shedding begins.',
+          ),
+      })
+      .prefault({})
+      .describe('Load shedding.'),
+    maxConnections: z
+      .int()
+      .min(1)
+      .max(1_000_000)
+      .default(20_000)
+      .describe(
+        'Maximum client connections in each process; further ones are closed. Each takes about 20 KB and a file descriptor, so check the limit for open files before raising it.',
+      ),
+    maxConnectionsPerAddress: z
+      .int()
+      .min(1)
+      .max(1_000_000)
+      .default(5_000)
+      .describe(
+        'Maximum client connections from one IPv4 address or one IPv6 /64 network. Trusted proxies are exempt.',
+      ),
+    maxBodyBytes: z
+      .int()
+      .min(1_024)
+      .max(64 * 1024 * 1024)
+      .default(largestRequestBytes)
+      .describe('Largest request body in bytes.'),
+    requestTimeoutMs: z
+      .int()
+      .min(100)
+      .max(600_000)
+      .default(30_000)
+      .describe(
+        'Time in which a complete request must arrive; slower ones get 408. Higher: slow clients occupy connections for longer.',
+      ),
+    idleConnectionMs: z
+      .int()
+      .min(1_000)
+      .max(86_400_000)
+      .default(620_000)
+      .describe(
+        'Time that a client connection stays open without a request. Must exceed the idle timeout of load balancers in front of the gateway, or requests are lost; the longest common timeout is 600 s.',
+      ),
+    upstreamTimeoutMs: z
+      .int()
+      .min(100)
+      .max(600_000)
+      .default(30_000)
+      .describe(
+        'Longest time without data from an upstream, before and during a response. Event streams have no such limit.',
+      ),
+    upstreamMaxInFlight: z
+      .int()
+      .min(1)
+      .max(60_000)
+      .default(4_096)
+      .describe(
+        'Maximum concurrent requests at one upstream instance, without streams; further ones get 503. Each takes two sockets.',
+      ),
+    drainMs: z.int().min(0).max(60_000).default(5_000).describe('Time for open requests to finish after SIGTERM.'),
+  })
+  .superRefine((section, context) => {
+    const known = upstreamNames(section);
+    for (const problem of [...routeProblems(section, known), ...cellProblems(section)])
+      context.addIssue({ code: 'custom', ...problem });
+    for (const { nameInRoutes, cell, isBff } of allUpstreams(section).filter(actsForCaller)) {
+      if (!isBff && !builtInBffs.includes(nameInRoutes)) continue;
+      const path = [...(cell === undefined ? [] : ['cells', cell]), 'upstreams', nameInRoutes, 'actsForCaller'];
+      const message = `${nameInRoutes} counts as a BFF; give your own service another name than ${builtInBffs.join(', ')}, and put its routes into extraRoutes or leave it out of bffs`;
+      context.addIssue({ code: 'custom', path, message });
+    }
+    const lists = {
+      bffs: section.bffs,
+      'revocations.upstreams': section.revocations.upstreams,
+      'upstreamTls.upstreams': section.upstreamTls?.upstreams,
+    };
+    for (const [option, names = []] of Object.entries(lists)) {
+      for (const [index, name] of names.entries()) {
+        // In the default lists, although configurations of earlier releases do not have it.
+        if (known.includes(name) || (option !== 'revocations.upstreams' && name === 'service')) continue;
+        const message = `there is no upstream ${name}; expected one of ${known.join(', ')}`;
+        context.addIssue({ code: 'custom', path: [...option.split('.'), index], message });
+      }
+    }
+  })
+  .prefault({})
+  .describe('The gateway, through which all clients connect: `grapevine gateway`.');

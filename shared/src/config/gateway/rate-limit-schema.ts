@@ -1,0 +1,90 @@
+import { z } from 'zod';
+import { clientTls, file } from '../fields.ts';
+import { redisUrl, tlsIsUnused, tlsIsUsed } from '../redis-fields.ts';
+
+const rate = (perSecond: number, burst: number) =>
+  z
+    .strictObject({
+      perSecond: z.int().min(1).max(10_000_000).default(perSecond).describe('Sustained requests per second.'),
+      burst: z
+        .int()
+        .min(1)
+        .max(10_000_000)
+        .default(burst)
+        .describe('Requests that may arrive in a burst; at least `perSecond`.'),
+    })
+    .refine((value) => value.burst >= value.perSecond, {
+      path: ['burst'],
+      error: 'expected at least as many as perSecond',
+    })
+    .prefault({});
+
+const redis = z
+  .strictObject({
+    url: redisUrl,
+    passwordFile: file.optional().describe('File that contains only the Redis password.'),
+    tls: clientTls.describe('Certificates for rediss://. Like the password, they are read again for each connection.'),
+    timeoutMs: z
+      .int()
+      .min(1)
+      .max(5_000)
+      .default(50)
+      .describe(
+        'Longest time that a request waits for Redis. Higher: a slow Redis delays requests for longer before the gateway counts without it.',
+      ),
+    gateways: z
+      .int()
+      .min(1)
+      .max(1_000)
+      .default(1)
+      .describe(
+        'Number of gateways that share this Redis. While Redis is unavailable, each gateway allows its share of the limits.',
+      ),
+  })
+  .refine(tlsIsUsed, tlsIsUnused)
+  .optional()
+  .describe('Shares rate limits between several gateways. Without it, each gateway counts in its own memory.');
+
+export const rateLimit = z
+  .strictObject({
+    principal: rate(500, 1_000).describe('Limit for each principal.'),
+    address: rate(1_000, 2_000).describe(
+      'Limit for each client address. Requests with and without valid credentials are counted separately.',
+    ),
+    costPerRequest: z
+      .int()
+      .min(1)
+      .max(1_000_000)
+      .default(100)
+      .describe(
+        'GraphQL cost that counts as one request for the rate limits; an operation with three times this cost counts as three. Higher: expensive queries are limited less.',
+      ),
+    maxKeys: z
+      .int()
+      .min(100)
+      .max(10_000_000)
+      .default(100_000)
+      .describe('Principals and addresses to track, about 200 bytes each.'),
+    endUsers: z
+      .strictObject({
+        maxInFlight: z
+          .int()
+          .min(1)
+          .max(1_000_000)
+          .default(256)
+          .describe('Open requests of one end user. Higher: fewer users can take all of `gateway.load.maxInFlight`.'),
+        maxStreams: z
+          .int()
+          .min(1)
+          .max(1_000_000)
+          .default(256)
+          .describe(
+            'WebSockets, event streams and long polls of one end user. Higher: fewer users can take all of `gateway.load.maxStreams`.',
+          ),
+      })
+      .prefault({})
+      .describe('The quota of each end user, in each process.'),
+    redis,
+  })
+  .prefault({})
+  .describe('Rate limits; requests over them get 429.');

@@ -1,0 +1,247 @@
+import { z } from 'zod';
+import { scopes } from '../../contracts/scopes.ts';
+import { isOwnScope } from '../../identity/own-scopes.ts';
+import { compose } from './compose-schema.ts';
+import { hostPattern } from '../fields.ts';
+
+/** Each request is compared with the routes in order, so their number is limited. */
+const maxRoutes = 256;
+const methods = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'] as const;
+
+const method = z.enum(methods);
+const oneScope = z.string().refine((text) => scopes.some((one) => one === text) || isOwnScope(text), {
+  error: `expected one of ${scopes.join(', ')}, or a scope of your own such as orders:read`,
+});
+const scope = z.union([oneScope, z.array(oneScope).min(1)]);
+const name = z.string().regex(/^[a-z0-9-]{1,63}$/, 'expected 1 to 63 of a-z 0-9 -');
+/** Literal segments, `{name}` for any one segment, and `/**` at the end for everything below. */
+const pathPattern = z
+  .string()
+  .max(512)
+  .regex(
+    /^(?:\/(?:\*\*)?|(?:\/(?!\.{1,2}(?:\/|$))(?:[\w.~!$&'()+,=:@-]+|\{[a-z]+\}))+(?:\/(?:\*\*)?)?)$/,
+    'expected a path such as /mobile/v1/topics/{topic}/**',
+  );
+
+/** RFC 9110 section 5.6.2, in lower case. */
+const headerName = z.string().regex(/^[a-z0-9!#$%&'*+.^`|~-]{1,64}$/, 'expected a header name in lower case');
+const headerValue = z.string().regex(/^[\x21-\x7e]([\x20-\x7e]{0,1000}[\x21-\x7e])?$/, 'expected printable ASCII');
+/** Headers that delimit messages or identify the caller; routes cannot rewrite them. */
+const reserved =
+  /^(authorization|connection|content-length|expect|forwarded|grapevine-.*|host|keep-alive|proxy-.*|sec-websocket-.*|te|trailer|transfer-encoding|upgrade|via|x-forwarded-.*|x-request-id|.*_.*)$/;
+const rewritableName = headerName.refine((value) => !reserved.test(value), {
+  error: 'this header is the gateway’s own and cannot be rewritten',
+});
+const headerRules = z
+  .strictObject({
+    set: z.record(rewritableName, headerValue).default({}).describe('Headers to add or replace.'),
+    remove: z.array(rewritableName).max(64).default([]).describe('Headers to remove.'),
+  })
+  .prefault({});
+
+const headerCondition = z.union([
+  z.literal('absent'),
+  z.literal('present'),
+  z.strictObject({ contains: headerValue.describe('Text that the value must contain.') }),
+  z.strictObject({ equals: headerValue.describe('Text that the value must be.') }),
+]);
+
+/**
+ * Scopes by method: `read` applies to GET, HEAD and OPTIONS, `write` to all others. A method's own entry overrides
+ * both. One scope of a list is enough.
+ */
+const scopeRules = z.strictObject({
+  read: scope.describe('For GET, HEAD and OPTIONS.'),
+  write: scope.describe('For all other methods.'),
+  ...Object.fromEntries(
+    methods.map((one) => [one, scope.optional().describe(`For ${one}, instead of \`read\` or \`write\`.`)]),
+  ),
+} as { read: typeof scope; write: typeof scope } & Record<(typeof methods)[number], z.ZodOptional<typeof scope>>);
+
+const scopeForAll = scope.transform((needed): z.output<typeof scopeRules> => ({ read: needed, write: needed }));
+
+/** Each claim may take a part of the 16 KiB that most servers accept for all headers of a request. */
+const maxClaimHeaders = 16;
+
+const date = z.iso.date();
+
+const routeSchema = z
+  .strictObject({
+    name: name.describe('Name in logs, metrics and on the admin listener.'),
+    hosts: z.array(hostPattern).min(1).max(64).optional().describe('Host names that the route serves. Default: all.'),
+    path: pathPattern.describe(
+      'Literal segments, {name} for any one segment (an encoded slash in it is data), /** for everything below.',
+    ),
+    methods: z
+      .array(method)
+      .min(1)
+      .default([...methods])
+      .describe('Allowed methods. Others get 405, unless a later route accepts them.'),
+    headers: z
+      .record(headerName, headerCondition)
+      .default({})
+      .describe(
+        'Conditions on request headers: absent, present, {contains: text} or {equals: text}. The route matches only if all are true.',
+      ),
+    developmentOnly: z.boolean().default(false).describe('Enables the route only if bffWeb.mode is development.'),
+    upstream: name.optional().describe('Upstream that receives the requests: a name under gateway.upstreams.'),
+    optional: z
+      .boolean()
+      .default(false)
+      .describe('Leaves the route out if its upstream is not configured, instead of rejecting the configuration.'),
+    redirect: z
+      .string()
+      .regex(/^\/(?![/\\])[\x21-\x7e]*$/, 'expected a path of this site')
+      .max(512)
+      .optional()
+      .describe('Redirects to this path with 302; use instead of `upstream`.'),
+    compose,
+    engine: z
+      .enum(['proxy', 'dispatch', 'http2'])
+      .default('proxy')
+      .describe(
+        'How the upstream gets requests: by HTTP/1.1 with http-proxy-middleware (proxy) or with undici (dispatch), which needs less CPU time for short requests; or by HTTP/2 (http2), which gRPC needs.',
+      ),
+    webSockets: z.boolean().default(false).describe('Whether clients may open WebSockets on this route.'),
+    scopes: z
+      .union([z.enum(['public', 'authenticated']), scopeForAll, scopeRules])
+      .describe(
+        'Scopes of which a caller needs one, for all methods or by method. public: needs no token; authenticated: any valid token or API key.',
+      ),
+    rate: z
+      .strictObject({
+        perSecond: z.int().min(1).max(10_000_000).describe('Sustained requests per second.'),
+        burst: z.int().min(1).max(10_000_000).describe('Requests that may arrive in a burst; at least `perSecond`.'),
+      })
+      .refine((value) => value.burst >= value.perSecond, {
+        path: ['burst'],
+        error: 'expected at least as many as perSecond',
+      })
+      .optional()
+      .describe(
+        'Rate limit per principal, or per address on public routes. The limits under gateway.rateLimit also apply.',
+      ),
+    maxInFlight: z
+      .int()
+      .min(1)
+      .max(1_000_000)
+      .optional()
+      .describe(
+        'Maximum concurrent requests and streams on this route in each process; further ones get 503. Default: no separate limit.',
+      ),
+    priority: z
+      .enum(['normal', 'high'])
+      .default('normal')
+      .describe('Requests on routes with priority high are still accepted while an overloaded gateway rejects others.'),
+    maxBodyBytes: z
+      .int()
+      .min(0)
+      .max(64 * 1024 * 1024)
+      .optional()
+      .describe('Largest request body in bytes. Default: gateway.maxBodyBytes.'),
+    timeoutMs: z
+      .int()
+      .min(10)
+      .max(600_000)
+      .optional()
+      .describe(
+        'Longest time without data from the upstream, before and during a response. Default: gateway.upstreamTimeoutMs.',
+      ),
+    deadlineMs: z
+      .int()
+      .min(10)
+      .max(3_600_000)
+      .optional()
+      .describe('Time until the response must begin, including retries. Default: gateway.deadlineMs.'),
+    hedgeAfterMs: z
+      .int()
+      .min(1)
+      .max(60_000)
+      .optional()
+      .describe(
+        'Sends a request that is safe to retry to a second instance if the first has not responded after this time. Default: never. Lower: shorter tail latency, more load.',
+      ),
+    longPoll: z
+      .boolean()
+      .default(false)
+      .describe(
+        'Whether the upstream waits for news before it responds. Such a request ends early when its credential becomes invalid or the gateway stops, and a half-open breaker does not wait for it.',
+      ),
+    cache: z
+      .boolean()
+      .default(false)
+      .describe(
+        'Caches responses as their headers allow (RFC 9111), and sends identical concurrent reads to the upstream only once.',
+      ),
+    rewrite: z
+      .string()
+      .regex(/^(\/[\w.~!$&'()+,=:@-]+)*$/, 'expected a path such as /v2, or nothing')
+      .max(512)
+      .optional()
+      .describe('Replaces the literal segments at the start of `path`.'),
+    requestHeaders: headerRules.describe('Changes to the headers that the upstream receives.'),
+    keepHeaders: z
+      .array(z.enum(['host', 'authorization']))
+      .default([])
+      .describe(
+        'Headers that the upstream receives as the client sent them. Default: its own host, and no credentials.',
+      ),
+    claimHeaders: z
+      .record(rewritableName, z.string().min(1).max(256))
+      .refine((claims) => Object.keys(claims).length <= maxClaimHeaders, `expected at most ${maxClaimHeaders} headers`)
+      .default({})
+      .describe(
+        'Headers with claims of the token, such as {x-user-email: email}; percent-encoded. No route forwards these headers from clients.',
+      ),
+    answerHeaders: headerRules.describe('Changes to the response headers that the client receives.'),
+    deprecation: z
+      .strictObject({
+        since: date.describe('Date of the deprecation, sent as Deprecation (RFC 9745).'),
+        sunset: date.optional().describe('Date of removal, sent as Sunset (RFC 8594).'),
+        link: z
+          .string()
+          .regex(/^[\x21-\x3b\x3d\x3f-\x7e]+$/)
+          .max(512)
+          .optional()
+          .describe('Page that describes the replacement, sent as Link.'),
+      })
+      .optional()
+      .describe('Marks the route as deprecated.'),
+  })
+  .refine((route) => [route.upstream, route.redirect, route.compose].filter(Boolean).length === 1, {
+    error: 'expected either upstream or redirect or compose',
+  })
+  // A composed route only reads.
+  .overwrite((route) =>
+    route.compose === undefined ? route : { ...route, methods: route.methods.filter((one) => one === 'GET') },
+  )
+  .refine((route) => route.compose === undefined || route.methods.length > 0, {
+    path: ['methods'],
+    error: 'expected GET, because a composed route only reads',
+  })
+  .refine((route) => route.redirect === undefined || route.scopes === 'public', {
+    path: ['scopes'],
+    error: 'expected public, because redirects need no token',
+  })
+  .refine((route) => route.engine === 'proxy' || !route.keepHeaders.includes('host'), {
+    path: ['keepHeaders'],
+    error: 'only the engine proxy can keep host; the others send it as x-forwarded-host',
+  })
+  .refine((route) => Object.keys(route.claimHeaders).length === 0 || route.scopes !== 'public', {
+    path: ['claimHeaders'],
+    error: 'a public route reads no token; expected scopes: authenticated, or a scope',
+  })
+  .refine(
+    ({ cache, keepHeaders, claimHeaders }) =>
+      !cache || !(keepHeaders.includes('authorization') || Object.keys(claimHeaders).length > 0),
+    {
+      path: ['cache'],
+      error: 'expected false, because responses could depend on claimHeaders or on the kept authorization',
+    },
+  );
+
+export type GatewayRouteConfig = z.output<typeof routeSchema>;
+export type RouteInput = z.input<typeof routeSchema>;
+
+/** Routes in the order in which they are matched. */
+export const routeList = z.array(routeSchema).max(maxRoutes);

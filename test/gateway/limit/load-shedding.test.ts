@@ -1,0 +1,189 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+import { afterEach, test } from 'node:test';
+import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { until } from '../../fixtures/until.ts';
+
+const patientMs = 30_000;
+
+let gateway: RunningGateway;
+afterEach(() => gateway.stop());
+
+async function code(response: Response): Promise<string> {
+  const { code: found } = (await response.json()) as { code?: string };
+  return `${response.status} ${found}`;
+}
+
+async function operator(): Promise<RequestInit> {
+  const token = await gateway.token({ subject: 'op', scope: 'messages:read cluster:read' });
+  return { headers: { authorization: `Bearer ${token}` } };
+}
+
+/** The upstream's responses wait until `release` is called. */
+function holdAnswers(): () => void {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  gateway.web.respondWith((request, response) => {
+    request.resume();
+    void promise.then(() => response.end('{}'));
+  });
+  return resolve;
+}
+
+async function load(): Promise<{
+  inFlight: number;
+  streams: number;
+  shed: Record<string, number>;
+  loopDelayMs: number;
+}> {
+  const limits = (await (await fetch(`${gateway.adminUrl}/limits`)).json()) as { load: never };
+  return limits.load;
+}
+
+test('behind a slow upstream, excess requests are rejected immediately, and operators are still admitted', async () => {
+  gateway = await startRunningGateway({ load: { maxInFlight: 10, maxLoopDelayMs: 60_000 } });
+  const release = holdAnswers();
+  const waiting = Array.from({ length: 10 }, () => gateway.fetch('/web/x'));
+  await until('ten are open', () => gateway.web.started() === 10, patientMs);
+  const refused = await gateway.fetch('/web/x', { method: 'POST', body: '{}' });
+  const retryAfter = Number(refused.headers.get('retry-after'));
+  assert.ok(retryAfter >= 1 && retryAfter <= 3, `Retry-After: ${retryAfter}`);
+  assert.equal(await code(refused), '503 OVERLOADED');
+  const asOperator = await operator();
+  waiting.push(gateway.fetch('/web/x', asOperator));
+  await until('an operator got in', () => gateway.web.started() === 11, patientMs);
+  // The reserve for operators is limited too.
+  assert.equal(await code(await gateway.fetch('/web/x', asOperator)), '503 OVERLOADED');
+  assert.equal((await fetch(`${gateway.adminUrl}/healthz`)).status, 200);
+  const { inFlight, shed } = await load();
+  assert.equal(inFlight, 11);
+  assert.deepEqual(shed, { 'in-flight': 2, streams: 0, cell: 0, route: 0, 'loop-delay': 0 });
+  release();
+  for (const response of await Promise.all(waiting)) assert.equal(response.status, 200);
+  assert.equal(gateway.web.started(), 11);
+  await until('all have left', async () => (await load()).inFlight === 0, patientMs);
+  assert.equal((await gateway.fetch('/web/x')).status, 200);
+});
+
+test('streams have a limit of their own, and leave room for requests', async () => {
+  gateway = await startRunningGateway({
+    load: { maxInFlight: 2, maxStreams: 4, maxLoopDelayMs: 60_000 },
+    upstreamMaxInFlight: 2,
+  });
+  gateway.web.respondWith(({ url }, response) => {
+    if (url === '/web/events') response.writeHead(200, { 'content-type': 'text/event-stream' }).write('data: 1\n\n');
+    else response.end('{}');
+  });
+  const events = { headers: { accept: 'text/event-stream' } };
+  const open: Response[] = [];
+  for (let count = 0; count < 4; count++) open.push(await gateway.fetch('/web/events', events));
+  assert.deepEqual(
+    open.map(({ status }) => status),
+    [200, 200, 200, 200],
+  );
+  assert.equal((await gateway.fetch('/web/x')).status, 200);
+  const refused = await gateway.fetch('/web/events', events);
+  assert.equal(refused.status, 503);
+  assert.match(await refused.text(), /maxStreams.*OVERLOADED|OVERLOADED.*maxStreams/);
+  // Streams that could not be recognized by their requests are limited too.
+  open.push(await gateway.fetch('/web/events'), await gateway.fetch('/web/events'));
+  assert.equal(await code(await gateway.fetch('/web/events')), '503 OVERLOADED');
+  const { inFlight, streams } = await load();
+  assert.deepEqual({ inFlight, streams }, { inFlight: 2, streams: 4 });
+  for (const { body } of open) await body?.cancel();
+  await until('all have left', async () => (await load()).streams + (await load()).inFlight === 0, patientMs);
+  assert.equal((await gateway.fetch('/web/x')).status, 200);
+});
+
+test('an overloaded route does not affect the others', async () => {
+  const route = { upstream: 'web', scopes: { read: 'messages:read', write: 'messages:read' } };
+  gateway = await startRunningGateway({
+    routes: [
+      { ...route, name: 'reports', path: '/reports/**', maxInFlight: 2 },
+      { ...route, name: 'rest', path: '/web/**' },
+    ],
+  });
+  const release = holdAnswers();
+  const waiting = [gateway.fetch('/reports/a'), gateway.fetch('/reports/b')];
+  await until('two are open', () => gateway.web.started() === 2, patientMs);
+  assert.equal(await code(await gateway.fetch('/reports/c')), '503 OVERLOADED');
+  waiting.push(gateway.fetch('/web/x'));
+  await until('another route is served', () => gateway.web.started() === 3, patientMs);
+  release();
+  for (const response of await Promise.all(waiting)) assert.equal(response.status, 200);
+  assert.equal((await gateway.fetch('/reports/c')).status, 200);
+});
+
+test('while the event loop is blocked repeatedly, only operators and routes of high priority are admitted', async () => {
+  gateway = await startRunningGateway({ load: { maxLoopDelayMs: 40 } });
+  const asOperator = await operator();
+  const blocking = setInterval(() => blockFor(120), 1);
+  try {
+    await until('others are turned away', async () => (await gateway.fetch('/web/x')).status === 503, patientMs);
+    assert.notEqual((await load()).shed['loop-delay'], 0);
+    for (let count = 0; count < 3; count++) assert.equal((await gateway.fetch('/web/x', asOperator)).status, 200);
+    assert.equal((await fetch(`${gateway.url}/console/`)).status, 200);
+  } finally {
+    clearInterval(blocking);
+  }
+  await until('everybody gets in again', async () => (await gateway.fetch('/web/x')).status === 200, patientMs);
+});
+
+test('while a flood on one route makes the event loop late, a quiet route is still served', async () => {
+  gateway = await startRunningGateway({ load: { maxLoopDelayMs: 40 } });
+  await Promise.all(Array.from({ length: 30 }, () => gateway.fetch('/web/x')));
+  const blocking = setInterval(() => blockFor(120), 1);
+  try {
+    await until('the flood is rejected', async () => (await gateway.fetch('/web/x')).status === 503, patientMs);
+    for (let count = 0; count < 3; count++) assert.equal((await gateway.fetch('/mobile/v1/x')).status, 200);
+  } finally {
+    clearInterval(blocking);
+  }
+});
+
+test('the connections of one address are limited', async () => {
+  gateway = await startRunningGateway({ maxConnectionsPerAddress: 3 });
+  const open: Socket[] = [];
+  for (let count = 0; count < 3; count++) {
+    const socket = connect(gateway.port, '127.0.0.1');
+    await once(socket, 'connect');
+    open.push(socket);
+  }
+  const fourth = connect(gateway.port, '127.0.0.1');
+  fourth.on('error', () => {});
+  await once(fourth.resume(), 'close');
+  for (const socket of open) assert.equal(socket.readyState, 'open');
+  open[0]?.destroy();
+  await until(
+    'there is room for one',
+    async () => (await gateway.fetch('/web/x').catch(() => undefined))?.status === 200,
+  );
+  for (const socket of open) socket.destroy();
+  const metrics = await (await fetch(`${gateway.adminUrl}/metrics`)).text();
+  assert.match(metrics, /grapevine_gateway_connections_refused_total [1-9]/);
+});
+
+test('a client that does not read its response is disconnected', async () => {
+  gateway = await startRunningGateway({ upstreamTimeoutMs: 500 });
+  const chunk = Buffer.alloc(1024 * 1024);
+  gateway.web.respondWith((request, response) => {
+    request.resume();
+    const pour = (): void => {
+      while (response.write(chunk));
+    };
+    response.on('drain', pour);
+    pour();
+  });
+  const client = connect(gateway.port, '127.0.0.1');
+  client.on('error', () => {});
+  const head = `GET /web/x HTTP/1.1\r\nhost: x\r\nauthorization: Bearer ${await gateway.token()}\r\n\r\n`;
+  client.pause().write(head);
+  await until('its request has begun', () => gateway.web.started() === 1, patientMs);
+  await until('the upstream is rid of it', () => gateway.web.aborted() === 1, patientMs);
+  client.destroy();
+});
+
+function blockFor(ms: number): void {
+  const end = performance.now() + ms;
+  while (performance.now() < end);
+}
