@@ -37,9 +37,16 @@ import { waitForCancellations } from './cancellations.ts';
 import { settingsOf, settingsView } from './group-settings.ts';
 import { statusView, watchJobs } from './job-statuses.ts';
 import { groupOf, jobView, progressOf, resultView, settlementsOf } from './jobs.ts';
-import { leaseCallOf, leaseRequestHeader, leaseRequestIdSchema } from './lease-call.ts';
+import { hash } from 'node:crypto';
+import { type Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import { waitForJobs } from './wait-for-jobs.ts';
 import { work } from './work.ts';
+
+/** Has a worker's id for a `Lease` request. */
+const leaseRequestHeader = 'Grapevine-Lease-Request';
+
+/** Long enough for any usual form of a random id. */
+const leaseRequestIdSchema = z.string().min(1).max(128);
 
 const partSchema = z.object({
   limit: z.int().min(1).max(limits.pageSize).default(limits.defaultPageSize),
@@ -201,4 +208,12 @@ function figuresOf({ owner, depth, oldestMs, retrying, deadLetters }: Group) {
     retrying,
     deadLetters: BigInt(deadLetters),
   };
+}
+
+/**
+ * Returns the id by which nodes know a `Lease` request. It depends on the principal, so that nobody can abandon the
+ * requests of others.
+ */
+function leaseCallOf({ identity }: Caller, group: string, requestId: string): string {
+  return hash('sha256', JSON.stringify([identity.subject, group, requestId])).slice(0, 16);
 }

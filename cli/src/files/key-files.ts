@@ -9,8 +9,13 @@ import { type ApiKeyEntry, apiKeyFileSchema } from '@grapevine/shared/identity/a
 import { revocationFileSchema } from '@grapevine/shared/identity/revocation-file.ts';
 import { z } from 'zod';
 import { CommandError } from '../command-error.ts';
-import { lockFile } from './file-lock.ts';
+import { rm, writeFile } from 'node:fs/promises';
+import { setTimeout as delay } from 'node:timers/promises';
 import { writePrivateFile } from './private-file.ts';
+
+const lockPauseMs = 25;
+/** Ten seconds of pauses. A command holds the lock for one write, so this is enough for hundreds of them. */
+const maxLockAttempts = 400;
 
 /** The files that people edit. The gateway checks the keys in `jwks.json` when it imports them. */
 const schemas: Readonly<Record<string, z.ZodType>> = {
@@ -57,4 +62,19 @@ function parse<Schema extends z.ZodType>(schema: Schema, text: string): z.output
   const parsed = parseWritten(schema, JSON.parse(text));
   if (parsed.success) return parsed.data;
   throw new Error(describeIssues(parsed.error.issues));
+}
+
+/** Waits until no other command is changing `path`, and keeps the others waiting until the result is disposed. */
+async function lockFile(path: string): Promise<AsyncDisposable> {
+  const lock = `${path}.lock`;
+  for (let attempt = 0; attempt < maxLockAttempts; attempt++) {
+    try {
+      await writeFile(lock, '', { flag: 'wx', mode: 0o600 });
+      return { [Symbol.asyncDispose]: () => rm(lock, { force: true }) };
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+    }
+    await delay(lockPauseMs);
+  }
+  throw new Error(`another command is changing it; if none runs, remove ${lock}`);
 }

@@ -4,10 +4,36 @@ import type { Job } from '../queues/job.ts';
 import type { JobStatusData } from '../queues/job-status.ts';
 import { type JobSealer, type Sealing, sealedType } from '../sealing.ts';
 import type { Key, Keyring } from './keyring.ts';
-import { SameTurn } from './same-turn.ts';
+import { endOfTurn } from '../transport/end-of-turn.ts';
 import { jobSealer, openReason, openStatus } from './sealed-jobs.ts';
 import { openBody, sealDraft, topicsOf } from './sealed-messages.ts';
 import { keyIdOf } from './sealed-text.ts';
+
+/**
+ * Lets work that starts in one turn of the event loop end in one turn, in the order of its start, and after that of
+ * earlier turns. The publisher keeps the order of messages only if they reach it like this.
+ */
+class SameTurn {
+  /** The work that has started in this turn. */
+  #started: Promise<unknown>[] | undefined;
+  /** Resolves when all work so far has ended. */
+  #ended: Promise<unknown> = Promise.resolve();
+
+  async add<Result>(work: Promise<Result>): Promise<Result> {
+    if (this.#started === undefined) {
+      const started = [this.#ended];
+      this.#started = started;
+      this.#ended = endOfTurn().then(async () => {
+        this.#started = undefined;
+        await Promise.all(started);
+      });
+    }
+    // The caller gets the error, but only in its turn.
+    this.#started.push(work.catch(() => undefined));
+    await this.#ended;
+    return work;
+  }
+}
 
 /** Decides what is sealed, and with which key. */
 export class TopicSealing implements Sealing {

@@ -7,7 +7,7 @@ import { isJsonType, randomKey } from '../message.ts';
 import { editHeader, type ListedMessage, type WaitingMessage } from './message-list.ts';
 import { initialWindow, MessageWindow, type WindowValue } from './message-window.ts';
 import { useStores } from './provider.ts';
-import { removeMessage } from './remove-message.ts';
+import { type Grapevine } from '../connect.ts';
 import { requireTopic } from './require-topic.ts';
 import { useStore } from './use-store.ts';
 import type { WriteOptions } from './waiting-writes.ts';
@@ -128,4 +128,14 @@ function isSameKind({ bytes, contentType, error }: Message, body: unknown): bool
   if (isBlob(body)) return bytes !== undefined && body.type === '';
   if (kindOf(body) === 'Uint8Array') return bytes !== undefined;
   return bytes === undefined && isJsonType(contentType) === (typeof body !== 'string');
+}
+
+/**
+ * Erases a message with all its versions, or throws and changes nothing. With `endsKey`, it then deletes the key if the
+ * client may, for followers of the state that do not follow erasures.
+ */
+async function removeMessage(client: Grapevine, { id, topic, key }: Message, endsKey: boolean): Promise<void> {
+  if (key === undefined) return void (await client.erase(id));
+  await client.erase(id, { allVersions: true });
+  if (endsKey) await client.publish(topic, '', { key }).catch(() => undefined);
 }

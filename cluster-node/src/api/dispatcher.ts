@@ -9,10 +9,33 @@ import type { Request, RequestHandler, Router } from 'express';
 import { z } from 'zod';
 import type { NodeFacade } from '../node/node-facade.ts';
 import { verifyCaller } from './authorize.ts';
-import { BodyBudget } from './body-budget.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { awaitConsistency, type Consistency } from './consistency.ts';
 import { rejectOtherCells } from './other-cells.ts';
 import { resource, sendJson } from './routing.ts';
+
+/**
+ * Limit for all request bodies in memory, according to their `Content-Length`: twice the default queue, or a dozen
+ * requests of maximum size. A body counts until its response has ended. It takes more memory once it is parsed.
+ */
+const maxBodiesBytes = 64 * 1024 * 1024;
+
+/** Limits the memory for request bodies with messages. */
+class BodyBudget {
+  #open = 0;
+
+  /** Counts a body until its response has ended. Throws `OVERLOADED` if all bodies together would exceed the limit. */
+  admit(bytes: number, response: ServerResponse): void {
+    if (this.#open + bytes > maxBodiesBytes) {
+      const detail = `Requests in progress have ${this.#open} bytes; ${bytes} more would exceed the limit of ${maxBodiesBytes}.`;
+      throw new GrapevineError('OVERLOADED', detail, { retryAfterSeconds: 1 });
+    }
+    this.#open += bytes;
+    response.on('close', () => {
+      this.#open -= bytes;
+    });
+  }
+}
 
 /** A request in progress. A handler may set the status and headers of `response`. */
 export interface Exchange {

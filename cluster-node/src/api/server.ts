@@ -21,7 +21,11 @@ import { pruningHandlers, tellTime } from './cluster/pruning-handlers.ts';
 import { SegmentStreams } from './cluster/segment-streams.ts';
 import { type DispatcherOptions, type Handlers, routeOperations } from './dispatcher.ts';
 import { Failures } from './failures.ts';
-import { routeHealth } from './health-routes.ts';
+import { release } from '@grapevine/shared/process/release.ts';
+import { serveHealth } from '@grapevine/shared/run-service/health.ts';
+import { serveMetrics } from '@grapevine/shared/telemetry/metrics.ts';
+import { type NodeFacade } from '../node/node-facade.ts';
+import { resource, sendJson } from './routing.ts';
 import { createRequestSeconds, observeStreams, timeRequests } from './http-metrics.ts';
 import { eraseHandler } from './messages/erase-handler.ts';
 import { messageHandlers } from './messages/message-handlers.ts';
@@ -35,6 +39,8 @@ import { ChangeHub } from './streams/change-hub.ts';
 import { relayHandlers } from './streams/relay-handlers.ts';
 import { type Streams, streamHandlers } from './streams/stream-handlers.ts';
 import { StreamHub } from './streams/stream-hub.ts';
+
+const startingVoter = 'This voter is reading the records of the work queues, or asking the other voters.';
 
 export interface NodeHttpOptions extends DispatcherOptions, CompareOptions {
   /** Both are undefined if work queues are off. */
@@ -128,4 +134,17 @@ function nodeApi(options: NodeHttpOptions, streams: Streams): RequestListener {
       const error = thrown ?? new GrapevineError('NOT_FOUND', `This API has no path ${path}.`);
       sendProblem(request, response, failures.errorFor(error, { requestId: requestIdOf(request), method, path }));
     });
+}
+
+/** Adds the routes for supervisors and monitoring, which need no identity: liveness, readiness and metrics. */
+function routeHealth(router: Router, service: NodeFacade, metrics: Registry, queues?: QueueService): void {
+  resource(router, '/healthz', { GET: serveHealth });
+  resource(router, '/readyz', {
+    GET(_request, response) {
+      const reason = service.unready() ?? (queues?.isAboutToVote === true ? startingVoter : undefined);
+      if (reason === undefined) return sendJson(response, 200, { status: 'ready', ...release() });
+      throw new GrapevineError('UNAVAILABLE', `Node ${service.name} is not ready: ${reason}`, { retryAfterSeconds: 1 });
+    },
+  });
+  resource(router, '/metrics', { GET: (request, response) => serveMetrics(metrics, request, response) });
 }

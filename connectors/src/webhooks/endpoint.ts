@@ -19,7 +19,6 @@ import { reshapeJob } from '../expressions/reshape-job.ts';
 import type { DeliveryMetrics } from './delivery-metrics.ts';
 import { EndpointBreaker } from './endpoint-breaker.ts';
 import type { Receiver } from './receiver.ts';
-import { maxAttemptsOf, retryDelayMs } from './retry-schedule.ts';
 
 /** The work queue of an endpoint. */
 export type EndpointQueue = Pick<Queue, 'define' | 'work' | 'inspect'>;
@@ -232,4 +231,18 @@ export class Endpoint implements Stoppable {
 
 function reasonOf(error: unknown): string {
   return error instanceof GrapevineError ? `${error.message} [${error.code}]` : String(error);
+}
+
+/** The first attempt and one after each delay. */
+function maxAttemptsOf(delaysMs: readonly number[]): number {
+  return delaysMs.length + 1;
+}
+
+/**
+ * Returns how long to wait after attempt number `attempt` (from 1) has failed. Up to a fifth of the delay is random, so
+ * that webhooks that failed together do not return together. If an operator has allowed further attempts, these get the
+ * last delay.
+ */
+function retryDelayMs(delaysMs: readonly number[], attempt: number, random: Random): number {
+  return (delaysMs[attempt - 1] ?? delaysMs.at(-1) ?? 0) * (1 - random.float() / 5);
 }

@@ -9,7 +9,18 @@ import { StreamedCall, type StreamedResponse } from '@grapevine/shared/http-clie
 import { release } from '@grapevine/shared/process/release.ts';
 import type { Failure } from './endpoint-breaker.ts';
 import { retryAfterMs } from './retry-after.ts';
-import { signatureHeaders } from './signature.ts';
+import { createHmac } from 'node:crypto';
+
+const secretPrefix = 'whsec_';
+
+/** A webhook as the headers describe it. */
+interface SignedContent {
+  /** Stays the same when the webhook is sent again, so that receivers can recognise repetitions. */
+  readonly id: string;
+  /** When it is sent. Receivers refuse old ones. */
+  readonly atMs: number;
+  readonly body: string;
+}
 
 /** A message to send. */
 export interface Webhook {
@@ -120,4 +131,20 @@ function outcomeOf({ status, headers }: StreamedResponse, nowMs: number, url: st
   const waitMs = retryAfterMs(headers['retry-after'], nowMs);
   const reason = `the response has status ${status}${redirect}`;
   return { kind: 'failed', reason, status, ...(waitMs === undefined ? {} : { retryAfterMs: waitMs }) };
+}
+
+/**
+ * Returns the headers with which a receiver verifies a webhook, as in Standard Webhooks 1.0. There is one signature for
+ * each secret, so that receivers can change to a new one at any time.
+ */
+function signatureHeaders(
+  { id, atMs, body }: SignedContent,
+  secrets: readonly string[],
+): Record<string, string> {
+  const timestamp = Math.floor(atMs / 1_000).toString();
+  const signatures = secrets.map((secret) => {
+    const key = Buffer.from(secret.startsWith(secretPrefix) ? secret.slice(secretPrefix.length) : secret, 'base64');
+    return `v1,${createHmac('sha256', key).update(`${id}.${timestamp}.`).update(body).digest('base64')}`;
+  });
+  return { 'webhook-id': id, 'webhook-timestamp': timestamp, 'webhook-signature': signatures.join(' ') };
 }

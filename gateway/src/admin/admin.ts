@@ -18,7 +18,11 @@ import type { ClusterName } from '../request/cell.ts';
 import { pathOf } from '../routes/request-target.ts';
 import { RouteTable } from '../routes/route-table.ts';
 import type { UpstreamStatus } from '../upstreams/choice/upstream-pool.ts';
-import { isAdminHost } from './admin-host.ts';
+import { isIP } from 'node:net';
+import { hostNameOf, isSameHost } from '@grapevine/shared/http/host-name.ts';
+
+/** Names that nobody can register in the public DNS: without a dot, or in a domain for private networks. */
+const privateName = /^[^.]*$|\.(localhost|local|internal|svc|home\.arpa)$/;
 
 /** The state of one process, or of all workers together. */
 export interface GatewayStatus {
@@ -155,4 +159,14 @@ function shownRoute(route: GatewayRouteConfig): GatewayRouteConfig {
     return [name, 'equals' in condition ? { equals: hidden } : { contains: hidden }] as const;
   });
   return { ...route, headers: Object.fromEntries(conditions), requestHeaders: { ...requestHeaders, set } };
+}
+
+/**
+ * Whether a `Host` header names the admin listener. The owner of any other name could point it at this machine (DNS
+ * rebinding), and read the responses with a page in an operator's browser.
+ */
+function isAdminHost(host: string | undefined, allowed: readonly string[]): boolean {
+  const name = hostNameOf(host) ?? '';
+  if (isIP(name.replace(/^\[(.*)\]$/, '$1')) !== 0 || privateName.test(name)) return true;
+  return allowed.some((pattern) => isSameHost(pattern.toLowerCase(), name));
 }

@@ -2,7 +2,9 @@ import { IncomingMessage, ServerResponse } from 'node:http';
 import type { Readable } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import { type EdgeRequest, type EdgeResponse, RequestContext } from '../request/request-context.ts';
-import { prepareEarlyResponse } from './early-response.ts';
+import { lingeringClose } from '../http/linger.ts';
+import { announcedBytes } from '../limit/body-size.ts';
+import { afterUpload } from './after-upload.ts';
 
 /** A request by HTTP/1.1 or 1.0. */
 export class Http1Request extends IncomingMessage implements EdgeRequest {
@@ -63,4 +65,26 @@ export class Http1Response extends ServerResponse<Http1Request> implements EdgeR
 
 function finishRequest(this: Http1Response): void {
   this.req.context.finish();
+}
+
+/**
+ * Lets the client receive a response although its request has not arrived completely. Call it before the head of the
+ * response is written.
+ */
+function prepareEarlyResponse(request: EdgeRequest, response: Pick<ServerResponse, 'shouldKeepAlive'>): void {
+  if (!request.hasOpenBody && announcedBytes(request) === 0) return;
+  const { headers, socket } = request;
+  // After the body of such a request, Node's parser drops the next request if both arrive together.
+  if (headers.upgrade !== undefined) response.shouldKeepAlive = false;
+  // Node calls it after the last response. Its own method closes the connection with unread data, which resets it.
+  socket.destroySoon = () => {
+    const close = (): void => {
+      if (socket.destroyed) return;
+      // What follows is not a request any more.
+      socket.removeAllListeners('data');
+      lingeringClose(socket);
+    };
+    if (request.complete) close();
+    else afterUpload(request.body, close);
+  };
 }

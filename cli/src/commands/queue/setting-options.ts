@@ -9,7 +9,11 @@ import { parsePastTime } from '../../terminal/past-time.ts';
 import { printableJson } from '../../terminal/printable.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';
 import type { Group } from './group.ts';
-import { parseRateLimit, rateLimitText } from './rate-limit.ts';
+import { type RateLimit, rateLimitSchema } from '@grapevine/shared/contracts/queues/group-settings.ts';
+import { InvalidArgumentError } from 'commander';
+
+/** Largest first. */
+const msPerUnit = new Map(Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 }));
 
 /** The settings that have an option of the same name. A group is paused by a command of its own. */
 type OptionName = Exclude<keyof GroupChanges, 'topics' | 'filter' | 'paused'>;
@@ -93,4 +97,23 @@ export function settingsOf(group: Group): string {
   return Object.values(parts)
     .filter((part) => part !== false)
     .join(' · ');
+}
+
+/** Returns the limit in text such as `100/m` or `5/10s`. */
+function parseRateLimit(text: string): RateLimit {
+  const [, jobs, units, unit = ''] = /^(\d+)\/(\d+)?([a-z]+)$/.exec(text) ?? [];
+  const parsed = rateLimitSchema.safeParse({
+    jobs: Number(jobs),
+    perMs: Number(units ?? 1) * (msPerUnit.get(unit) ?? 0),
+  });
+  if (parsed.success) return parsed.data;
+  throw new InvalidArgumentError(
+    `Expected 1 to ${limits.rateJobs} jobs and a period of at most a day, such as 100/m or 5/10s.`,
+  );
+}
+
+/** Returns a limit as `parseRateLimit` reads it. */
+function rateLimitText({ jobs, perMs }: RateLimit): string {
+  const [unit, ms] = msPerUnit.entries().find(([, ms]) => perMs % ms === 0) ?? ['ms', 1];
+  return `${jobs}/${perMs === ms ? '' : perMs / ms}${unit}`;
 }

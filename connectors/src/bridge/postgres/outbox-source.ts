@@ -7,13 +7,16 @@ import { anchorsAt } from '../../migrations/position-without-anchors.ts';
 import type { Delay, ReceiptTopic, Source, SourceMessage, SourcePosition, Start } from '../incoming/source.ts';
 import { type Anchors, anchorOf, anchorsSchema, furthest, nextAnchor } from './anchors.ts';
 import { findPublished, type Known } from './find-published.ts';
-import { findOpenAccess } from './open-access.ts';
+import { withParts } from './table-parts.ts';
 import { messageOf, type OutboxRow } from './outbox-row.ts';
 import { OutboxTable } from './outbox-table.ts';
 import { PostgresConnection } from './postgres-connection.ts';
 import { Receipts } from './receipts.ts';
 import { checkDefinition } from './table-definition.ts';
 import { findWaiting, type Waiting } from './waiting-rows.ts';
+
+/** The roles as which Supabase, Neon and the tutorial of PostgREST run requests from the web. */
+const webRoles = ['anon', 'anonymous', 'authenticated', 'web_anon'];
 
 /** In milliseconds. */
 export interface OutboxTimes {
@@ -195,4 +198,23 @@ export class OutboxSource implements Source {
 /** Does not name the server, which changes with a failover. */
 function placeOf({ url, schema, table }: OutboxConfig): string {
   return `postgres:${new URL(url).pathname.slice(1)}/${encodeURIComponent(schema)}/${encodeURIComponent(table)}`;
+}
+
+/** Returns a warning if every role, or one for requests from the web, can read or change rows. `table`: quoted. */
+async function findOpenAccess(connection: PostgresConnection, table: string): Promise<string | undefined> {
+  const [open] = await connection.query<{ part: string; role: string }>(
+    `${withParts}
+     SELECT relid::text AS part, role
+     FROM parts JOIN pg_class ON oid = relid,
+          (SELECT rolname FROM pg_roles WHERE rolname = ANY ($2) UNION SELECT 'public') roles (role)
+     WHERE NOT relrowsecurity AND has_schema_privilege(role, relnamespace, 'USAGE')
+       AND (has_any_column_privilege(role, oid, 'SELECT, INSERT, UPDATE') OR has_table_privilege(role, oid, 'DELETE'))
+     ORDER BY part, role LIMIT 1`,
+    [table, webRoles],
+  );
+  return (
+    open &&
+    `${open.part} is open to ${open.role}, so strangers may be able to read or publish its messages; ` +
+      'enable row-level security as in docs/connect/postgres-outbox.md, or revoke the privileges'
+  );
 }

@@ -21,7 +21,9 @@ import { ProxyUpstream } from '../engines/proxy-upstream.ts';
 import { SignsOfLife } from '../engines/signs-of-life.ts';
 import type { Engine, Upstream } from '../engines/upstream.ts';
 import type { UpstreamResponse } from '../engines/upstream-response.ts';
-import { isErrorCausedByClient, isStatusCausedByClient } from './client-causes.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { ClientDisconnected } from '../engines/failures.ts';
+import { StreamedBody } from '../engines/request-body.ts';
 import {
   type Call,
   type HealthOptions,
@@ -32,6 +34,9 @@ import {
 } from './instance-health.ts';
 import { OpenStreams } from './open-streams.ts';
 import { hasFailedInside, isPartialFailure } from './partial-failure.ts';
+
+// These outcomes say nothing about an instance. No such list is complete: it is the comparison of instances that keeps
+// a caller from closing one.
 
 export interface InstanceOptions extends HealthOptions {
   /** Longest time to open a connection, in milliseconds. */
@@ -262,4 +267,23 @@ export class UpstreamInstance implements AttemptOwner {
     if (this.host.away || !mayBreak) this.health.confirm(mayBreak);
     else void this.isBroken().then((isBroken) => this.health.confirm(isBroken));
   }
+}
+
+/**
+ * Whether the client may have caused a server error: with a method that does not exist, or by leaving too little time.
+ */
+function isStatusCausedByClient(status: number, request: AttemptedRequest, nowMs: number): boolean {
+  if (status === 501) return true;
+  // Upstreams get the remaining time in whole milliseconds, and report its end with various statuses.
+  const isOutOfTime = status === 504 || nowMs >= request.deadlineMs - 1;
+  return isOutOfTime && (request.hasClientDeadline || request.body instanceof StreamedBody);
+}
+
+/** Whether the client may have caused the failure of an attempt. */
+function isErrorCausedByClient(error: Error, { hasClientDeadline, body }: AttemptedRequest): boolean {
+  if (error instanceof ClientDisconnected) return true;
+  if (error instanceof RequestNotSent || !(error instanceof GrapevineError)) return false;
+  if (error.code === 'UPSTREAM_TIMEOUT') return hasClientDeadline;
+  // Servers close the connection of an upload that is too slow or too large for them.
+  return error.status < 500 || (body instanceof StreamedBody && !body.readableEnded);
 }

@@ -16,9 +16,19 @@ import type { GroupState } from '../../core/groups/group-state.ts';
 import { cursorOf, placeOf } from '../backlog/place-cursor.ts';
 import { unsettledMessages } from '../backlog/unsettled-messages.ts';
 import type { DiagnosisParts } from './diagnosis-parts.ts';
-import { decodeSnapshot, encodeSnapshot } from './letter-snapshot.ts';
+import { decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { PacedReads } from './paced-reads.ts';
 import { reasonPattern } from './reason-pattern.ts';
+
+/**
+ * The dead letters that a summary has counted: those that `vector` covers, up to `last` in topic order. The place alone
+ * would not do, because a letter from another node can arrive later and still come before it.
+ */
+interface LetterSnapshot {
+  readonly vector: Vector;
+  readonly last: TopicPlace;
+}
 
 /** Patterns that one summary counts, about 1 kB each. Letters with further ones count only for the total. */
 const maxCounted = 10_000;
@@ -98,5 +108,20 @@ async function* lettersIn(
   for await (const place of unsettledMessages(store, state, after)) {
     if (last !== undefined && compareMessages(place, last) > 0) return;
     if (place.isSkipped !== true && place.seq < (sizes.get(place.origin) ?? 0)) yield place;
+  }
+}
+
+/** It begins with a letter, so that no command takes it for an option. */
+function encodeSnapshot({ vector, last }: LetterSnapshot): string {
+  return `s~${cursorOf(last)}~${encodeToken(vector)}`;
+}
+
+/** Throws `INVALID_CURSOR`. */
+function decodeSnapshot(text: string): LetterSnapshot {
+  const [, cursor = '', token = ''] = /^s~([^~]+)~([^~]+)$/.exec(text) ?? [];
+  try {
+    return { last: placeOf(cursor), vector: decodeToken(token) };
+  } catch {
+    throw new GrapevineError('INVALID_CURSOR', 'snapshot: expected that of a summary, exactly as it was received.');
   }
 }

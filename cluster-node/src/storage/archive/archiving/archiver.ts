@@ -12,7 +12,6 @@ import { type ArchivedObject, blockEntries, nextBlock, objectsOf } from '../../s
 import { DataDamage, unlessDamaged } from '../../store/damage.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import { segmentAt, treeOf } from '../../store/stored-log.ts';
-import { allOf } from './all-of.ts';
 import type { ErasedEverywhere } from './erasable-bodies.ts';
 import { ObjectEraser } from './object-eraser.ts';
 import { ObjectRepairer } from './object-repairer.ts';
@@ -340,4 +339,10 @@ export class Archiver implements Stoppable {
 
 function bytesOf(segments: readonly Segment[]): number {
   return segments.reduce((sum, { bytes }) => sum + bytes.length, 0);
+}
+
+/** Like `Promise.all`, but waits for all of them before it rejects. */
+async function allOf<Result>(promises: readonly Promise<Result>[]): Promise<Result[]> {
+  await Promise.allSettled(promises);
+  return Promise.all(promises);
 }
