@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.ts';
 
-const scenarios = { test: 'test/sim/bad-member/scenarios.test.ts' };
+const scenarios = { test: 'test/sim/bad-member/scenarios.long.test.ts' };
 
 function mutant(
   name: string,

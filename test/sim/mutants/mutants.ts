@@ -203,7 +203,7 @@ export const mutants: readonly Mutant[] = [
         replace: 'if (!isReady) return true;',
       },
     ],
-    caughtBy: { test: 'cluster-node/src/node/cluster-node.test.ts' },
+    caughtBy: { test: 'cluster-node/src/node/cluster-node.long.test.ts' },
   },
   {
     name: 'dates entries by the wall clock alone',
@@ -374,7 +374,7 @@ export const mutants: readonly Mutant[] = [
         replace: 'if (record === undefined) {',
       },
     ],
-    caughtBy: { test: 'cluster-node/src/integrity/damage/scrubber.test.ts' },
+    caughtBy: { test: 'cluster-node/src/integrity/damage/scrubber.long.test.ts' },
   },
   {
     name: 'reports lag as a fork',
@@ -396,7 +396,7 @@ export const mutants: readonly Mutant[] = [
         replace: '',
       },
     ],
-    caughtBy: { test: 'cluster-node/src/integrity/damage/scrubber.test.ts' },
+    caughtBy: { test: 'cluster-node/src/integrity/damage/scrubber.long.test.ts' },
   },
   {
     name: 'leaves damaged segments in service',
@@ -473,7 +473,7 @@ export const mutants: readonly Mutant[] = [
         replace: '',
       },
     ],
-    caughtBy: { test: 'cluster-node/src/integrity/damage/scrubber.test.ts' },
+    caughtBy: { test: 'cluster-node/src/integrity/damage/scrubber.long.test.ts' },
   },
   {
     name: 'starts each digest of members at the same member',

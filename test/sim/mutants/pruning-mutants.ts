@@ -1,7 +1,7 @@
 import type { Mutant } from './mutant.ts';
 
-const scenarios = 'test/sim/pruning/pruning.test.ts';
-const store = 'cluster-node/src/storage/pruning/pruner.test.ts';
+const scenarios = 'test/sim/pruning/pruning.long.test.ts';
+const store = 'cluster-node/src/storage/pruning/pruner.long.test.ts';
 
 function mutant(name: string, file: string, find: string, replace: string, test = scenarios): Mutant {
   return { name, patches: [{ file: `cluster-node/src/${file}`, find, replace }], caughtBy: { test } };
@@ -61,7 +61,7 @@ export const pruningMutants: readonly Mutant[] = [
     'storage/members/verdicts.ts',
     'isMajority(counting.length, members)',
     'counting.length > 0',
-    'test/sim/pruning/reconciliation.test.ts',
+    'test/sim/pruning/reconciliation.long.test.ts',
   ),
   mutant(
     'keeps writing to a log that ends inside a gap',

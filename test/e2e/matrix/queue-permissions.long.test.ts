@@ -1,4 +1,4 @@
-/** Like `permissions.test.ts`, for the rows of work queues. */
+/** Like `permissions.long.test.ts`, for the rows of work queues. */
 import { after, before, test } from 'node:test';
 import { checkPermissions } from './check-permissions.ts';
 import { Matrix } from './matrix.ts';
