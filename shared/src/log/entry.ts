@@ -137,7 +137,7 @@ function labelBytes({ topic, author, contentType }: Label): Uint8Array {
   labelWriter.text8(topic);
   labelWriter.text16(author);
   labelWriter.text8(contentType);
-  lastLabel = { topic, author, contentType, bytes: labelWriter.finish() };
+  lastLabel = { topic, author, contentType, bytes: labelWriter.finishPooled() };
   return lastLabel.bytes;
 }
 

@@ -54,7 +54,7 @@ export function headBytes(head: Head): Uint8Array {
   writer.bytes(head.root);
   writer.u64(head.hlc);
   if (writer.length !== headLength) throw new RangeError('Expected an origin of 16 bytes and a root of 32 bytes.');
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 /** The id of the origin with this public key: the first 16 bytes of the key's SHA-256, in hex. */

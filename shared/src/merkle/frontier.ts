@@ -1,3 +1,4 @@
+import { pooledBytes } from '../encoding/pooled-bytes.ts';
 import { half, peaks } from './geometry.ts';
 import { emptyRoot, hashLength, type TreeHash } from './tree-hash.ts';
 
@@ -107,7 +108,7 @@ export function foldPeaks(hash: TreeHash, hashes: readonly Uint8Array[]): Uint8A
 }
 
 function concat(a: Uint8Array, b: Uint8Array): Uint8Array {
-  const both = new Uint8Array(a.length + b.length);
+  const both = pooledBytes(a.length + b.length);
   both.set(a);
   both.set(b, a.length);
   return both;

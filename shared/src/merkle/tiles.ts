@@ -5,6 +5,7 @@
  * bytes, one page.
  */
 import { DecodeError } from '../encoding/decode-error.ts';
+import { pooledBytes } from '../encoding/pooled-bytes.ts';
 import { hashLength } from './tree-hash.ts';
 import type { NodeReader } from './tree-reader.ts';
 import { wordsOf } from './words.ts';
@@ -187,7 +188,7 @@ export class TileWriter {
     const key = keyOf(group, tile);
     let open = this.#open.get(key);
     if (open === undefined) {
-      open = { group, tile, words: wordsOf(new Uint8Array(maxTileHashes * hashLength)), leaves };
+      open = { group, tile, words: wordsOf(pooledBytes(maxTileHashes * hashLength)), leaves };
       if (leaves > 0) open.words.set(wordsOf(this.#stored(group, tile, leaves)));
       this.#open.set(key, open);
     }

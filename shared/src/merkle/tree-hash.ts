@@ -1,4 +1,5 @@
 import { sha256 } from '@noble/hashes/sha2.js';
+import { pooledBytes } from '../encoding/pooled-bytes.ts';
 
 /** Length of one hash in bytes. */
 export const hashLength = 32;
@@ -49,7 +50,7 @@ export function treeHashWith(digest: (bytes: Uint8Array) => Uint8Array): TreeHas
     leaf,
     node,
     parents(children) {
-      const parents = new Uint8Array(children.length / 2);
+      const parents = pooledBytes(children.length / 2);
       for (let at = 0; at < parents.length; at += hashLength) {
         nodeInput.set(children.subarray(2 * at, 2 * (at + hashLength)), 1);
         parents.set(digest(nodeInput), at);

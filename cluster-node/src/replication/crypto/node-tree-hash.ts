@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { pooledBytes } from '@grapevine/shared/encoding/pooled-bytes.ts';
 import { hashLength, treeHashWith } from '@grapevine/shared/merkle/tree-hash.ts';
 
 /** With the length given, Node does not have to check whether the algorithm needs one. */
@@ -6,7 +7,7 @@ const output = { outputEncoding: 'latin1', outputLength: hashLength } as const;
 
 /** Copies the digest out of a string: for a tree node, that takes 0.3 µs, and a digest in a new Buffer 0.9 µs. */
 export function sha256(input: Uint8Array | string): Uint8Array {
-  const bytes = new Uint8Array(hashLength);
+  const bytes = pooledBytes(hashLength);
   const text = hash('sha256', input, output);
   for (let i = 0; i < hashLength; i++) bytes[i] = text.charCodeAt(i);
   return bytes;

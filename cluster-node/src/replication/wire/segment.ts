@@ -18,6 +18,7 @@
  */
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
+import { pooledBytes } from '@grapevine/shared/encoding/pooled-bytes.ts';
 import { decodeEntry, type Entry, maxEntryBytes, writeEntry } from '@grapevine/shared/log/entry.ts';
 import { originLength, type SignedHead } from '@grapevine/shared/log/head.ts';
 import { type NodeId, peaks, subtreesBetween } from '@grapevine/shared/merkle/geometry.ts';
@@ -136,6 +137,7 @@ export function beginSegment(
     entryWriter.setU32(start - 4, entryWriter.length - start);
     return entryWriter.length - start;
   });
+  // Not pooled: caches keep segments, and count only their own bytes.
   const bytes = entryWriter.finish();
   let end = headerBytes;
   const records = lengths.map((length): SegmentRecord => {
@@ -238,7 +240,7 @@ export function leafOf(hash: Pick<TreeHash, 'leaf'>, record: SegmentRecord): Uin
 
 /** Returns `leafOf` each record, concatenated. */
 export function leavesOf(hash: Pick<TreeHash, 'leaf'>, records: readonly SegmentRecord[]): Uint8Array {
-  const leaves = new Uint8Array(records.length * hashBytes);
+  const leaves = pooledBytes(records.length * hashBytes);
   for (const [i, record] of records.entries()) leaves.set(leafOf(hash, record), i * hashBytes);
   return leaves;
 }

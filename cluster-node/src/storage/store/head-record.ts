@@ -26,7 +26,7 @@ export function encodeHeadRecord({ ordinal, head }: HeadRecord): Uint8Array {
   writer.u64(head.hlc);
   writer.bytes(head.publicKey);
   writer.bytes(head.signature);
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 export function readHead(reader: KeyValueReader, origin: string): HeadRecord | undefined {

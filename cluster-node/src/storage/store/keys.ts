@@ -44,7 +44,7 @@ export function metaKey(name: string): Uint8Array {
 export function originKey(origin: string): Uint8Array {
   writer.reset();
   writer.hex(origin);
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 export function ordinalKey(ordinal: number): Uint8Array {
@@ -56,7 +56,7 @@ export function seqKey(origin: string, seq: number): Uint8Array {
   writer.reset();
   writer.hex(origin);
   writer.u48(seq);
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 export function seqOfKey(key: Uint8Array): number {
@@ -78,7 +78,7 @@ export function tileKey(origin: string, group: number, tile: number): Uint8Array
   writer.hex(origin);
   writer.u8(group);
   writer.u48(tile);
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 export function tileOfKey(key: Uint8Array): { readonly group: number; readonly tile: number } {
@@ -120,7 +120,7 @@ export function postingKey(topic: string, { hlc, origin, firstSeq }: PostingPlac
   writePostingPrefix(topic, hlc);
   writer.hex(origin);
   writer.u48(firstSeq);
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 export function postingOfKey(key: Uint8Array): PostingPlace {
@@ -149,7 +149,7 @@ export function chunkKey(index: number, run: number, number: number): Uint8Array
   writer.u8(index);
   writer.u32(run);
   writer.u32(number);
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 /** The smallest key greater than `key`. */
@@ -169,7 +169,7 @@ export function afterPrefix(prefix: Uint8Array): Uint8Array {
 function postingPrefix(topic: string, hlc: bigint): Uint8Array {
   writer.reset();
   writePostingPrefix(topic, hlc);
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 /** Topics never contain a byte 0, so the postings of different topics do not mix. */

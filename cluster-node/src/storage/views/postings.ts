@@ -7,6 +7,7 @@
  * ticks, so the two orders differ only within such a window. Reading in topic order merges the postings in the window.
  */
 import { ByteReader } from '@grapevine/shared/encoding/bytes.ts';
+import { pooledBytes } from '@grapevine/shared/encoding/pooled-bytes.ts';
 import { maxSegmentRecords } from '../../replication/wire/segment.ts';
 import { readStored } from '../store/damage.ts';
 import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
@@ -89,7 +90,7 @@ export function postedBytes(posting: Uint8Array): number {
 }
 
 export function encodePosting(bytes: number, records: ArrayLike<number>): Uint8Array {
-  const posting = new Uint8Array(4 + records.length);
+  const posting = pooledBytes(4 + records.length);
   for (let i = 0; i < 4; i++) posting[i] = bytes >>> (24 - 8 * i);
   posting.set(records, 4);
   return posting;

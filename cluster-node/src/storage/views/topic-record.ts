@@ -28,7 +28,7 @@ export function encodeTopicRecord({ count, bytes, digest, lastHlc }: TopicRecord
   writer.u48(withinField(bytes));
   writer.bytes(digest);
   writer.u64(lastHlc);
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 /** A total that comes from a damaged record can be out of range. It must be storable until the scrub recounts it. */

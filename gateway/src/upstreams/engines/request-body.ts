@@ -19,7 +19,7 @@ export type RequestBody = Buffer | StreamedBody | undefined;
  * client disconnects before, and with `PAYLOAD_TOO_LARGE` if more than `maxBytes` arrive; a stream fails with it. The
  * messages of a call are streamed unless all have arrived, because the client may wait for a response to the first one.
  */
-export async function readBody(request: EdgeRequest, maxBytes: number): Promise<RequestBody> {
+export function readBody(request: EdgeRequest, maxBytes: number): RequestBody | Promise<RequestBody> {
   const announced = announcedBytes(request);
   if (announced === 0 && !request.hasOpenBody) return undefined;
   if (announced > maxBufferedBodyBytes) return new StreamedBody(request, [], maxBytes);

@@ -18,7 +18,9 @@ export function forward(forwarder: Forwarder, clock: Clock): Step {
     const { context } = request;
     if (request.socket.destroyed) return;
     try {
-      const body = await readBody(request, context.maxBodyBytes);
+      const reading = readBody(request, context.maxBodyBytes);
+      // Most requests have no body. Each `await` costs about as much as a whole step.
+      const body = reading instanceof Promise ? await reading : reading;
       if (context.finished) return;
       const onInterim = (status: number, headers: IncomingHttpHeaders): void =>
         deliverInterim(status, headers, request, response);
@@ -32,7 +34,8 @@ export function forward(forwarder: Forwarder, clock: Clock): Step {
         : forwarding.response);
       context.responseStartedMs = clock.monotonicMs();
       context.isBackpressure = isBackpressure(upstreamResponse);
-      await chargeCost(upstreamResponse, context);
+      const charging = chargeCost(upstreamResponse, context);
+      if (charging !== undefined) await charging;
       for (const listener of context.onResponse) listener(upstreamResponse);
       deliverResponse(upstreamResponse, request, response);
     } catch (error) {
