@@ -4,9 +4,9 @@ import type { Feeds } from '@grapevine/shared/bff/cluster-client/feeds/feeds.ts'
 import { Shares } from '@grapevine/shared/bff/quotas/shares.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import type { GrantedScope } from '@grapevine/shared/contracts/scopes.ts';
+import { LimitedPrincipals } from '@grapevine/shared/end-users/limited-principals.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
-import { LimitedPrincipals } from '@grapevine/shared/end-users/limited-principals.ts';
 import { startBffParts } from '@grapevine/test/fixtures/bff-parts.ts';
 import type { FakeCluster } from '@grapevine/test/fixtures/nodes/fake-node.ts';
 import { createMobileServer } from './server.ts';

@@ -1,5 +1,5 @@
-import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import { LimitedPrincipals } from '@grapevine/shared/end-users/limited-principals.ts';
+import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import type { ResponseCache } from './cache/response-cache.ts';
 import { RefCountedMap } from './collections/ref-counted.ts';
 import type { GatewayDependencies } from './dependencies.ts';

@@ -12,8 +12,8 @@ import { Opener, Sealer } from '@grapevine/cluster-node/replication/wire/seal.ts
 import { spokenVersions } from '@grapevine/cluster-node/replication/wire/version.ts';
 import type { LogStore } from '@grapevine/cluster-node/storage/store/log-store.ts';
 import { endRecord } from '@grapevine/cluster-node/storage/views/erasure/ended-repetitions.ts';
-import type { IndexedLogStore } from '@grapevine/cluster-node/storage/views/indexed-log-store.ts';
 import { erasureRecord, withCopies } from '@grapevine/cluster-node/storage/views/erasure/requested-erasures.ts';
+import type { IndexedLogStore } from '@grapevine/cluster-node/storage/views/indexed-log-store.ts';
 import type { PublishRequest } from '@grapevine/shared/contracts/messages/publish.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';

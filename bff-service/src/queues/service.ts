@@ -1,5 +1,7 @@
+import { hash } from 'node:crypto';
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { ServiceImpl } from '@connectrpc/connect';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import { cancelJob } from '@grapevine/shared/bff/cluster-client/queues/cancel-job.ts';
 import {
   type DeadLetter,
@@ -37,8 +39,6 @@ import { waitForCancellations } from './cancellations.ts';
 import { settingsOf, settingsView } from './group-settings.ts';
 import { statusView, watchJobs } from './job-statuses.ts';
 import { groupOf, jobView, progressOf, resultView, settlementsOf } from './jobs.ts';
-import { hash } from 'node:crypto';
-import { type Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import { waitForJobs } from './wait-for-jobs.ts';
 import { work } from './work.ts';
 

@@ -1,10 +1,10 @@
 import type { ConnectError, Interceptor } from '@connectrpc/connect';
+import { Code } from '@connectrpc/connect';
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { callKey, type RpcCall } from './rpc-call.ts';
 import { connectErrorOf } from './rpc-errors.ts';
-import { Code } from '@connectrpc/connect';
 
 /** What the cluster reports when the time for a call is over. */
 const timeouts: ReadonlySet<ErrorCode> = new Set(['UNAVAILABLE', 'UPSTREAM_TIMEOUT']);

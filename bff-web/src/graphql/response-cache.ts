@@ -15,10 +15,10 @@ import {
 } from 'graphql';
 import { type GraphQLParams, isAsyncIterable, type Plugin } from 'graphql-yoga';
 import { LRUCache } from 'lru-cache';
+import type { GraphContext, PageSource } from '../context/graph-context.ts';
 import { CompressedCopies } from '../http/compressed-copies.ts';
 import type { CachedResult } from '../http/compressed-results.ts';
 import type { WebMetrics } from '../metrics.ts';
-import type { GraphContext, PageSource } from '../context/graph-context.ts';
 
 export interface CachedResponse {
   /** The result without `extensions`, which differ between requests. */

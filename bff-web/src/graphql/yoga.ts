@@ -9,6 +9,7 @@ import { yogaOptions } from '@grapevine/shared/bff/graphql/yoga-options.ts';
 import type { Shares } from '@grapevine/shared/bff/quotas/shares.ts';
 import type { BffWebConfig } from '@grapevine/shared/config/schema.ts';
 import { createYoga, type YogaServerInstance } from 'graphql-yoga';
+import { contextOf, type GraphContext, type GraphSources } from '../context/graph-context.ts';
 import { useCompressedResults } from '../http/compressed-results.ts';
 import { type OpenStreams, useHttpResults } from '../http/http-results.ts';
 import { type PersistedOperations, usePersistedOperations } from '../limits/persisted-operations.ts';
@@ -16,7 +17,6 @@ import type { WebMetrics } from '../metrics.ts';
 import { schema } from '../schema/schema.ts';
 import { useSharedResults } from '../subscriptions/shared-results.ts';
 import { useCompiledQueries } from './compiled-queries.ts';
-import { contextOf, type GraphContext, type GraphSources } from '../context/graph-context.ts';
 import { ResponseCache, useResponseCache } from './response-cache.ts';
 
 export const graphqlPath = '/web/graphql';

@@ -2,8 +2,8 @@ import { countedBytes, stepBytes } from '@grapevine/shared/bff/cluster-client/fe
 import type { SentParts } from '@grapevine/shared/bff/cluster-client/feeds/subscription.ts';
 import { ResultLimit, type ResultSize } from '@grapevine/shared/bff/graphql/result-size.ts';
 import type { Shares } from '@grapevine/shared/bff/quotas/shares.ts';
-import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { isEndUser } from '@grapevine/shared/end-users/end-user.ts';
+import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import type { ValidatedSubscriptionArgs } from 'graphql';
 import { sentParts } from './sent-parts.ts';
 

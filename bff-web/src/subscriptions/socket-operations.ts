@@ -3,8 +3,8 @@ import { graphQLErrorOf } from '@grapevine/shared/bff/graphql/graphql-errors.ts'
 import { type PlannedOperation, rootFieldsOf, rulesOf } from '@grapevine/shared/bff/graphql/operation-cost.ts';
 import type { Transport } from '@grapevine/shared/bff/graphql/transport.ts';
 import type { Shares } from '@grapevine/shared/bff/quotas/shares.ts';
-import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { isEndUser } from '@grapevine/shared/end-users/end-user.ts';
+import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type ExecutionResult, GraphQLError, getOperationAST } from 'graphql';
 import type { SubscribePayload } from 'graphql-ws';
 import type { GraphQLParams } from 'graphql-yoga';

@@ -1,6 +1,7 @@
 /** Files with keys, checked by the rules of the services that read them. */
-import { readFile, stat } from 'node:fs/promises';
+import { readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { parseWritten } from '@grapevine/shared/config/parse-written.ts';
 import { describeIssues } from '@grapevine/shared/contracts/input/parse.ts';
 import { decodeText } from '@grapevine/shared/files/decode-text.ts';
@@ -9,8 +10,6 @@ import { type ApiKeyEntry, apiKeyFileSchema } from '@grapevine/shared/identity/a
 import { revocationFileSchema } from '@grapevine/shared/identity/revocation-file.ts';
 import { z } from 'zod';
 import { CommandError } from '../command-error.ts';
-import { rm, writeFile } from 'node:fs/promises';
-import { setTimeout as delay } from 'node:timers/promises';
 import { writePrivateFile } from './private-file.ts';
 
 const lockPauseMs = 25;

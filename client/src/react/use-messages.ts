@@ -1,13 +1,12 @@
 import { useMemo } from 'react';
 import { encodingHeader } from '../binary-body.ts';
-import type { Message, Page } from '../connect.ts';
+import type { Grapevine, Message, Page } from '../connect.ts';
 import type { BodyOf } from '../declared-types.ts';
 import { isBlob, kindOf } from '../json-text.ts';
 import { isJsonType, randomKey } from '../message.ts';
 import { editHeader, type ListedMessage, type WaitingMessage } from './message-list.ts';
 import { initialWindow, MessageWindow, type WindowValue } from './message-window.ts';
 import { useStores } from './provider.ts';
-import { type Grapevine } from '../connect.ts';
 import { requireTopic } from './require-topic.ts';
 import { useStore } from './use-store.ts';
 import type { WriteOptions } from './waiting-writes.ts';

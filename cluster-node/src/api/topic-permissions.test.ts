@@ -4,7 +4,14 @@ import { after, before, test } from 'node:test';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { MemoryNode } from '@grapevine/test/fixtures/nodes/memory-node.ts';
 import { MemoryQueues } from '@grapevine/test/fixtures/nodes/memory-queues.ts';
-import { clusterKeys, codeOf, peerAccess, serveNode, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import {
+  clusterKeys,
+  codeOf,
+  peerAccess,
+  serveNode,
+  TestNode,
+  vouched,
+} from '@grapevine/test/fixtures/nodes/node-http.ts';
 
 const secret = { topic: 'team-a/plans', body: 'launch at dawn', key: 'apollo' };
 const outsider = vouched(['messages:read:team-b/*', 'messages:write:team-b/*', 'cluster:read'], 'eve');

@@ -10,17 +10,17 @@ import { databaseFolder } from './data-folder/database-identity.ts';
 import { lockFolder } from './data-folder/folder-lock.ts';
 import { isSystemError, unusable } from './store/disk/disk-trouble.ts';
 import { JournaledKeyValue } from './store/journal/journaled-key-value.ts';
+import type { WrittenSpace } from './store/journal/unapplied-writes.ts';
 import { type DatabaseSizes, LmdbKeyValue } from './store/lmdb/lmdb-key-value.ts';
 import type { LogStore } from './store/log-store.ts';
 import { checkSchema } from './store/schema.ts';
 import { type StoreObserver, silentObserver } from './store/store-observer.ts';
-import type { WrittenSpace } from './store/journal/unapplied-writes.ts';
 import type { ErasedVersions } from './views/erasure/erased-versions.ts';
+import type { RequestedErasures } from './views/erasure/requested-erasures.ts';
 import { IndexedLogStore } from './views/indexed-log-store.ts';
 import type { LoggedRevocations } from './views/records/logged-revocations.ts';
-import type { RequestedErasures } from './views/erasure/requested-erasures.ts';
-import type { EntryReader } from './views/stored-entry.ts';
 import type { TopicSchemas } from './views/records/topic-schemas.ts';
+import type { EntryReader } from './views/stored-entry.ts';
 import type { Views } from './views/views.ts';
 
 export interface NodeStore {

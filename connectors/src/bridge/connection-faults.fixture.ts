@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { type Fault, faultKinds, Relay, randomFault } from '@grapevine/test/fixtures/relay.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { jobOf } from './outgoing/job.fixture.ts';
-import { MemoryCluster } from './memory-cluster.fixture.ts';
 import type { ReceiptTopic, Source, Start } from './incoming/source.ts';
+import { MemoryCluster } from './memory-cluster.fixture.ts';
+import { jobOf } from './outgoing/job.fixture.ts';
 import type { Target } from './outgoing/target.ts';
 
 /** A new, empty stream on a real server. */

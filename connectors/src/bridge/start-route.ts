@@ -8,9 +8,9 @@ import { IncomingRoute } from './incoming/incoming-route.ts';
 import { OutgoingRoute } from './outgoing/outgoing-route.ts';
 import { type PatternPorts, PatternRoute } from './outgoing/pattern-route.ts';
 import { queueOf } from './outgoing/route-groups.ts';
+import { topicTarget } from './outgoing/topic-target.ts';
 import type { RouteMetrics } from './route-metrics.ts';
 import { openSource, openTarget } from './systems.ts';
-import { topicTarget } from './outgoing/topic-target.ts';
 
 export interface RoutePorts {
   readonly grapevine: Grapevine;

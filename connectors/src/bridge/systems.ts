@@ -1,10 +1,10 @@
 import type { IncomingConfig, OutgoingConfig } from '@grapevine/shared/config/schema.ts';
+import type { ReceiptTopic, Source, Start } from './incoming/source.ts';
 import { JetStreamSource } from './nats/jetstream-source.ts';
 import { JetStreamTarget } from './nats/jetstream-target.ts';
+import type { Target } from './outgoing/target.ts';
 import { RedisSource } from './redis/redis-source.ts';
 import { RedisTarget } from './redis/redis-target.ts';
-import type { ReceiptTopic, Source, Start } from './incoming/source.ts';
-import type { Target } from './outgoing/target.ts';
 
 /**
  * Connects an outgoing route to its system. `since`: when the oldest message was published that may have been stored

@@ -3,11 +3,11 @@
  * read the rows of other servers first, in the order of their ids, with the turn 0.
  */
 
+import type { SourcePosition } from '../bridge/incoming/source.ts';
 import { type Anchor, bigintText, hashOfRow } from '../bridge/postgres/anchors.ts';
 import type { Known } from '../bridge/postgres/find-published.ts';
 import type { PostgresConnection } from '../bridge/postgres/postgres-connection.ts';
 import { firstTurn, thisServer } from '../bridge/postgres/turns.ts';
-import type { SourcePosition } from '../bridge/incoming/source.ts';
 
 const markOf = (server: string, xmin: string): string => `md5(concat_ws(' ', ${server}, uuid, ${xmin}))`;
 

@@ -1,3 +1,4 @@
+import { createHmac } from 'node:crypto';
 import { isIP, type LookupFunction } from 'node:net';
 import type { EndpointConfig } from '@grapevine/shared/config/schema.ts';
 import { connectionError } from '@grapevine/shared/http/connection-error.ts';
@@ -9,7 +10,6 @@ import { StreamedCall, type StreamedResponse } from '@grapevine/shared/http-clie
 import { release } from '@grapevine/shared/process/release.ts';
 import type { Failure } from './endpoint-breaker.ts';
 import { retryAfterMs } from './retry-after.ts';
-import { createHmac } from 'node:crypto';
 
 const secretPrefix = 'whsec_';
 
@@ -137,10 +137,7 @@ function outcomeOf({ status, headers }: StreamedResponse, nowMs: number, url: st
  * Returns the headers with which a receiver verifies a webhook, as in Standard Webhooks 1.0. There is one signature for
  * each secret, so that receivers can change to a new one at any time.
  */
-function signatureHeaders(
-  { id, atMs, body }: SignedContent,
-  secrets: readonly string[],
-): Record<string, string> {
+function signatureHeaders({ id, atMs, body }: SignedContent, secrets: readonly string[]): Record<string, string> {
   const timestamp = Math.floor(atMs / 1_000).toString();
   const signatures = secrets.map((secret) => {
     const key = Buffer.from(secret.startsWith(secretPrefix) ? secret.slice(secretPrefix.length) : secret, 'base64');

@@ -1,6 +1,8 @@
 import { createServer, type Server, type ServerResponse } from 'node:http';
+import { isIP } from 'node:net';
 import type { GatewayRouteConfig } from '@grapevine/shared/config/gateway/route-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { hostNameOf, isSameHost } from '@grapevine/shared/http/host-name.ts';
 import { type ListeningServer, listen } from '@grapevine/shared/http/listen.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import { release } from '@grapevine/shared/process/release.ts';
@@ -18,8 +20,6 @@ import type { ClusterName } from '../request/cell.ts';
 import { pathOf } from '../routes/request-target.ts';
 import { RouteTable } from '../routes/route-table.ts';
 import type { UpstreamStatus } from '../upstreams/choice/upstream-pool.ts';
-import { isIP } from 'node:net';
-import { hostNameOf, isSameHost } from '@grapevine/shared/http/host-name.ts';
 
 /** Names that nobody can register in the public DNS: without a dot, or in a domain for private networks. */
 const privateName = /^[^.]*$|\.(localhost|local|internal|svc|home\.arpa)$/;

@@ -1,5 +1,5 @@
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { LimitedPrincipals } from '@grapevine/shared/end-users/limited-principals.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { Counts } from '../collections/counts.ts';
 import { keyIn } from '../request/cell.ts';
 import type { RequestContext } from '../request/request-context.ts';

@@ -1,9 +1,9 @@
 import { IncomingMessage, ServerResponse } from 'node:http';
 import type { Readable } from 'node:stream';
 import { TLSSocket } from 'node:tls';
-import { type EdgeRequest, type EdgeResponse, RequestContext } from '../request/request-context.ts';
 import { lingeringClose } from '../http/linger.ts';
 import { announcedBytes } from '../limit/body-size.ts';
+import { type EdgeRequest, type EdgeResponse, RequestContext } from '../request/request-context.ts';
 import { afterUpload } from './after-upload.ts';
 
 /** A request by HTTP/1.1 or 1.0. */

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
-import { bffWarnings } from '@grapevine/shared/config/gateway/bff-routes.ts';
 import { type ConfigChange, configChanges } from '@grapevine/shared/config/changes.ts';
+import { bffWarnings } from '@grapevine/shared/config/gateway/bff-routes.ts';
 import { type ConfigProblem, type ConfigSources, checkConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -8,10 +8,8 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Logger } from 'pino';
 import { Counter, type Registry } from 'prom-client';
-import { type Issuer, issuersOf } from '../identify/tokens/issuers.ts';
-import { qualified } from '../identify/tokens/issuers.ts';
-import { isSet, missing } from './lost-options.ts';
-import { lostOptions, type WrittenConfig } from './lost-options.ts';
+import { type Issuer, issuersOf, qualified } from '../identify/tokens/issuers.ts';
+import { isSet, lostOptions, missing, type WrittenConfig } from './lost-options.ts';
 import { gatewayPart, waitsForStart, withOptionsAtStart } from './options-at-start.ts';
 
 /** By `iss`. */

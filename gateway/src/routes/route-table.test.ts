@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { loadConfig } from '@grapevine/shared/config/load.ts';
 import { type GatewayRouteConfig, routeList } from '@grapevine/shared/config/gateway/route-schema.ts';
+import { loadConfig } from '@grapevine/shared/config/load.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { EdgeRequest } from '../request/request-context.ts';
 import { RouteTable } from './route-table.ts';

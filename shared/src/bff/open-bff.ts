@@ -1,6 +1,7 @@
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import type { Config } from '../config/schema.ts';
+import { LimitedPrincipals } from '../end-users/limited-principals.ts';
 import { watchCertificateExpiry } from '../http/certificate-expiry.ts';
 import { MutualTls } from '../http/mutual-tls.ts';
 import type { IdentityVerifier } from '../identity/identity.ts';
@@ -9,7 +10,6 @@ import { type Clock, systemClock } from '../ports/clock.ts';
 import { systemRandom } from '../ports/random.ts';
 import { instanceId } from '../run-service/instance-id.ts';
 import { openTracing } from '../run-service/open-tracing.ts';
-import { LimitedPrincipals } from '../end-users/limited-principals.ts';
 import { createMetrics } from '../telemetry/metrics.ts';
 import type { Tracing } from '../telemetry/tracing/tracing.ts';
 import { openBffKeys } from './bff-keys.ts';

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { archive } from './archive-schema.ts';
 import { bffMobile, bffService, bffWeb } from './bff-schema.ts';
 import { bridge } from './connectors/bridge-schema.ts';
+import { webhooks } from './connectors/webhooks-schema.ts';
 import { endUsersSchema } from './end-users-schema.ts';
 import { cellName } from './fields.ts';
 import { gateway } from './gateway/gateway-schema.ts';
@@ -11,7 +12,6 @@ import { node } from './node-schema.ts';
 import { presenceSchema } from './presence-schema.ts';
 import { secrets } from './secrets-schema.ts';
 import { log, tracing } from './telemetry-schema.ts';
-import { webhooks } from './connectors/webhooks-schema.ts';
 
 export const configSchema = z.strictObject({
   cell: cellName

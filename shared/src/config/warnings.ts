@@ -1,11 +1,11 @@
 import { TargetRules } from '../http/target-rules.ts';
+import { sharedCopies } from './connectors/shared-copies.ts';
 import { authWarnings } from './gateway/auth-warnings.ts';
 import { bffWarnings } from './gateway/bff-routes.ts';
 import type { ConfigSources } from './load.ts';
 import { describeMisplaced, type MissingFile, missingFiles } from './missing-files.ts';
 import { misspellings } from './misspellings.ts';
 import type { Config } from './schema.ts';
-import { sharedCopies } from './connectors/shared-copies.ts';
 
 /** Returns what is valid but probably a mistake. `options`: those that were written, without defaults. */
 export function configWarnings(config: Config, options: unknown, sources: ConfigSources): readonly string[] {

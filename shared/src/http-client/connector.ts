@@ -1,6 +1,5 @@
-import type { LookupFunction } from 'node:net';
+import type { LookupFunction, Socket } from 'node:net';
 import { buildConnector } from 'undici';
-import { type Socket } from 'node:net';
 
 type WriteCallback = (error?: Error | null) => void;
 

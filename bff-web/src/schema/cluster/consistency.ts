@@ -5,8 +5,8 @@ import type {
 } from '@grapevine/shared/bff/cluster-client/operators/consistency-report.ts';
 import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import { type CatchUp, type DamageHistory, memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
-import { AgreementType } from './agreement.ts';
 import { builder } from '../builder.ts';
+import { AgreementType } from './agreement.ts';
 import { PairStateType } from './comparison.ts';
 import { ForkType } from './fork.ts';
 import { SignedHeadType } from './inclusion-proof.ts';

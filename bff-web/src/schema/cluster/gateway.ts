@@ -1,4 +1,9 @@
-import { type GatewayReport, type InstanceReport, instanceStates, type RouteReport } from '../../metric-history/gateway-list.ts';
+import {
+  type GatewayReport,
+  type InstanceReport,
+  instanceStates,
+  type RouteReport,
+} from '../../metric-history/gateway-list.ts';
 import { builder } from '../builder.ts';
 
 const GatewayRouteType = builder.objectRef<RouteReport>('GatewayRoute').implement({

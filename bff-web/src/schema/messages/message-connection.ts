@@ -7,9 +7,9 @@ import { messageCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { pageCursors } from '@grapevine/shared/contracts/positions/page-cursors.ts';
 import type { GraphContext } from '../../context/graph-context.ts';
 import { builder } from '../builder.ts';
+import { type PageArguments, readMessagePage } from '../page-arguments.ts';
 import { MessageType } from './message.ts';
 import { filterArguments, filterCosts } from './message-filter.ts';
-import { type PageArguments, readMessagePage } from '../page-arguments.ts';
 
 /** A page, and the direction in which it was requested. */
 interface MessagePage extends MessagesResponse {

@@ -8,10 +8,10 @@ import { readerOf } from '@grapevine/shared/identity/reader-of.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import { builder } from '../builder.ts';
-import { MessageConnectionType, readMessages } from './message-connection.ts';
-import { filterArguments, filterCosts } from './message-filter.ts';
 import { NodeType, topicId } from '../node.ts';
 import { readSize, readTopicCursor, topicCursor } from '../page-arguments.ts';
+import { MessageConnectionType, readMessages } from './message-connection.ts';
+import { filterArguments, filterCosts } from './message-filter.ts';
 
 const pageRules: FieldRules = { argumentCosts: filterCosts };
 

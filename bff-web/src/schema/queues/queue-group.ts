@@ -8,8 +8,8 @@ import type { Group, GroupActivity, ListPart, WorkerReport } from '@grapevine/sh
 import { groupNameSchema } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { builder } from '../builder.ts';
-import { settingFields } from './group-settings.ts';
 import { readSize, readTopicCursor, topicCursor } from '../page-arguments.ts';
+import { settingFields } from './group-settings.ts';
 
 const QueueWorkerType = builder.objectRef<WorkerReport>('QueueWorker').implement({
   description: 'The workers of a group that have the same principal.',

@@ -3,14 +3,14 @@ import type { GroupSettings } from '@grapevine/client/connect.ts';
 import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { GroupChanges } from '@grapevine/shared/contracts/queues/group-settings.ts';
+import { type RateLimit, rateLimitSchema } from '@grapevine/shared/contracts/queues/group-settings.ts';
 import type { Command } from 'commander';
+import { InvalidArgumentError } from 'commander';
 import { addFilterOptions, type FilterOptions, filterOf } from '../../terminal/filter-options.ts';
 import { parsePastTime } from '../../terminal/past-time.ts';
 import { printableJson } from '../../terminal/printable.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';
 import type { Group } from './group.ts';
-import { type RateLimit, rateLimitSchema } from '@grapevine/shared/contracts/queues/group-settings.ts';
-import { InvalidArgumentError } from 'commander';
 
 /** Largest first. */
 const msPerUnit = new Map(Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 }));

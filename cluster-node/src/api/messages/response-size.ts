@@ -1,7 +1,7 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
-import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { isEndUser } from '@grapevine/shared/end-users/end-user.ts';
+import type { Identity } from '@grapevine/shared/identity/identity.ts';
 
 /** Returns how many of the messages, from the first one on, fit into one response to this caller: at least one. */
 export function countThatFits(identity: Identity, messages: readonly (Message | null)[]): number {

@@ -32,8 +32,8 @@ import { dataFile, LmdbKeyValue } from '../../storage/store/lmdb/lmdb-key-value.
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
 import { MemoryKeyValue } from '../../storage/store/memory-key-value.fixture.ts';
 import { listQuarantined } from '../../storage/store/quarantine.ts';
-import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import { erasureRecord } from '../../storage/views/erasure/requested-erasures.ts';
+import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import { allRecords } from '../../storage/views/state-records.ts';
 import { repairSegment } from '../damage/repair-segment.ts';
 import { checkData, fsck } from './fsck.ts';

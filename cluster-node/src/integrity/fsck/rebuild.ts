@@ -10,10 +10,10 @@ import { archiveNotes } from '../../storage/erasure-notes/archived-remains.ts';
 import { pruningNotes } from '../../storage/erasure-notes/pruning-notes.ts';
 import { remainsNotes } from '../../storage/erasure-notes/remains.ts';
 import { Batch } from '../../storage/store/batch.ts';
-import { changesLength } from '../../storage/store/journal/changes.ts';
 import { readStored, unlessDamaged } from '../../storage/store/damage.ts';
 import { encodeHeadRecord, readHead, readHeads } from '../../storage/store/head-record.ts';
 import { Indexes } from '../../storage/store/indexes/indexes.ts';
+import { changesLength } from '../../storage/store/journal/changes.ts';
 import { positionChanges, readPosition } from '../../storage/store/journal/journal-position.ts';
 import type {
   Change,

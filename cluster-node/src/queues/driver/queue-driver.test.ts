@@ -12,8 +12,8 @@ import { seqKey } from '../../storage/store/keys.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import { encodeRecord } from '../core/records/record-bytes.ts';
 import { noReplay } from '../core/records/records.ts';
-import { MessagePositions } from './reading/message-positions.ts';
 import { QueueDriver } from './queue-driver.ts';
+import { MessagePositions } from './reading/message-positions.ts';
 import { RecentMessages } from './reading/recent-messages.ts';
 
 const job = { origin: 'a'.repeat(32), seq: 0 };

@@ -6,8 +6,8 @@ import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import { closingRecord } from '../closed-logs/closing-record.ts';
 import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
-import { FlushedLog } from './flushed-log.ts';
 import { emptyLog, TestOrigin } from './commits/origin.fixture.ts';
+import { FlushedLog } from './flushed-log.ts';
 
 it('has the root of everything flushed, regardless of the order in which logs grow', () => {
   const origins = Array.from({ length: 5 }, (_, seed) => new TestOrigin(seed));

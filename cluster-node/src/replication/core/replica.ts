@@ -4,9 +4,10 @@ import type { LogPosition } from '../wire/entry-draft.ts';
 import type { MemberDigest, NodeMessage } from '../wire/messages.ts';
 import type { Gap } from '../wire/segment.ts';
 import { AckTracker, type Cluster } from './commits/acks.ts';
-import { CatchUpCoordinator, type CatchUpCounts, type CatchUpProgress } from './gossip/catch-up.ts';
 import { CommitPipeline } from './commits/commit-pipeline.ts';
 import { ErasureGuard } from './commits/erasure-guard.ts';
+import { LogTips } from './commits/log-tips.ts';
+import { Writer } from './commits/writer.ts';
 import type {
   HoldersOrder,
   MembershipNotice,
@@ -16,14 +17,13 @@ import type {
   ReplicaEvent,
 } from './events.ts';
 import { FlushedLog } from './flushed-log.ts';
+import { CatchUpCoordinator, type CatchUpCounts, type CatchUpProgress } from './gossip/catch-up.ts';
 import { Gossip, type GossipOptions } from './gossip/gossip.ts';
+import type { ReceivedSegments } from './gossip/puller.ts';
 import { IncompatiblePeers } from './members/incompatible-peers.ts';
-import { LogTips } from './commits/log-tips.ts';
 import type { Membership } from './members/membership.ts';
 import type { CorePorts, LogReader, Now } from './ports.ts';
-import type { ReceivedSegments } from './gossip/puller.ts';
 import { unlessClosed } from './unless-closed.ts';
-import { Writer } from './commits/writer.ts';
 
 export interface ReplicaOptions extends GossipOptions {
   /** Bytes of publishes that may wait for a commit. */

@@ -8,8 +8,8 @@ import { until } from '@grapevine/test/fixtures/until.ts';
 import { objectsOf } from '../store/archive-blocks.ts';
 import type { Archive } from './archive.ts';
 import { ArchiveReader } from './archive-reader.ts';
-import { archivingNode } from './archiving-node.fixture.ts';
 import { removeOrphans } from './archiving/orphans.ts';
+import { archivingNode } from './archiving-node.fixture.ts';
 
 const bodyOf = (seq: number): string => `note ${seq} `.padEnd(60, '.');
 export const bodies = Array.from({ length: 256 }, (_, seq) => bodyOf(seq));

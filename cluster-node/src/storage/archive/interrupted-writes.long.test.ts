@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { NatsServer } from '@grapevine/test/fixtures/servers/nats-server.ts';
 import { Relay } from '@grapevine/test/fixtures/relay.ts';
+import { NatsServer } from '@grapevine/test/fixtures/servers/nats-server.ts';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { Objm } from '@nats-io/obj';
 import { bodies, describeFaults, nodeWithOneBlock } from './interrupted-writes.fixture.ts';

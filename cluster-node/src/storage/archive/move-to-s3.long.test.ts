@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
-import { NatsServer } from '@grapevine/test/fixtures/servers/nats-server.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
+import { NatsServer } from '@grapevine/test/fixtures/servers/nats-server.ts';
 import { patientTimes, S3Server } from '@grapevine/test/fixtures/servers/s3-server.ts';
 import { encodeFrames } from '../../replication/wire/segment-frames.ts';
 import { moveToS3 } from './move-to-s3.ts';

@@ -3,10 +3,10 @@ import type { Holdings, PruningState } from '@grapevine/shared/contracts/cluster
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Replica } from '../../replication/core/replica.ts';
 import type { Gap } from '../../replication/wire/segment.ts';
-import type { Members } from '../members/members.ts';
 import { hasEverPruned, keptSinceMs } from '../erasure-notes/kept-since.ts';
 import { hasMissed } from '../erasure-notes/missed-entries.ts';
 import { hasNewHoles, takenHoles, uncheckedIn } from '../erasure-notes/unchecked-holes.ts';
+import type { Members } from '../members/members.ts';
 import { hadOtherRules, resumeProgress } from '../retention/progress.ts';
 import { sizeOf } from '../store/head-record.ts';
 import type { KeyValueReader } from '../store/key-value.ts';

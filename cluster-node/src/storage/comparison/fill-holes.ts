@@ -13,8 +13,8 @@ import { readHead } from '../store/head-record.ts';
 import type { Indexes } from '../store/indexes/indexes.ts';
 import { seqKey } from '../store/keys.ts';
 import { entryIn, type LogChecks, segmentAt, treeOf } from '../store/stored-log.ts';
-import { projectReturned } from '../views/projection.ts';
 import type { RequestedErasures } from '../views/erasure/requested-erasures.ts';
+import { projectReturned } from '../views/projection.ts';
 
 export interface FillParts {
   readonly rules: RetentionRules;

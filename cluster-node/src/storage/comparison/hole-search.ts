@@ -1,10 +1,10 @@
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { decodeReceived, isGap, type Segment } from '../../replication/wire/segment.ts';
+import { endCheck, hasNewHoles, takeHoles, takenHoles } from '../erasure-notes/unchecked-holes.ts';
 import type { Members } from '../members/members.ts';
 import type { RollCall } from '../members/roll-call.ts';
 import { isWitness, verdictOnHole, withCopy } from '../members/verdicts.ts';
-import { endCheck, hasNewHoles, takeHoles, takenHoles } from '../erasure-notes/unchecked-holes.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { contains } from '../store/quarantine.ts';
 import { type FillParts, fillHoles } from './fill-holes.ts';

@@ -1,10 +1,16 @@
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { isAllErased } from '../../replication/wire/segment.ts';
+import { keptSinceMs } from '../erasure-notes/kept-since.ts';
+import {
+  beginComparison,
+  endComparison,
+  forgetMissedSince,
+  hasMissed,
+  hasNewMisses,
+} from '../erasure-notes/missed-entries.ts';
 import type { Members } from '../members/members.ts';
 import type { RollCall } from '../members/roll-call.ts';
 import { verdictOnMessage } from '../members/verdicts.ts';
-import { keptSinceMs } from '../erasure-notes/kept-since.ts';
-import { beginComparison, endComparison, forgetMissedSince, hasMissed, hasNewMisses } from '../erasure-notes/missed-entries.ts';
 import type { Batch } from '../store/batch.ts';
 import { readHeads } from '../store/head-record.ts';
 import type { LogStore } from '../store/log-store.ts';

@@ -1,7 +1,7 @@
 import type { Segment } from '../../replication/wire/segment.ts';
+import { spanning } from '../erasure-notes/unchecked-holes.ts';
 import type { Poll } from '../members/poll.ts';
 import type { RollCall } from '../members/roll-call.ts';
-import { spanning } from '../erasure-notes/unchecked-holes.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { quarantinedAt, type Stretch } from '../store/quarantine.ts';
 import { nextSegments } from './holdings.ts';

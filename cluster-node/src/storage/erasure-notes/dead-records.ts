@@ -4,12 +4,12 @@ import { hashIn, locate } from '@grapevine/shared/merkle/tiles.ts';
 import type { Gap } from '../../replication/wire/segment.ts';
 import type { Batch } from '../store/batch.ts';
 import { type Indexes, indexNumbers, recentMessages } from '../store/indexes/indexes.ts';
-import type { KeyValueReader } from '../store/key-value.ts';
-import { ordinalKey, tileKey } from '../store/keys.ts';
 import type { Place } from '../store/indexes/place-record.ts';
 import { readManifest } from '../store/indexes/run-manifest.ts';
 import { recordsPerChunk } from '../store/indexes/run-search.ts';
 import { continueFullMerge, isInFullMerge, startFullMerge } from '../store/indexes/sorted-runs.ts';
+import type { KeyValueReader } from '../store/key-value.ts';
+import { ordinalKey, tileKey } from '../store/keys.ts';
 import { gapAt } from '../store/stored-log.ts';
 import { decodeNote, encodeNote, noteKey } from './pruning-notes.ts';
 

@@ -3,9 +3,9 @@ import type { Vector } from '@grapevine/shared/contracts/positions/consistency-t
 import { listForks } from '../../integrity/forks/fork-log.ts';
 import type { Replica } from '../../replication/core/replica.ts';
 import type { Comparison } from '../comparison/comparison.ts';
+import { advanceKeptSince } from '../erasure-notes/kept-since.ts';
 import type { Members } from '../members/members.ts';
 import type { RollCall } from '../members/roll-call.ts';
-import { advanceKeptSince } from '../erasure-notes/kept-since.ts';
 import type { CommonHistory } from '../retention/common-history.ts';
 import { contains } from '../store/quarantine.ts';
 import type { Views } from '../views/views.ts';

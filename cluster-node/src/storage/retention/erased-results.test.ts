@@ -8,8 +8,8 @@ import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { everything } from '../store/keys.ts';
 import { eraseEntries } from '../views/erasure/erasure.ts';
-import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { erasureRecord } from '../views/erasure/requested-erasures.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { Eraser } from './eraser.ts';
 import { ResultSweeper } from './result-sweeper.ts';
 

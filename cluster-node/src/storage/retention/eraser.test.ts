@@ -11,10 +11,10 @@ import { wasRequested } from '../erasure-notes/erased-on-request.ts';
 import { noteOwnRemains, remains } from '../erasure-notes/remains.ts';
 import { seqKey } from '../store/keys.ts';
 import { listQuarantined, putQuarantined } from '../store/quarantine.ts';
+import { erasureRecord, withCopies } from '../views/erasure/requested-erasures.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { showReturned } from '../views/projection.ts';
 import { readableViews } from '../views/reading/readable-views.ts';
-import { erasureRecord, withCopies } from '../views/erasure/requested-erasures.ts';
 import { Eraser } from './eraser.ts';
 import { Slice } from './slice.ts';
 

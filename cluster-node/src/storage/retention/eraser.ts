@@ -13,9 +13,9 @@ import type { Place } from '../store/key-value.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { forgetDamagedBytes } from '../store/quarantine.ts';
 import { entryIn, segmentAt } from '../store/stored-log.ts';
-import { resultPlaces } from '../views/records/job-results.ts';
-import { locate } from '../views/reading/locate.ts';
 import type { DueErasure, RequestedErasures } from '../views/erasure/requested-erasures.ts';
+import { locate } from '../views/reading/locate.ts';
+import { resultPlaces } from '../views/records/job-results.ts';
 import { Slice } from './slice.ts';
 
 /** Time between two passes in milliseconds, for wiping the files and for what has failed. */

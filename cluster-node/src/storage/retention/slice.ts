@@ -10,8 +10,8 @@ import { hasQuarantine } from '../store/quarantine.ts';
 import { entryIn, segmentAt } from '../store/stored-log.ts';
 import { carriersOf, isHidden } from '../views/duplicates.ts';
 import { type ErasedEntry, eraseEntries } from '../views/erasure/erasure.ts';
-import { locate } from '../views/reading/locate.ts';
 import type { PostedMessage } from '../views/postings.ts';
+import { locate } from '../views/reading/locate.ts';
 import { noWork, type UnfinishedMessage, type UnfinishedWork } from './unfinished-work.ts';
 
 /**

@@ -2,9 +2,9 @@
 import { ByteReader, ByteWriter, equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { readStored } from './damage.ts';
+import type { Place } from './indexes/place-record.ts';
 import type { KeyValueReader } from './key-value.ts';
 import { everything, ordinalKey, originKey } from './keys.ts';
-import type { Place } from './indexes/place-record.ts';
 
 export interface HeadRecord {
   /**

@@ -25,13 +25,13 @@ import { WriteQueue } from '../store/write-queue.ts';
 import { appendSegment, fitToLogs } from './append-segment.ts';
 import { eraseAtOnce } from './erasure/erase-at-once.ts';
 import { ErasedVersions } from './erasure/erased-versions.ts';
-import { LoggedRevocations } from './records/logged-revocations.ts';
-import { walkForward } from './postings.ts';
 import { RequestedErasures } from './erasure/requested-erasures.ts';
+import { walkForward } from './postings.ts';
 import { SegmentCache } from './reading/segment-cache.ts';
-import { StoredHeads } from './stored-heads.ts';
 import { StoredViews } from './reading/stored-views.ts';
+import { LoggedRevocations } from './records/logged-revocations.ts';
 import { TopicSchemas } from './records/topic-schemas.ts';
+import { StoredHeads } from './stored-heads.ts';
 
 /**
  * The logs of all origins and their views, in one key-value store. Reads only return flushed data. Only projections

@@ -5,8 +5,8 @@ import type { TopicPosition } from '@grapevine/shared/contracts/positions/cursor
 import type { HistoryKind } from '@grapevine/shared/contracts/positions/expired-history.ts';
 import type { TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
-import type { MessageFilter } from './reading/message-filter.ts';
 import type { TopicPlace } from './postings.ts';
+import type { MessageFilter } from './reading/message-filter.ts';
 import type { Clocks, ReadProgress } from './reading/read-progress.ts';
 import type { KeyOfTopic } from './state-records.ts';
 import type { StoredEntry } from './stored-entry.ts';

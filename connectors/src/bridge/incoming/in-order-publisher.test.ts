@@ -3,10 +3,10 @@ import { test } from 'node:test';
 import { GrapevineError } from '@grapevine/client/connect.ts';
 import { TransportError } from '@grapevine/client/transport/json-request.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
-import { InOrderPublisher } from './in-order-publisher.ts';
 import { jobOf } from '../outgoing/job.fixture.ts';
 import { UnsupportedMessage } from '../outgoing/target.ts';
 import { topicTarget } from '../outgoing/topic-target.ts';
+import { InOrderPublisher } from './in-order-publisher.ts';
 
 const drafts = ['a', 'b', 'c'].map((body) => ({ publication: { topic: 'jobs', body, idempotencyKey: body } }));
 const full = { error: new GrapevineError('QUEUE_FULL', 'Full.', 0) };

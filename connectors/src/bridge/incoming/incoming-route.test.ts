@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { after, test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import type { IncomingRoute } from './incoming-route.ts';
 import { MemoryCluster } from '../memory-cluster.fixture.ts';
+import type { IncomingRoute } from './incoming-route.ts';
 import type { Source, SourceMessage, Start } from './source.ts';
 
 const routes: IncomingRoute[] = [];

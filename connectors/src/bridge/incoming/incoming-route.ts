@@ -6,13 +6,13 @@ import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
 import type { Evaluate } from '../../expressions/evaluator-pool.ts';
 import { clusterName } from '../cluster-name.ts';
+import type { RouteMetrics } from '../route-metrics.ts';
+import { RouteRun } from '../route-run.ts';
+import type { Health } from '../route-state.ts';
 import { CopyIntents } from './copy-intents.ts';
 import { InOrderPublisher } from './in-order-publisher.ts';
 import { IncomingDrafts } from './incoming-drafts.ts';
 import { reshapeDrafts } from './reshape-drafts.ts';
-import type { RouteMetrics } from '../route-metrics.ts';
-import { RouteRun } from '../route-run.ts';
-import type { Health } from '../route-state.ts';
 import { type Progress, progressAt, SavedPosition } from './saved-position.ts';
 import type { Copied, Delay, ReceiptTopic, Source, SourceMessage, Start } from './source.ts';
 

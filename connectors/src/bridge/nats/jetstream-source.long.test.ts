@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { after, test } from 'node:test';
-import { NatsServer } from '@grapevine/test/fixtures/servers/nats-server.ts';
 import { Relay } from '@grapevine/test/fixtures/relay.ts';
+import { NatsServer } from '@grapevine/test/fixtures/servers/nats-server.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { jetstreamManager } from '@nats-io/jetstream';
-import { MemoryCluster } from '../memory-cluster.fixture.ts';
 import type { Start } from '../incoming/source.ts';
+import { MemoryCluster } from '../memory-cluster.fixture.ts';
 import { JetStreamSource } from './jetstream-source.ts';
 
 const resources = new AsyncDisposableStack();

@@ -6,8 +6,8 @@ import { until } from '@grapevine/test/fixtures/until.ts';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { headers } from '@nats-io/transport-node';
 import { jobOf } from '../outgoing/job.fixture.ts';
-import { placesIn } from '../path.ts';
 import { UnsupportedMessage } from '../outgoing/target.ts';
+import { placesIn } from '../path.ts';
 import { JetStreamTarget } from './jetstream-target.ts';
 
 const resources = new AsyncDisposableStack();

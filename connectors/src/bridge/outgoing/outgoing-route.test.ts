@@ -7,10 +7,10 @@ import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { Registry } from 'prom-client';
-import { jobOf } from './job.fixture.ts';
 import { MemoryCluster } from '../memory-cluster.fixture.ts';
-import { OutgoingRoute } from './outgoing-route.ts';
 import { RouteMetrics } from '../route-metrics.ts';
+import { jobOf } from './job.fixture.ts';
+import { OutgoingRoute } from './outgoing-route.ts';
 
 test('a route fails while one message cannot be copied although others can, and while its queue is away', async (t) => {
   const worker = Promise.withResolvers();

@@ -19,10 +19,10 @@ import { reshapeJob } from '../../expressions/reshape-job.ts';
 import { routeBackoff } from '../backoff.ts';
 import { clusterName } from '../cluster-name.ts';
 import { placeOfTopic, placesIn } from '../path.ts';
-import type { RouteQueue } from './route-groups.ts';
 import type { CopyOutcome, RouteMetrics } from '../route-metrics.ts';
 import { RouteRun } from '../route-run.ts';
 import { failing, type Health, type RouteState } from '../route-state.ts';
+import type { RouteQueue } from './route-groups.ts';
 import { type Target, UnsupportedMessage } from './target.ts';
 
 export interface OutgoingPorts {

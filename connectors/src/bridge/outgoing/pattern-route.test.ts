@@ -11,10 +11,10 @@ import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { Registry } from 'prom-client';
 import { MemoryCluster } from '../memory-cluster.fixture.ts';
-import { PatternRoute } from './pattern-route.ts';
-import { groupOf } from './route-groups.ts';
 import { RouteMetrics } from '../route-metrics.ts';
 import { startRoute } from '../start-route.ts';
+import { PatternRoute } from './pattern-route.ts';
+import { groupOf } from './route-groups.ts';
 
 const firstStart = '2026-12-01T00:00:00.000Z';
 

@@ -7,11 +7,11 @@ import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { Logger } from 'pino';
 import { ConfiguredParts } from '../../worker-service/configured-parts.ts';
-import type { OutgoingReport } from './outgoing-route.ts';
-import { groupOf } from './route-groups.ts';
 import type { RouteMetrics } from '../route-metrics.ts';
 import { readRecord } from '../route-record.ts';
 import { RouteRun } from '../route-run.ts';
+import type { OutgoingReport } from './outgoing-route.ts';
+import { groupOf } from './route-groups.ts';
 
 /** The route of one topic. */
 export interface TopicRoute extends Stoppable {

@@ -3,8 +3,8 @@ import { type Grapevine, GrapevineError, type Job } from '@grapevine/client/conn
 import { isTooLarge } from '@grapevine/client/transport/json-request.ts';
 import type { OutgoingConfig } from '@grapevine/shared/config/schema.ts';
 import { headersInTopic } from '../copied-headers.ts';
-import { copyIdOf, digestOf } from './copy-id.ts';
 import { placeOfTopic } from '../path.ts';
+import { copyIdOf, digestOf } from './copy-id.ts';
 import { type Target, UnsupportedMessage } from './target.ts';
 
 /** Refusals besides its size that lie in the message. After all others, such as a full queue, it waits. */

@@ -7,12 +7,12 @@ import { anchorsAt } from '../../migrations/position-without-anchors.ts';
 import type { Delay, ReceiptTopic, Source, SourceMessage, SourcePosition, Start } from '../incoming/source.ts';
 import { type Anchors, anchorOf, anchorsSchema, furthest, nextAnchor } from './anchors.ts';
 import { findPublished, type Known } from './find-published.ts';
-import { withParts } from './table-parts.ts';
 import { messageOf, type OutboxRow } from './outbox-row.ts';
 import { OutboxTable } from './outbox-table.ts';
 import { PostgresConnection } from './postgres-connection.ts';
 import { Receipts } from './receipts.ts';
 import { checkDefinition } from './table-definition.ts';
+import { withParts } from './table-parts.ts';
 import { findWaiting, type Waiting } from './waiting-rows.ts';
 
 /** The roles as which Supabase, Neon and the tutorial of PostgREST run requests from the web. */

@@ -1,8 +1,8 @@
 import type { Job } from '@grapevine/client/connect.ts';
 import type { OutgoingConfig } from '@grapevine/shared/config/schema.ts';
 import { headersOfCopy } from '../copied-headers.ts';
-import { copyIdOf, digestOf, maxIds, repeatMs } from '../outgoing/copy-id.ts';
 import { bodyOf } from '../message-body.ts';
+import { copyIdOf, digestOf, maxIds, repeatMs } from '../outgoing/copy-id.ts';
 import type { Target } from '../outgoing/target.ts';
 import { bodyField } from './fields.ts';
 import { placeSuffix, RedisConnection } from './redis-connection.ts';

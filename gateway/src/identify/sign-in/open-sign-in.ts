@@ -1,5 +1,5 @@
-import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import type { SignInConfig } from '@grapevine/shared/config/gateway/sign-in-schema.ts';
+import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import type { KeyFile } from '@grapevine/shared/identity/key-file.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Logger } from 'pino';

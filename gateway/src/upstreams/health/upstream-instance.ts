@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import { Duplex } from 'node:stream';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { guardedLookup } from '@grapevine/shared/http/forbidden-target.ts';
 import { HostWatch } from '@grapevine/shared/http/host-watch.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
@@ -12,18 +13,16 @@ import type { Breaker, BreakerState } from '@grapevine/shared/resilience/breaker
 import type { Attempt, AttemptedRequest, AttemptOwner } from '../engines/attempt.ts';
 import { agentFor } from '../engines/connecting-agent.ts';
 import type { Exchange, ExchangeOptions } from '../engines/exchange.ts';
-import { RequestNotSent } from '../engines/failures.ts';
+import { ClientDisconnected, RequestNotSent } from '../engines/failures.ts';
 import { outcomeOf } from '../engines/grpc-status.ts';
 import { Http2Upstream } from '../engines/http2-upstream.ts';
 import type { IdleTimeouts } from '../engines/idle-timeouts.ts';
 import { InstanceLinks } from '../engines/links/instance-links.ts';
 import { ProxyUpstream } from '../engines/proxy-upstream.ts';
+import { StreamedBody } from '../engines/request-body.ts';
 import { SignsOfLife } from '../engines/signs-of-life.ts';
 import type { Engine, Upstream } from '../engines/upstream.ts';
 import type { UpstreamResponse } from '../engines/upstream-response.ts';
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { ClientDisconnected } from '../engines/failures.ts';
-import { StreamedBody } from '../engines/request-body.ts';
 import {
   type Call,
   type HealthOptions,

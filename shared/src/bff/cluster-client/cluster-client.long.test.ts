@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startFakeCluster } from '@grapevine/test/fixtures/nodes/fake-node.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
+import { startFakeCluster } from '@grapevine/test/fixtures/nodes/fake-node.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { encodeToken } from '../../contracts/positions/consistency-token.ts';
 import type { ErrorCode } from '../../errors/catalogue.ts';

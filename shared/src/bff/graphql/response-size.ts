@@ -1,7 +1,7 @@
 import { type ExecutionArgs, type ExecutionResult, getOperationAST } from 'graphql';
 import { isAsyncIterable, type Plugin } from 'graphql-yoga';
-import { GrapevineError, toGrapevineError } from '../../errors/grapevine-error.ts';
 import { isEndUser } from '../../end-users/end-user.ts';
+import { GrapevineError, toGrapevineError } from '../../errors/grapevine-error.ts';
 import type { Shares } from '../quotas/shares.ts';
 import { fragmentsOf } from './document-limits.ts';
 import { graphQLErrorOf } from './graphql-errors.ts';

@@ -1,8 +1,8 @@
 import type { ExecutionResult } from 'graphql';
 import { limits } from '../../contracts/limits.ts';
+import { isEndUser } from '../../end-users/end-user.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 import type { Identity } from '../../identity/identity.ts';
-import { isEndUser } from '../../end-users/end-user.ts';
 
 /** Bytes of JSON for one character: `\u0000`. */
 const mostBytesPerCharacter = 6;

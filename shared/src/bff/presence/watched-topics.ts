@@ -1,8 +1,8 @@
 import { LRUCache } from 'lru-cache';
 import { type RelayEvent, renewMs } from '../../contracts/cluster/relay.ts';
+import type { Quota } from '../../end-users/quota.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 import type { Timer } from '../../ports/clock.ts';
-import type { Quota } from '../../end-users/quota.ts';
 import type { Added, OwnList, OwnListPorts } from './own-list.ts';
 import { ShownMembers } from './shown-members.ts';
 

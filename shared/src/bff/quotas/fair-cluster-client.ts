@@ -1,6 +1,6 @@
 import { operations } from '../../contracts/operations.ts';
-import type { GrapevineError } from '../../errors/grapevine-error.ts';
 import { isEndUser } from '../../end-users/end-user.ts';
+import type { GrapevineError } from '../../errors/grapevine-error.ts';
 import type { Caller } from '../cluster-client/caller.ts';
 import { ClusterClient, type PublishOrder } from '../cluster-client/cluster-client.ts';
 import type { Shares } from './shares.ts';

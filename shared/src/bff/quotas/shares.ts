@@ -1,12 +1,12 @@
 import type { EndUsersConfig } from '../../config/end-users-schema.ts';
+import { isEndUser } from '../../end-users/end-user.ts';
+import type { LimitedPrincipals } from '../../end-users/limited-principals.ts';
+import { Quota } from '../../end-users/quota.ts';
 import type { ErrorCode } from '../../errors/catalogue.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 import type { Identity } from '../../identity/identity.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { Turns } from '../../resilience/turns.ts';
-import { isEndUser } from '../../end-users/end-user.ts';
-import type { LimitedPrincipals } from '../../end-users/limited-principals.ts';
-import { Quota } from '../../end-users/quota.ts';
 import { Allowance } from './allowance.ts';
 
 /**

@@ -4,10 +4,10 @@ import { messageFilterSchema } from '../../contracts/messages/message-filter.ts'
 import { readableTopicSchema, topicNameSchema } from '../../contracts/messages/topic-name.ts';
 import { topicPatternSchema } from '../../contracts/messages/topic-pattern.ts';
 import { isInternalTopic } from '../../log/internal-topics.ts';
-import { expressions } from './expressions-schema.ts';
 import { baseUrl, clientTls, file, host, port } from '../fields.ts';
-import { deletesRowsOfOthers, outbox } from './outbox-schema.ts';
 import { redisUrl, tlsIsUnused, tlsIsUsed } from '../redis-fields.ts';
+import { expressions } from './expressions-schema.ts';
+import { deletesRowsOfOthers, outbox } from './outbox-schema.ts';
 
 /** Each route waits for messages with a request of its own. */
 const maxRoutes = 256;

@@ -2,8 +2,8 @@ import { z } from 'zod';
 import { limits } from '../../contracts/limits.ts';
 import { messageFilterSchema } from '../../contracts/messages/message-filter.ts';
 import { readableTopicSchema } from '../../contracts/messages/topic-name.ts';
-import { expressions } from './expressions-schema.ts';
 import { baseUrl, file, host, networks, port } from '../fields.ts';
+import { expressions } from './expressions-schema.ts';
 
 /** Each endpoint waits for messages with a request of its own. */
 const maxEndpoints = 256;

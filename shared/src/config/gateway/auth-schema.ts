@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { claims } from './claims-schema.ts';
 import { baseUrl, file } from '../fields.ts';
+import { claims } from './claims-schema.ts';
 import { audiences, issuers, requireDistinctIssuers, tokenRequirements } from './issuers-schema.ts';
 import { signIn } from './sign-in-schema.ts';
 

@@ -1,5 +1,5 @@
-import { allRoutes } from './all-routes.ts';
 import type { GatewayConfig } from '../schema.ts';
+import { allRoutes } from './all-routes.ts';
 
 /** The claims by which providers name the application that got a token: `appid` at Entra ID, and `cid` at Okta. */
 const applicationClaims = ['azp', 'client_id', 'appid', 'cid', 'aud'];

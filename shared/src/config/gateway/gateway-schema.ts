@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { host, hostPattern, largestRequestBytes, networks, port } from '../fields.ts';
 import { actsForCaller, allUpstreams, builtInBffs, upstreamNames } from './all-upstreams.ts';
 import { auth } from './auth-schema.ts';
 import { builtInRoutes } from './built-in-routes.ts';
@@ -6,7 +7,6 @@ import { cellProblems } from './cell-problems.ts';
 import { cellOptions } from './cells-schema.ts';
 import { cors } from './cors-schema.ts';
 import { edgeTls } from './edge-tls-schema.ts';
-import { host, hostPattern, largestRequestBytes, networks, port } from '../fields.ts';
 import { rateLimit } from './rate-limit-schema.ts';
 import { revocations } from './revocations-schema.ts';
 import { routeProblems } from './route-problems.ts';

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { claimsWithScopesIn } from './claims-schema.ts';
 import { baseUrl, file } from '../fields.ts';
+import { claimsWithScopesIn } from './claims-schema.ts';
 
 /** Each issuer has a file that is watched, or a URL that is fetched, in every worker. */
 const maxIssuers = 32;

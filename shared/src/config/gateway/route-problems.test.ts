@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { allRoutes, replacesBuiltInRoutes } from './all-routes.ts';
 import { checkConfig, loadConfig } from '../load.ts';
+import { allRoutes, replacesBuiltInRoutes } from './all-routes.ts';
 
 const route = (name, path, more = {}) => ({ name, path, upstream: 'web', scopes: 'public', ...more });
 const sources = (gateway) => ({ text: JSON.stringify({ gateway }), environment: {} });

@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { scopes } from '../../contracts/scopes.ts';
 import { isOwnScope } from '../../identity/own-scopes.ts';
-import { compose } from './compose-schema.ts';
 import { hostPattern } from '../fields.ts';
+import { compose } from './compose-schema.ts';
 
 /** Each request is compared with the routes in order, so their number is limited. */
 const maxRoutes = 256;

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { requiredClaims } from './claims-schema.ts';
 import { baseUrl, file } from '../fields.ts';
+import { requiredClaims } from './claims-schema.ts';
 import { isProtectedUrl } from './issuers-schema.ts';
 
 /** Codes, secrets and cookies must not cross a network in clear text. */

@@ -18,11 +18,11 @@ import type { Views } from '../../../storage/views/views.ts';
 import { GroupState } from '../../core/groups/group-state.ts';
 import type { Place } from '../../core/records/records.ts';
 import type { WaitingReason } from '../../core/waiting/waiting-reason.ts';
-import { BacklogDepths } from './backlog-depths.ts';
-import { cursorOf, placeOf } from './place-cursor.ts';
 import type { QueueDriver, QueueNode } from '../queue-driver.ts';
 import type { GroupFilter } from '../queue-service.ts';
 import { topicAmong } from '../reading/topic-walk.ts';
+import { BacklogDepths } from './backlog-depths.ts';
+import { cursorOf, placeOf } from './place-cursor.ts';
 import { unsettledMessages } from './unsettled-messages.ts';
 import type { WorkerActivity } from './worker-activity.ts';
 

@@ -1,6 +1,7 @@
 /** Counts the dead letters of a group by their reasons, and finds the counted ones again. */
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type {
   FoundLetters,
   LetterReason,
@@ -8,6 +9,7 @@ import type {
   LetterSummary,
 } from '@grapevine/shared/contracts/queues/diagnosis-api.ts';
 import { deadLetterHeaders } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { unlessDamaged } from '../../../storage/store/damage.ts';
 import { idAt } from '../../../storage/store/stored-log.ts';
@@ -16,8 +18,6 @@ import type { GroupState } from '../../core/groups/group-state.ts';
 import { cursorOf, placeOf } from '../backlog/place-cursor.ts';
 import { unsettledMessages } from '../backlog/unsettled-messages.ts';
 import type { DiagnosisParts } from './diagnosis-parts.ts';
-import { decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { PacedReads } from './paced-reads.ts';
 import { reasonPattern } from './reason-pattern.ts';
 

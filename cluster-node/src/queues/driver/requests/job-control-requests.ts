@@ -9,10 +9,10 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { KeyValueReader } from '../../../storage/store/key-value.ts';
 import type { Delivery } from '../../core/events.ts';
 import type { JobQuery } from '../../core/jobs/job-states.ts';
-import { findJob, type JobViews } from './job-statuses.ts';
-import type { OwnerRequests } from './owner-requests.ts';
 import type { QueueDriver } from '../queue-driver.ts';
 import type { JobControl, JobFilter } from '../queue-service.ts';
+import { findJob, type JobViews } from './job-statuses.ts';
+import type { OwnerRequests } from './owner-requests.ts';
 import { fencingToken } from './receipts.ts';
 import { RecentCancellations } from './recent-cancellations.ts';
 

@@ -33,16 +33,11 @@ import type { Delivery, DeliveryOutcome } from '../../core/events.ts';
 import { keyInGroup } from '../../core/groups/key-in-group.ts';
 import type { JobQuery, JobState } from '../../core/jobs/job-states.ts';
 import type { GroupRules } from '../../core/records/records.ts';
+import { GroupReports } from '../backlog/group-reports.ts';
+import { type Attempts, WorkerActivity } from '../backlog/worker-activity.ts';
 import type { DiagnosisParts } from '../diagnosis/diagnosis-parts.ts';
 import { DiagnosisRequests } from '../diagnosis/diagnosis-requests.ts';
 import { StackWriter } from '../diagnosis/stored-stacks.ts';
-import { addedSettingsIn, givenRules } from './given-rules.ts';
-import { isGone } from '../reading/gone-messages.ts';
-import { GroupReports } from '../backlog/group-reports.ts';
-import { JobControlRequests } from './job-control-requests.ts';
-import { type Found, JobMessages, type JobMessagesParts } from './job-messages.ts';
-import { findJob, statusOf } from './job-statuses.ts';
-import { noQuorum, OwnerRequests } from './owner-requests.ts';
 import type { QueueDriver, QueueNode, QueueRequest } from '../queue-driver.ts';
 import type {
   Diagnosis,
@@ -53,10 +48,15 @@ import type {
   QueueService,
   TopicFilter,
 } from '../queue-service.ts';
+import { isGone } from '../reading/gone-messages.ts';
+import type { Vote, VoteQuestion } from '../voters.ts';
+import { addedSettingsIn, givenRules } from './given-rules.ts';
+import { JobControlRequests } from './job-control-requests.ts';
+import { type Found, JobMessages, type JobMessagesParts } from './job-messages.ts';
+import { findJob, statusOf } from './job-statuses.ts';
+import { noQuorum, OwnerRequests } from './owner-requests.ts';
 import { fencingToken, parseReceipt, receiptText } from './receipts.ts';
 import { SettlementBatches } from './settlement-batches.ts';
-import type { Vote, VoteQuestion } from '../voters.ts';
-import { type Attempts, WorkerActivity } from '../backlog/worker-activity.ts';
 
 export interface WorkerRequestsParts extends JobMessagesParts {
   readonly driver: QueueDriver;

@@ -9,12 +9,12 @@ import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
 import { Retention } from '../../../storage/retention/retention.ts';
 import { RetentionRules } from '../../../storage/retention/rules.ts';
 import { MemoryLogStore } from '../../../storage/views/memory-log-store.fixture.ts';
-import { Expiry } from './expiry.ts';
-import { MessagePositions } from '../reading/message-positions.ts';
-import { OwnerRequests } from '../requests/owner-requests.ts';
 import { QueueDriver } from '../queue-driver.ts';
+import { MessagePositions } from '../reading/message-positions.ts';
 import { RecentMessages } from '../reading/recent-messages.ts';
 import { StoredResults } from '../reading/stored-results.ts';
+import { OwnerRequests } from '../requests/owner-requests.ts';
+import { Expiry } from './expiry.ts';
 
 const startMs = hlcMs(startHlc);
 const job = { topic: 'jobs', body: 'pay', idempotencyKey: 'order-1' };

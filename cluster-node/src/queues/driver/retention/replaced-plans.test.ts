@@ -7,8 +7,8 @@ import { archivingNode } from '../../../storage/archive/archiving-node.fixture.t
 import { MemoryArchive } from '../../../storage/archive/memory-archive.fixture.ts';
 import { RecordEraser } from '../../../storage/retention/record-eraser.ts';
 import { planDraft } from '../../core/plans/plan-bytes.ts';
-import { replacedPlans } from './replaced-plans.ts';
 import { storedKeys } from '../reading/stored-keys.ts';
+import { replacedPlans } from './replaced-plans.ts';
 
 for (const [size, bytes] of Object.entries({ small: 100, large: 100_000 })) {
   test(`a ${size} replaced plan leaves the archive within seconds, although another member is away`, async () => {

@@ -8,8 +8,8 @@ import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
 import { keepMs, RecordEraser } from '../../../storage/retention/record-eraser.ts';
 import { MemoryLogStore } from '../../../storage/views/memory-log-store.fixture.ts';
 import { encodeRecord } from '../../core/records/record-bytes.ts';
-import { replacedRecords } from './replaced-records.ts';
 import { readQueueRecords } from '../reading/stored-records.ts';
+import { replacedRecords } from './replaced-records.ts';
 
 it('erases obsolete records after an hour, and nothing else', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);

@@ -3,9 +3,9 @@ import { beforeEach, describe, it } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../crypto/node-tree-hash.ts';
 import { decodeSegment, encodeSegment, leafOf, type Segment } from '../../wire/segment.ts';
+import { cluster } from '../replica-network.fixture.ts';
 import { ErasureGuard } from './erasure-guard.ts';
 import { draft } from './origin.fixture.ts';
-import { cluster } from '../replica-network.fixture.ts';
 
 const writtenMs = 1_700_000_000_000;
 const relay = '0b'.repeat(16);

@@ -5,8 +5,8 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { everyOrigin } from '../../wire/messages.ts';
 import type { ReplicaEffect, ReplicaEvent } from '../events.ts';
 import { record } from '../members/member.fixture.ts';
-import { draft } from './origin.fixture.ts';
 import { TestReplica } from '../replica.fixture.ts';
+import { draft } from './origin.fixture.ts';
 
 /** Like a node, this passes on the result of each commit whenever the store has it. */
 async function start() {

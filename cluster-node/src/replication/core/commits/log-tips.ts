@@ -8,10 +8,10 @@ import type { CheckedSegment } from '../../../storage/store/log-store.ts';
 import { joinGaps, treeBeforeGap } from '../../wire/gap.ts';
 import type { NodeRun } from '../../wire/grown-tree.ts';
 import { checkSegmentContent, decodeReceived, type Gap, isGap, leavesOf, type Segment } from '../../wire/segment.ts';
-import type { ErasureGuard } from './erasure-guard.ts';
-import { withLeaves, withSegment } from './grow-tree.ts';
 import type { LogReader } from '../ports.ts';
 import { unlessClosed } from '../unless-closed.ts';
+import type { ErasureGuard } from './erasure-guard.ts';
+import { withLeaves, withSegment } from './grow-tree.ts';
 
 /** The result of adding a received segment. */
 export type Extension =

@@ -7,8 +7,8 @@ import { nodeHeadVerifier, signerFromKey } from '../../crypto/ed25519.ts';
 import { nodeTreeHash } from '../../crypto/node-tree-hash.ts';
 import type { EntryDraft } from '../../wire/entry-draft.ts';
 import { decodeSegment, encodeSegment, type Segment, type SegmentRecord } from '../../wire/segment.ts';
-import { LogTips } from './log-tips.ts';
 import type { LogReader } from '../ports.ts';
+import { LogTips } from './log-tips.ts';
 import { Writer } from './writer.ts';
 
 /** A log without entries. */

@@ -2,12 +2,18 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { encodeMessage } from '../../wire/codec.ts';
 import { sealedOverheadBytes } from '../../wire/limits.ts';
-import { type Address, everyOrigin, type MemberDigest, type NodeMessage, type PullRequest } from '../../wire/messages.ts';
+import {
+  type Address,
+  everyOrigin,
+  type MemberDigest,
+  type NodeMessage,
+  type PullRequest,
+} from '../../wire/messages.ts';
 import { spokenVersions } from '../../wire/version.ts';
-import { record } from '../members/member.fixture.ts';
 import { draft } from '../commits/origin.fixture.ts';
-import { maxResponseBytes } from './pull-response.ts';
+import { record } from '../members/member.fixture.ts';
 import { TestReplica, type TestReplicaOptions } from '../replica.fixture.ts';
+import { maxResponseBytes } from './pull-response.ts';
 
 const attacker = record(66);
 

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
 import { nodeTreeHash } from '../../crypto/node-tree-hash.ts';
 import { decodeSegment, type Segment } from '../../wire/segment.ts';
-import { CatchUpCoordinator } from './catch-up.ts';
+import { draft, emptyLog, TestOrigin, tipsOver, withoutBodies } from '../commits/origin.fixture.ts';
 import type { ReplicaEffect } from '../events.ts';
 import { FlushedLog } from '../flushed-log.ts';
 import { record } from '../members/member.fixture.ts';
-import { draft, emptyLog, TestOrigin, tipsOver, withoutBodies } from '../commits/origin.fixture.ts';
+import { CatchUpCoordinator } from './catch-up.ts';
 
 const ownOrigin = '0a'.repeat(16);
 const peer = record(2, { origin: '0b'.repeat(16) });

@@ -1,9 +1,9 @@
 import type { CheckedSegment } from '../../../storage/store/log-store.ts';
 import type { MemberDigest } from '../../wire/messages.ts';
 import type { Segment } from '../../wire/segment.ts';
+import type { LogTips } from '../commits/log-tips.ts';
 import type { ReplicaEffect } from '../events.ts';
 import type { FlushedLog } from '../flushed-log.ts';
-import type { LogTips } from '../commits/log-tips.ts';
 import type { ReceivedSegments } from './puller.ts';
 
 /** Timeout for the next chunk (256 KiB) of a stream, in milliseconds. Even datagrams are faster than this. */

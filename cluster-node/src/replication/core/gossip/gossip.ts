@@ -18,6 +18,7 @@ import { AmnesiaGuard } from '../commits/amnesia-guard.ts';
 import type { MembershipNotice } from '../events.ts';
 import { MemberComparison } from '../members/member-comparison.ts';
 import { Membership, type MembershipOptions } from '../members/membership.ts';
+import { SeedContacts } from '../members/seed-contacts.ts';
 import { MessageSender, type MessageSenderOptions, type MessageSenderPorts, type Recipient } from './message-sender.ts';
 import { acknowledgesByNudge, NudgeFanout, nudgesAll } from './nudge-fanout.ts';
 import { NudgeQueue } from './nudge-queue.ts';
@@ -25,7 +26,6 @@ import { PeerKnowledge } from './peer-knowledge.ts';
 import { type PullEnd, Puller, type ReceivedSegments } from './puller.ts';
 import { Pusher } from './pusher.ts';
 import { Rounds } from './rounds.ts';
-import { SeedContacts } from '../members/seed-contacts.ts';
 import { StableClocks } from './stable-clocks.ts';
 
 export interface GossipOptions extends MembershipOptions, MessageSenderOptions {

@@ -4,8 +4,8 @@ import { encodeMessage } from '../../wire/codec.ts';
 import { Reassembly } from '../../wire/fragments.ts';
 import { maxPayload } from '../../wire/limits.ts';
 import { everyOrigin, type PullRequest, type PullResponse } from '../../wire/messages.ts';
-import { record } from '../members/member.fixture.ts';
 import { draft, logOf, TestOrigin } from '../commits/origin.fixture.ts';
+import { record } from '../members/member.fixture.ts';
 import { respondToPull } from './pull-response.ts';
 
 const maxDatagramBytes = 1_400;

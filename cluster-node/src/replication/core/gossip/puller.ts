@@ -4,8 +4,8 @@ import type { CheckedSegment } from '../../../storage/store/log-store.ts';
 import { Reassembly } from '../../wire/fragments.ts';
 import type { PartialSegment, Piece, PullResponse, Push } from '../../wire/messages.ts';
 import { decodeReceived, type Segment } from '../../wire/segment.ts';
-import { FlowControl } from './flow-control.ts';
 import type { LogTips, RefusalReason } from '../commits/log-tips.ts';
+import { FlowControl } from './flow-control.ts';
 
 /**
  * Time limit for a response in milliseconds, even while datagrams keep arriving. Otherwise a peer could send slowly for

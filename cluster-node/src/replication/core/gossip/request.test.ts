@@ -5,10 +5,10 @@ import { nodeTreeHash } from '../../crypto/node-tree-hash.ts';
 import { encodeMessage } from '../../wire/codec.ts';
 import { maxBitmapBytes, maxPayload } from '../../wire/limits.ts';
 import { everyOrigin } from '../../wire/messages.ts';
+import { emptyLog, tipsOver } from '../commits/origin.fixture.ts';
 import { FlushedLog } from '../flushed-log.ts';
 import { membershipOf, record } from '../members/member.fixture.ts';
 import { MessageSender } from './message-sender.ts';
-import { emptyLog, tipsOver } from '../commits/origin.fixture.ts';
 import { sliceVector } from './request.ts';
 
 describe('the slice of a vector in a request', () => {

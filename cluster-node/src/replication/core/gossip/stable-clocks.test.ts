@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { nodeTreeHash } from '../../crypto/node-tree-hash.ts';
-import { FlushedLog } from '../flushed-log.ts';
 import { emptyLog } from '../commits/origin.fixture.ts';
+import { FlushedLog } from '../flushed-log.ts';
 import { StableClocks } from './stable-clocks.ts';
 
 const [own, peer, third] = ['0a', '0b', '0c'].map((byte) => byte.repeat(16)) as [string, string, string];

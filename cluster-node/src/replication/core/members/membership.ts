@@ -1,8 +1,8 @@
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Address, MemberDigest } from '../../wire/messages.ts';
 import { areCompatible } from '../../wire/version.ts';
-import { Dissemination } from './dissemination.ts';
 import type { MembershipNotice } from '../events.ts';
+import { Dissemination } from './dissemination.ts';
 import { LocalHealth } from './local-health.ts';
 import { forgottenRecord, isForgotten, isGone, isLaterStart, isSameStart, supersedes } from './member-record.ts';
 

@@ -10,9 +10,9 @@ import { seqKey, tileKey } from '../../store/keys.ts';
 import { segmentAt } from '../../store/stored-log.ts';
 import { pruneSegments } from '../../views/stored-gaps.ts';
 import { archiveFailure } from '../archive-failure.ts';
-import { Archiver } from './archiver.ts';
 import { archivingNode } from '../archiving-node.fixture.ts';
 import { MemoryArchive } from '../memory-archive.fixture.ts';
+import { Archiver } from './archiver.ts';
 
 const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
 

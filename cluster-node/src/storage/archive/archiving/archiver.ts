@@ -12,11 +12,11 @@ import { type ArchivedObject, blockEntries, nextBlock, objectsOf } from '../../s
 import { DataDamage, unlessDamaged } from '../../store/damage.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import { segmentAt, treeOf } from '../../store/stored-log.ts';
+import { readBack } from '../objects.ts';
 import type { ErasedEverywhere } from './erasable-bodies.ts';
 import { ObjectEraser } from './object-eraser.ts';
 import { ObjectRepairer } from './object-repairer.ts';
 import { ObjectUpdater, type ObjectUpdaterParts } from './object-updater.ts';
-import { readBack } from '../objects.ts';
 import { type OldBlock, OldBlocks } from './old-blocks.ts';
 import { removeOrphans } from './orphans.ts';
 import { readUploaded, writeUploaded } from './progress.ts';

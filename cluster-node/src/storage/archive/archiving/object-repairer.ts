@@ -7,9 +7,9 @@ import { noteSpared } from '../../erasure-notes/archived-remains.ts';
 import { objectNamed } from '../../store/archive-blocks.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import type { BrokenObjects } from '../broken-objects.ts';
+import { hasKind, type Segments, withBodies } from '../objects.ts';
 import { type ErasedEverywhere, erasableBodies } from './erasable-bodies.ts';
 import type { ObjectUpdater } from './object-updater.ts';
-import { hasKind, type Segments, withBodies } from '../objects.ts';
 
 /** Noted objects that one pass examines. If a whole bucket is lost, there are far too many to ask for all each time. */
 const passObjects = 16;

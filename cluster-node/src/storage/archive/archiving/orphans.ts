@@ -18,8 +18,8 @@ import {
 import type { KeyValueReader } from '../../store/key-value.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import type { Archive, Orphan } from '../archive.ts';
-import { type ErasedEverywhere, erasableBodies } from './erasable-bodies.ts';
 import { decodeObject, type Segments, updateObject, withSpared } from '../objects.ts';
+import { type ErasedEverywhere, erasableBodies } from './erasable-bodies.ts';
 
 /**
  * Age at which an incomplete orphan is removed, in milliseconds. Far more than a write takes and than clocks differ.

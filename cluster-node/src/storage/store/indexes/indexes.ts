@@ -7,10 +7,10 @@ import { DataDamage, readStored } from '../damage.ts';
 import { encodedSize, readHeads } from '../head-record.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { everything, metaKey, seqOfKey, seqsFrom } from '../keys.ts';
+import { decodeStoredSegment, entriesLeftIn, storedLeaves } from '../stored-log.ts';
 import { maxOrigins, Ordinals } from './ordinals.ts';
 import { PlaceIndex } from './place-index.ts';
 import { isManifestKey } from './run-manifest.ts';
-import { decodeStoredSegment, entriesLeftIn, storedLeaves } from '../stored-log.ts';
 
 /**
  * Messages whose index records are only in memory. A larger number means fewer runs to search, but longer flushes,

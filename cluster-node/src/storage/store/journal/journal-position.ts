@@ -5,9 +5,9 @@
 import { randomBytes } from 'node:crypto';
 import { ByteReader, ByteWriter, equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { readStored } from '../damage.ts';
-import { idBytes, saltBytes } from './journal-format.ts';
 import type { Change, KeyValueReader } from '../key-value.ts';
 import { metaKey } from '../keys.ts';
+import { idBytes, saltBytes } from './journal-format.ts';
 
 export interface JournalPosition {
   /** The newest record that is in the database. */

@@ -9,12 +9,12 @@ import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
 import { IndexedLogStore } from '../../views/indexed-log-store.ts';
-import { journalNames } from './journal-format.ts';
-import { JournaledKeyValue, readJournaled } from './journaled-key-value.ts';
 import type { Change, KeyValueReader } from '../key-value.ts';
 import { everything } from '../keys.ts';
 import { MemoryKeyValue } from '../memory-key-value.fixture.ts';
 import { type StoreObserver, silentObserver } from '../store-observer.ts';
+import { journalNames } from './journal-format.ts';
+import { JournaledKeyValue, readJournaled } from './journaled-key-value.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'grapevine-journaled-'));
 const opened: JournaledKeyValue[] = [];

@@ -1,10 +1,22 @@
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { Batch } from '../batch.ts';
-import { changesLength, decodeChanges, encodeChanges } from './changes.ts';
 import { damaged, readStored } from '../damage.ts';
 import { mostSpace } from '../disk/disk-room.ts';
 import { diskTrouble } from '../disk/disk-trouble.ts';
+import type {
+  Change,
+  Database,
+  KeyRange,
+  KeyValue,
+  KeyValueReader,
+  KeyValueStore,
+  Place,
+  Table,
+} from '../key-value.ts';
+import { outdatedViews } from '../schema.ts';
+import { type StoreObserver, silentObserver } from '../store-observer.ts';
+import { changesLength, decodeChanges, encodeChanges } from './changes.ts';
 import { createJournal, hasJournal, readJournal, removeUnfinishedJournal, usedJournal } from './journal.ts';
 import { fileBytes, journalNames, maxPayloadBytes } from './journal-format.ts';
 import {
@@ -16,9 +28,6 @@ import {
   withNewSalt,
 } from './journal-position.ts';
 import { JournalWriter } from './journal-writer.ts';
-import type { Change, Database, KeyRange, KeyValue, KeyValueReader, KeyValueStore, Place, Table } from '../key-value.ts';
-import { outdatedViews } from '../schema.ts';
-import { type StoreObserver, silentObserver } from '../store-observer.ts';
 import { UnappliedWrites, type WrittenSpace } from './unapplied-writes.ts';
 
 /**

@@ -8,8 +8,8 @@ import type { Indexes } from '../../store/indexes/indexes.ts';
 import type { CheckedSegment } from '../../store/log-store.ts';
 import { entryIn, segmentAt, treeOf } from '../../store/stored-log.ts';
 import { carriersOf, firstOf, isHidden, rethrow } from '../duplicates.ts';
-import { eraseEntries } from './erasure.ts';
 import { locate } from '../reading/locate.ts';
+import { eraseEntries } from './erasure.ts';
 import { erasedBy } from './requested-erasures.ts';
 
 /**

@@ -30,11 +30,11 @@ import {
   seqOfKey,
 } from '../../store/keys.ts';
 import { entryIn, segmentAt, treeOf } from '../../store/stored-log.ts';
-import { noteExpired, noteUnseen } from './horizons.ts';
 import { postedBytes, postedRecords } from '../postings.ts';
 import { settleKey } from '../projection.ts';
 import { Posting, postingOf, postingPlaceOf, removeFromPosting } from '../topic-postings.ts';
 import { forgetInState, removeFromState } from '../topic-state.ts';
+import { noteExpired, noteUnseen } from './horizons.ts';
 
 /** An entry whose body was erased. */
 export interface ErasedEntry {

@@ -14,8 +14,8 @@ import { nodeTreeHash as hash } from '../../../replication/crypto/node-tree-hash
 import { gapOf, treeAfterGap } from '../../../replication/wire/gap.ts';
 import { afterPrefix, metaKey } from '../../store/keys.ts';
 import { segmentFrom } from '../../store/stored-log.ts';
-import { eraseEntries } from './erasure.ts';
 import { MemoryLogStore } from '../memory-log-store.fixture.ts';
+import { eraseEntries } from './erasure.ts';
 import { erasureRecord } from './requested-erasures.ts';
 
 const value = { topic: 'carts/ann', key: 'k' };

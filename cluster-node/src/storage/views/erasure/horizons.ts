@@ -20,9 +20,9 @@ import { hasRemains } from '../../erasure-notes/remains.ts';
 import type { Batch } from '../../store/batch.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { metaKey, successor } from '../../store/keys.ts';
-import { erasedBy } from './requested-erasures.ts';
 import type { LogEnd } from '../stored-heads.ts';
 import { isNewestOfKey } from '../topic-state.ts';
+import { erasedBy } from './requested-erasures.ts';
 
 const prefix = metaKey('horizon ');
 const topicBuckets = 254;

@@ -6,8 +6,8 @@ import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../../../replication/wire/archived-record.ts';
 import type { EntryDraft } from '../../../replication/wire/entry-draft.ts';
 import type { CheckedSegment } from '../../store/log-store.ts';
-import { EndedRepetitions } from './ended-repetitions.ts';
 import type { Views } from '../views.ts';
+import { EndedRepetitions } from './ended-repetitions.ts';
 
 const textEncoder = new TextEncoder();
 /** The id, and the length and name of the topic. */

@@ -6,8 +6,8 @@ import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.t
 import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
 import { seqKey } from '../../store/keys.ts';
 import { putQuarantined } from '../../store/quarantine.ts';
-import { MemoryLogStore } from '../memory-log-store.fixture.ts';
 import { erasureRecord } from '../erasure/requested-erasures.ts';
+import { MemoryLogStore } from '../memory-log-store.fixture.ts';
 
 const many = (count, message) => Array.from({ length: count }, () => message);
 const placeOf = ({ origin, seq }) => `${origin}/${seq}`;

@@ -1,8 +1,8 @@
 import { passesFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
 import { packHlc } from '@grapevine/shared/log/hlc.ts';
 import { compareMessages, type PostedMessage, type TopicPlace } from '../postings.ts';
-import type { ReadProgress } from './read-progress.ts';
 import type { StoredEntry } from '../stored-entry.ts';
+import type { ReadProgress } from './read-progress.ts';
 
 /** Conditions for messages of a topic. Absent ones match everything. */
 export interface MessageFilter {

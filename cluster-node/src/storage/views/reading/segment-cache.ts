@@ -6,8 +6,8 @@ import { damaged } from '../../store/damage.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { seqOfKey } from '../../store/keys.ts';
 import { entryIn, segmentAt, segmentFrom, treeOf } from '../../store/stored-log.ts';
-import { decodedBytes } from './decoded-bytes.ts';
 import type { StoredEntry } from '../stored-entry.ts';
+import { decodedBytes } from './decoded-bytes.ts';
 
 /** Maximum size of the cache in bytes. It is meant for the pages being read, not for a share of the data. */
 const maxCachedBytes = 8 * 1024 * 1024;

@@ -16,9 +16,7 @@ import { firstKey, lastKey, listedTopic, postingKey, seqKey, seqOfKey, successor
 import { treeOf } from '../../store/stored-log.ts';
 import { carriersOf, ownerOf, rethrow } from '../duplicates.ts';
 import { isBehindHorizon } from '../erasure/horizons.ts';
-import { locate } from './locate.ts';
-import { LogSearch } from './log-search.ts';
-import { FilterScan, nearer, timeBounds, upTo } from './message-filter.ts';
+import { erasedBy, type RequestedErasures } from '../erasure/requested-erasures.ts';
 import {
   compareMessages,
   type PostedMessage,
@@ -27,18 +25,20 @@ import {
   walkBackward,
   walkForward,
 } from '../postings.ts';
-import { type Clocks, ReadProgress } from './read-progress.ts';
-import { erasedBy, type RequestedErasures } from '../erasure/requested-erasures.ts';
-import type { SegmentCache } from './segment-cache.ts';
 import { type KeyOfTopic, keyOfTopic } from '../state-records.ts';
 import type { StoredEntry } from '../stored-entry.ts';
 import type { StoredHeads } from '../stored-heads.ts';
 import { decodeTopicRecord, emptyTopic, topicOf } from '../topic-record.ts';
-import { TopicSeeker } from './topic-seeker.ts';
 import { isNewestOfKey, type Walk, walkKey, walkState } from '../topic-state.ts';
+import type { Page, PageQuery, Views } from '../views.ts';
+import { locate } from './locate.ts';
+import { LogSearch } from './log-search.ts';
+import { FilterScan, nearer, timeBounds, upTo } from './message-filter.ts';
+import { type Clocks, ReadProgress } from './read-progress.ts';
+import type { SegmentCache } from './segment-cache.ts';
+import { TopicSeeker } from './topic-seeker.ts';
 import { countUnread, unreadAfter, unreadSince } from './unread-count.ts';
 import { unreadFrom } from './unread-from.ts';
-import type { Page, PageQuery, Views } from '../views.ts';
 
 /** The views of a store's flushed data. Each call reads one snapshot. */
 export class StoredViews implements Views {

@@ -2,8 +2,8 @@
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { postingOfKey, postingsBetween } from '../../store/keys.ts';
 import { nextQuarantined } from '../../store/quarantine.ts';
-import { firstEntryAfter } from './clock-search.ts';
 import type { LogEnd } from '../stored-heads.ts';
+import { firstEntryAfter } from './clock-search.ts';
 
 /** Postings of other logs that one skip reads at most, for all topics together. That takes some milliseconds. */
 const maxPostings = 4_096;

@@ -7,10 +7,10 @@ import { segmentFirstHlc } from '../../../replication/wire/segment.ts';
 import { unlessDamaged } from '../../store/damage.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { segmentAt } from '../../store/stored-log.ts';
-import { maxSkipped } from './message-filter.ts';
 import { type TopicPlace, walkBackward } from '../postings.ts';
-import type { ReadProgress } from './read-progress.ts';
 import type { StoredHeads } from '../stored-heads.ts';
+import { maxSkipped } from './message-filter.ts';
+import type { ReadProgress } from './read-progress.ts';
 import { unreadFrom } from './unread-from.ts';
 
 /** What a reader has not read. */

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
 import { MemoryLogStore } from '../memory-log-store.fixture.ts';
-import { ReadProgress } from './read-progress.ts';
 import { StoredHeads } from '../stored-heads.ts';
+import { ReadProgress } from './read-progress.ts';
 import { unreadFrom } from './unread-from.ts';
 
 test('finds the first unread entry of a log that was inactive, whatever its length', async () => {

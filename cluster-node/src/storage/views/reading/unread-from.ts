@@ -1,8 +1,8 @@
 import type { KeyValueReader } from '../../store/key-value.ts';
-import { firstEntryAfter } from './clock-search.ts';
 import type { TopicPlace } from '../postings.ts';
-import type { ReadProgress } from './read-progress.ts';
 import type { StoredHeads } from '../stored-heads.ts';
+import { firstEntryAfter } from './clock-search.ts';
+import type { ReadProgress } from './read-progress.ts';
 
 /**
  * A position after which everything lies that the reader has not read, in any topic. It is the reader's own position

@@ -1,8 +1,8 @@
 import { decodeToken } from '../../../contracts/positions/consistency-token.ts';
+import { isEndUser } from '../../../end-users/end-user.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import type { Identity } from '../../../identity/identity.ts';
 import { topicAccess } from '../../../identity/topic-access.ts';
-import { isEndUser } from '../../../end-users/end-user.ts';
 import type { Shares } from '../../quotas/shares.ts';
 import { Feed, type FeedPorts } from './feed.ts';
 import { erasures, messages, states } from './feed-kinds.ts';

@@ -1,5 +1,5 @@
-import { type GrapevineError, toGrapevineError } from '../../../errors/grapevine-error.ts';
 import { isEndUser } from '../../../end-users/end-user.ts';
+import { type GrapevineError, toGrapevineError } from '../../../errors/grapevine-error.ts';
 import type { Shares } from '../../quotas/shares.ts';
 import { deliveryBytes, stepBytes } from './delivery-bytes.ts';
 import type { FeedSource } from './feed-source.ts';

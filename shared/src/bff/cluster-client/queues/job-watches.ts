@@ -1,7 +1,7 @@
 import { hasEnded, type JobStatus, type KnownJobStatus } from '../../../contracts/queues/job-api.ts';
+import { isEndUser } from '../../../end-users/end-user.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import { isEndUser } from '../../../end-users/end-user.ts';
 import type { Shares } from '../../quotas/shares.ts';
 import type { Caller } from '../caller.ts';
 import { ReadQueue } from '../feeds/read-queue.ts';
