@@ -1,5 +1,4 @@
-import type { ConnectError, Interceptor } from '@connectrpc/connect';
-import { Code } from '@connectrpc/connect';
+import { Code, ConnectError, type Interceptor } from '@connectrpc/connect';
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';

@@ -1,4 +1,4 @@
-/** WebSockets that send their credentials in `connectionParams`. client-sockets.long.test.ts follows them to the BFF. */
+/** WebSockets with credentials in `connectionParams`. client-sockets.long.test.ts follows them to the BFF. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';

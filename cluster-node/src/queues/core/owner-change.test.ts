@@ -118,7 +118,7 @@ it('an owner without its right lets no lease fail, because the next owner may ha
     nextToken: () => ({ epoch: 1, counter: 1 }),
     write: (records) => written.push(...records),
   });
-  queue.want({ ticket: 1, count: 1, deadlineMs: 0 });
+  queue.want({ ticket: 1, count: 1, deadlineMs: 0, calls: [] });
   queue.advance(now, true);
   const later = { ...now, monotonicMs: now.monotonicMs + 60_000 };
   queue.advance(later, false);

@@ -125,7 +125,7 @@ export interface MembersRequest {
   /** The request only covers origins from this one on. */
   readonly from: string;
   /**
-   * One sum (see `core/members/member-sums.ts`, u32) for each part of the member list. The list has 1, 2, 4 … 64 parts, divided
+   * One sum (see `member-sums.ts`, u32) for each part of the member list. The list has 1, 2, 4 … 64 parts, divided
    * by the first bits of the origin. Equal sums mean that the parts contain the same members.
    */
   readonly sums: readonly number[];
