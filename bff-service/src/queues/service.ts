@@ -211,8 +211,8 @@ function figuresOf({ owner, depth, oldestMs, retrying, deadLetters }: Group) {
 }
 
 /**
- * Returns the id by which nodes know a `Lease` request. It depends on the principal, so that nobody can abandon the
- * requests of others.
+ * Returns the id by which nodes know a `Lease` request. It depends on the principal, so that a caller cannot abandon
+ * another's requests.
  */
 function leaseCallOf({ identity }: Caller, group: string, requestId: string): string {
   return hash('sha256', JSON.stringify([identity.subject, group, requestId])).slice(0, 16);

@@ -21,7 +21,7 @@ import { pathOf } from '../routes/request-target.ts';
 import { RouteTable } from '../routes/route-table.ts';
 import type { UpstreamStatus } from '../upstreams/choice/upstream-pool.ts';
 
-/** Names that nobody can register in the public DNS: without a dot, or in a domain for private networks. */
+/** Names that cannot be registered in the public DNS: without a dot, or in a domain for private networks. */
 const privateName = /^[^.]*$|\.(localhost|local|internal|svc|home\.arpa)$/;
 
 /** The state of one process, or of all workers together. */

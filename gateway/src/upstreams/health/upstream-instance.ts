@@ -34,9 +34,6 @@ import {
 import { OpenStreams } from './open-streams.ts';
 import { hasFailedInside, isPartialFailure } from './partial-failure.ts';
 
-// These outcomes say nothing about an instance. No such list is complete: it is the comparison of instances that keeps
-// a caller from closing one.
-
 export interface InstanceOptions extends HealthOptions {
   /** Longest time to open a connection, in milliseconds. */
   readonly connectMs: number;
@@ -270,6 +267,8 @@ export class UpstreamInstance implements AttemptOwner {
 
 /**
  * Whether the client may have caused a server error: with a method that does not exist, or by leaving too little time.
+ * Such an outcome says nothing about an instance. No list of them is complete: it is the comparison of instances that
+ * keeps a caller from closing one.
  */
 function isStatusCausedByClient(status: number, request: AttemptedRequest, nowMs: number): boolean {
   if (status === 501) return true;
