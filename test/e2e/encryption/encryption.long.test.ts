@@ -230,7 +230,7 @@ test('a dead letter and its reason are sealed, open under their other topic, and
   assert.match(letter.reason, reason);
   const stacks = ['queue', 'stacks', 'audit', job.id, '--json', '--url', server.url, '--token', token];
   const { stack } = await until('its stack is stored', async () => JSON.parse((await command(...stacks)).stdout)[0]);
-  assert.match(await sealing.openStack('audit', stack), new RegExp(`${secret}.*\\n +at .*encryption\\.test`));
+  assert.match(await sealing.openStack('audit', stack), new RegExp(`${secret}.*\\n +at .*encryption\\.long\\.test`));
   await assert.rejects(sealing.openStack('other', stack), { reason: 'wrong-key' });
   assert.equal((await ada.messages('audit.dead')).messages[0].body, secret);
   const [unreadable] = (await client(t, { keys: {}, keyId: undefined }).queue('audit').deadLetters()).deadLetters;
