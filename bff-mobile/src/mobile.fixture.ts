@@ -1,7 +1,7 @@
 /** Starts the service for tests, with a cluster of in-memory nodes. */
 
 import type { Feeds } from '@grapevine/shared/bff/cluster-client/feeds/feeds.ts';
-import { Shares } from '@grapevine/shared/bff/quotas/shares.ts';
+import { Quotas } from '@grapevine/shared/bff/quotas/quotas.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import type { GrantedScope } from '@grapevine/shared/contracts/scopes.ts';
 import { LimitedPrincipals } from '@grapevine/shared/end-users/limited-principals.ts';
@@ -43,9 +43,9 @@ export async function startMobile(nodes = 3, requestTimeoutMs = 30_000): Promise
   const { nodeCluster: cluster, client, logged, identity } = parts;
   const changes = client.followChanges();
   const { endUsers, bffWeb: graphqlLimits } = configSchema.parse({});
-  const shares = new Shares(endUsers, new LimitedPrincipals(parts.registry, parts.clock), parts.clock);
+  const quotas = new Quotas(endUsers, new LimitedPrincipals(parts.registry, parts.clock), parts.clock);
   const closing = new AbortController();
-  const ports = { ...parts, cluster: client, logger: parts.log, changes, shares, closing: closing.signal };
+  const ports = { ...parts, cluster: client, logger: parts.log, changes, quotas, closing: closing.signal };
   const server = createMobileServer({ ...ports, maxRequestBytes, graphqlLimits });
   const http = await listen(server, { name: 'bff-mobile', host: '127.0.0.1', port: 0, portFlag: '-', drainMs: 0 });
   const call = (path: string, init: RequestInit = {}): Promise<Response> =>

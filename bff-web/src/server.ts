@@ -21,7 +21,7 @@ import { OldestMessages } from './subscriptions/oldest-messages.ts';
 import { WebSockets } from './subscriptions/web-sockets.ts';
 
 export interface WebServerOptions
-  extends Pick<YogaParts, 'cluster' | 'presence' | 'figures' | 'gateways' | 'changes' | 'shares' | 'config'>,
+  extends Pick<YogaParts, 'cluster' | 'presence' | 'figures' | 'gateways' | 'changes' | 'quotas' | 'config'>,
     RequestObservers {
   /** Verifies identity headers from the gateway, for the audience `bff`. */
   readonly verifier: IdentityVerifier;
@@ -55,7 +55,7 @@ export async function startWebServer(options: WebServerOptions, name: string): P
   const yoga = createGraphQLServer({ ...options, oldestMessages, persisted, streams, metrics, reportFor });
   const closing = new AbortController();
   const server = createBffServer(webRouter(options, yoga, closing.signal), logger, options.tls);
-  const sockets = new WebSockets({ ...config, yoga, persisted, shares: options.shares, reportFor, verifier, clock });
+  const sockets = new WebSockets({ ...config, yoga, persisted, quotas: options.quotas, reportFor, verifier, clock });
   metrics.showSockets(() => sockets.count());
   sockets.take(server);
   const listening = await listen(server, {

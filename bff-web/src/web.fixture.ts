@@ -3,7 +3,7 @@
 import { timeCalls } from '@grapevine/shared/bff/cluster-client/nodes/call-metrics.ts';
 import type { TopicChanges } from '@grapevine/shared/bff/cluster-client/streams/topic-changes.ts';
 import { FairClusterClient } from '@grapevine/shared/bff/quotas/fair-cluster-client.ts';
-import { Shares } from '@grapevine/shared/bff/quotas/shares.ts';
+import { Quotas } from '@grapevine/shared/bff/quotas/quotas.ts';
 import { type Config, configSchema } from '@grapevine/shared/config/schema.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { scopes } from '@grapevine/shared/contracts/scopes.ts';
@@ -66,9 +66,9 @@ export async function startWeb(
   const logged: Record<string, unknown>[] = [];
   const registry = createMetrics('bff-web', 'test');
   const limited = new LimitedPrincipals(registry, systemClock);
-  const shares = new Shares({ ...configSchema.parse({}).endUsers, ...endUsers }, limited, systemClock);
+  const quotas = new Quotas({ ...configSchema.parse({}).endUsers, ...endUsers }, limited, systemClock);
   const client = new FairClusterClient({
-    shares,
+    quotas,
     name: 'bff-web',
     seeds: config.seeds ?? cluster.seeds,
     signer: new IdentitySigner(nodeKeys, 'node', systemClock),
@@ -87,7 +87,7 @@ export async function startWeb(
     {
       cluster: client,
       presence,
-      shares,
+      quotas,
       figures,
       gateways: new GatewayMetrics(() => [], systemClock),
       changes,

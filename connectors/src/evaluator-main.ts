@@ -20,9 +20,9 @@ if (isMainThread) {
   });
 } else {
   parentPort?.postMessage('watching');
-  const processorMs = (): number => {
+  const cpuMs = (): number => {
     const { user, system } = process.cpuUsage();
     return (user + system) / 1_000;
   };
-  process.kill(process.pid, limitSignals[watch(workerData, { processorMs, residentBytes: process.memoryUsage.rss })]);
+  process.kill(process.pid, limitSignals[watch(workerData, { cpuMs, residentBytes: process.memoryUsage.rss })]);
 }

@@ -28,7 +28,7 @@ gateway:
   healthPath: /healthz
   # With gateway-metrics.yaml:
   # adminHost: 0.0.0.0
-  # More instances instead of more processes: each gets its own processor, and one is restarted while the others work.
+  # More instances instead of more processes: each gets its own core, and one is restarted while the others work.
   workers: 1
   auth:
     jwksFile: jwks.json

@@ -74,7 +74,7 @@ spec:
           livenessProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 5, timeoutSeconds: 5}
           # An idle node takes 130 MB, and messages that wait for the disk up to 32 MB (`node.queueBytes`). The rest caches the database.
-          # There is no limit for processors: others consider a node that is slowed down dead.
+          # There is no CPU limit: others consider a node that is slowed down dead.
           resources:
             requests: {cpu: 500m, memory: 512Mi}
             limits: {memory: 2Gi}

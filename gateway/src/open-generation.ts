@@ -16,7 +16,7 @@ import { AddressRates } from './limit/address-rates.ts';
 import { ApiKeyRates } from './limit/api-key-rates.ts';
 import { LoadLimits } from './limit/load-limits.ts';
 import { KeyedRateLimiter, type RateStatus } from './limit/rate-limiter.ts';
-import { endUserShares } from './limit/steps/end-user-shares.ts';
+import { endUserQuotas } from './limit/steps/end-user-quotas.ts';
 import { type Readiness, readinessOf } from './observe/readiness.ts';
 import { pipeline } from './pipeline.ts';
 import { Generation } from './reload/generation.ts';
@@ -94,14 +94,14 @@ export async function openGeneration(
   const cacheKey = JSON.stringify([config.cache, allRoutes(config), upstreamsId]);
   const cache = kept(shared.caches, cacheKey, () => new ResponseCache(config.cache, clock, notifyWorkers));
   const load = kept(shared.loads, config.load, () => new LoadLimits(config.load, shared.limited));
-  const shares = kept(shared.shares, endUsers, () => endUserShares(endUsers, shared.limited));
+  const quotas = kept(shared.quotas, endUsers, () => endUserQuotas(endUsers, shared.limited));
 
   const readiness = (): Readiness => readinessOf(upstreams.status(), shared.revocations.loading);
   const app = pipeline(config, dependencies, shared, {
     routes,
     cells,
     identify: { ...identify, signIn: signInParts },
-    limit: { byAddress, byPrincipal, byApiKey, byRoute, shares, load },
+    limit: { byAddress, byPrincipal, byApiKey, byRoute, quotas, load },
     cache,
     upstreams: opened,
     forwarder,

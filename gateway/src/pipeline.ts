@@ -51,7 +51,7 @@ interface PipelineParts {
     readonly byPrincipal: KeyedRateLimiter;
     readonly byApiKey: ApiKeyRates;
     readonly byRoute: ReadonlyMap<Route, KeyedRateLimiter>;
-    readonly shares: Step;
+    readonly quotas: Step;
     readonly load: LoadLimits;
   };
   readonly cache: ResponseCache;
@@ -85,7 +85,7 @@ export function pipeline(
     bodyLimit(config.maxBodyBytes),
     ...identification,
     authorize(),
-    limit.shares,
+    limit.quotas,
     shedLoad(limit.load, random),
     ...rates,
   ];

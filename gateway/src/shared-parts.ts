@@ -63,7 +63,7 @@ export function createSharedParts(
     apiKeyRates: new RefCountedMap<ApiKeyRates>(),
     caches: new RefCountedMap<ResponseCache>(),
     limited: new LimitedPrincipals(metrics, clock),
-    shares: new RefCountedMap<Step>(),
+    quotas: new RefCountedMap<Step>(),
     loads: new RefCountedMap<LoadLimits>((load) => load.stop()),
   };
 }

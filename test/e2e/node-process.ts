@@ -101,7 +101,7 @@ export class NodeFamily implements AsyncDisposable {
     const child = spawn(command, args, {
       env: { ...Object.fromEntries(inherited), ...settings },
       stdio: ['ignore', log, stderr],
-      // Linux divides the processor among sessions first (sched(7), autogroup), and each service of a supervisor has
+      // Linux divides CPU time among sessions first (sched(7), autogroup), and each service of a supervisor has
       // its own. In the session of the test, nodes would get too little time beside those to respond to health checks.
       detached: true,
     });

@@ -18,7 +18,7 @@ export class FileReport {
   #output = '';
   passed = 0;
   /** Includes the processes that the file started. */
-  processorSeconds = 0;
+  cpuSeconds = 0;
 
   constructor(file: string) {
     this.file = file;
@@ -37,7 +37,7 @@ export class FileReport {
   print(): string {
     const seconds = ((performance.now() - this.#startedMs) / 1_000).toFixed(1);
     const tests = this.passed + this.failures.length;
-    const summary = `${this.file} (${tests} tests, ${seconds} s, processor ${this.processorSeconds.toFixed(1)} s)`;
+    const summary = `${this.file} (${tests} tests, ${seconds} s, CPU ${this.cpuSeconds.toFixed(1)} s)`;
     if (this.failures.length === 0) return `✔ ${summary}`;
     const output = this.#output === '' ? [] : ['  output:', indent(this.#output)];
     return [`✖ ${summary}`, ...this.failures, ...output].join('\n');
@@ -49,11 +49,11 @@ export class FileReport {
  */
 export function printMostExpensive(reports: readonly FileReport[]): void {
   if (reports.length <= listedFiles) return;
-  const total = reports.reduce((sum, report) => sum + report.processorSeconds, 0);
+  const total = reports.reduce((sum, report) => sum + report.cpuSeconds, 0);
   console.log(`${reports.length} files took ${total.toFixed(0)} s of CPU time, most of all:`);
-  const sorted = reports.toSorted((a, b) => b.processorSeconds - a.processorSeconds);
-  for (const { file, processorSeconds } of sorted.slice(0, listedFiles)) {
-    console.log(`${processorSeconds.toFixed(1).padStart(7)} s  ${file}`);
+  const sorted = reports.toSorted((a, b) => b.cpuSeconds - a.cpuSeconds);
+  for (const { file, cpuSeconds } of sorted.slice(0, listedFiles)) {
+    console.log(`${cpuSeconds.toFixed(1).padStart(7)} s  ${file}`);
   }
 }
 

@@ -17,7 +17,7 @@ export type TestProcessMessage =
   | { readonly type: 'failed'; readonly failure: Failure }
   | { readonly type: 'output'; readonly text: string }
   | { readonly type: 'open'; readonly resources: readonly string[] }
-  | { readonly type: 'ended'; readonly success: boolean; readonly processorSeconds: number };
+  | { readonly type: 'ended'; readonly success: boolean; readonly cpuSeconds: number };
 
 trackResources();
 process.on('disconnect', () => {
@@ -30,13 +30,13 @@ process.on('message', async (request: TestProcessRequest) => {
   // Node ends a run when the event loop is empty. A file that leaves a socket open therefore hangs, as it would in a
   // process of its own.
   process.channel?.unref();
-  const before = processorSeconds();
+  const before = cpuSeconds();
   const success = await runFile(request.file);
   // A test that fails often skips its clean-up, and this process is not used again.
   const left = success ? await awaitLeftovers(request.closingMs) : [];
   if (left.length > 0) fail({ reason: ['left open:', ...left].join('\n') });
   process.channel?.ref();
-  send({ type: 'ended', success, processorSeconds: processorSeconds() - before });
+  send({ type: 'ended', success, cpuSeconds: cpuSeconds() - before });
 });
 
 async function runFile(file: string): Promise<boolean> {
@@ -67,7 +67,7 @@ function reportFailure({ name, line, details: { error } }: EventData.TestFail): 
 }
 
 /** The CPU time of this process and, on Linux, of its descendants that have ended. */
-function processorSeconds(): number {
+function cpuSeconds(): number {
   const { user, system } = process.cpuUsage();
   const own = (user + system) / 1e6;
   if (process.platform !== 'linux') return own;

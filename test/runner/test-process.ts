@@ -65,7 +65,7 @@ export class TestProcess implements Disposable {
       cwd: root,
       execArgv,
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
-      // Linux divides the processor among sessions first (sched(7), autogroup). In one session, all tests together
+      // Linux divides CPU time among sessions first (sched(7), autogroup). In one session, all tests together
       // would get as much time as one service of a cluster.
       detached: true,
     });
@@ -94,7 +94,7 @@ export class TestProcess implements Disposable {
     else if (message.type === 'open') this.#failFile([this.#hang?.reason, ...message.resources].join('\n'));
     else if (this.#hang !== undefined) this.#failFile(this.#hang.reason);
     else {
-      report.processorSeconds = message.processorSeconds;
+      report.cpuSeconds = message.cpuSeconds;
       if (message.success || report.failures.length > 0) this.#endFile();
       else this.#failFile('failed outside its tests; see its output');
     }

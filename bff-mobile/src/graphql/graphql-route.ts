@@ -8,7 +8,7 @@ import { useResponseSize } from '@grapevine/shared/bff/graphql/response-size.ts'
 import type { HttpContext, Transport } from '@grapevine/shared/bff/graphql/transport.ts';
 import { yogaOptions } from '@grapevine/shared/bff/graphql/yoga-options.ts';
 import { compress } from '@grapevine/shared/bff/http/compress.ts';
-import type { Shares } from '@grapevine/shared/bff/quotas/shares.ts';
+import type { Quotas } from '@grapevine/shared/bff/quotas/quotas.ts';
 import type { BffWebConfig } from '@grapevine/shared/config/schema.ts';
 import type { Router } from 'express';
 import { createYoga, isAsyncIterable, type Plugin } from 'graphql-yoga';
@@ -22,7 +22,7 @@ const graphqlPath = '/mobile/graphql';
 export interface GraphQLPorts {
   /** Both GraphQL APIs have the same limits. */
   readonly graphqlLimits: DocumentLimits & Pick<BffWebConfig, 'maxTokens' | 'maxCost' | 'maxResponseBytes'>;
-  readonly shares: Shares;
+  readonly quotas: Quotas;
   readonly logger: Logger;
 }
 
@@ -38,7 +38,7 @@ export function routeGraphQL(router: Router, ports: ServePorts & GraphQLPorts): 
       useHttpParams(ports.maxRequestBytes),
       useDocuments(limits),
       useOperationChecks(limits.maxCost),
-      useResponseSize(limits.maxResponseBytes, ports.shares),
+      useResponseSize(limits.maxResponseBytes, ports.quotas),
       useErrorCodes(ports.logger),
     ],
   });

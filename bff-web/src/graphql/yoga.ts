@@ -6,7 +6,7 @@ import { useOperationChecks } from '@grapevine/shared/bff/graphql/operation-chec
 import { useResponseSize } from '@grapevine/shared/bff/graphql/response-size.ts';
 import type { Transport } from '@grapevine/shared/bff/graphql/transport.ts';
 import { yogaOptions } from '@grapevine/shared/bff/graphql/yoga-options.ts';
-import type { Shares } from '@grapevine/shared/bff/quotas/shares.ts';
+import type { Quotas } from '@grapevine/shared/bff/quotas/quotas.ts';
 import type { BffWebConfig } from '@grapevine/shared/config/schema.ts';
 import { createYoga, type YogaServerInstance } from 'graphql-yoga';
 import { contextOf, type GraphContext, type GraphSources } from '../context/graph-context.ts';
@@ -24,7 +24,7 @@ export const graphqlPath = '/web/graphql';
 export interface YogaParts extends GraphSources {
   /** Reports changes of topics, which invalidate cached responses. */
   readonly changes: TopicChanges;
-  readonly shares: Shares;
+  readonly quotas: Quotas;
   readonly persisted: PersistedOperations;
   readonly streams: OpenStreams;
   readonly metrics: WebMetrics;
@@ -47,10 +47,10 @@ export function createGraphQLServer(parts: YogaParts): Yoga {
       usePersistedOperations(parts.persisted),
       useDocuments(config),
       useOperationChecks(config.maxCost, metrics),
-      useResponseSize(config.maxResponseBytes, parts.shares),
+      useResponseSize(config.maxResponseBytes, parts.quotas),
       useResponseCache(new ResponseCache(parts.changes), metrics),
       useCompiledQueries(),
-      useSharedResults(parts, config.maxResponseBytes, parts.shares),
+      useSharedResults(parts, config.maxResponseBytes, parts.quotas),
       useHttpResults(parts.reportFor, parts.streams, config.slowReaderMs),
       useCompressedResults(),
     ],

@@ -1,7 +1,7 @@
 import { countedBytes, stepBytes } from '@grapevine/shared/bff/cluster-client/feeds/delivery-bytes.ts';
 import type { SentParts } from '@grapevine/shared/bff/cluster-client/feeds/subscription.ts';
 import { ResultLimit, type ResultSize } from '@grapevine/shared/bff/graphql/result-size.ts';
-import type { Shares } from '@grapevine/shared/bff/quotas/shares.ts';
+import type { Quotas } from '@grapevine/shared/bff/quotas/quotas.ts';
 import { isEndUser } from '@grapevine/shared/end-users/end-user.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import type { ValidatedSubscriptionArgs } from 'graphql';
@@ -20,15 +20,15 @@ export interface MeasuredEvent {
  */
 export class EventLimits {
   readonly #limit: ResultLimit;
-  readonly #shares: Shares;
+  readonly #quotas: Quotas;
   readonly #principal: string;
-  /** Undefined for a service, which has no share. */
+  /** Undefined for a service, which has no quota. */
   readonly #sent: SentParts | undefined;
   #uncounted = 0;
 
-  constructor(identity: Identity, args: ValidatedSubscriptionArgs, maxBytes: number, shares: Shares) {
+  constructor(identity: Identity, args: ValidatedSubscriptionArgs, maxBytes: number, quotas: Quotas) {
     this.#limit = new ResultLimit(identity, maxBytes);
-    this.#shares = shares;
+    this.#quotas = quotas;
     this.#principal = identity.subject;
     this.#sent = isEndUser(identity) ? sentParts({ ...args, fragments: args.fragmentDefinitions }) : undefined;
   }
@@ -42,14 +42,14 @@ export class EventLimits {
     this.#uncounted += counted - ofFeed;
     if (this.#uncounted < stepBytes) return void this.#finish(result, counted);
     // The quota comes before anything that reads the texts: one event reaches all subscriptions of a user at once.
-    return this.#shares.responseBytes
+    return this.#quotas.responseBytes
       .take(this.#principal, this.#takeUncounted())
       .then(() => this.#finish(result, counted));
   }
 
   /** Call it when the subscription has ended. */
   close(): void {
-    if (this.#uncounted > 0) void this.#shares.responseBytes.add(this.#principal, this.#takeUncounted());
+    if (this.#uncounted > 0) void this.#quotas.responseBytes.add(this.#principal, this.#takeUncounted());
   }
 
   /** Quotes and escapes count with the next step. */

@@ -3,7 +3,7 @@ import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
 import { Reader } from '@grapevine/shared/bff/cluster-client/streams/reader.ts';
 import type { TopicChanges, TopicState } from '@grapevine/shared/bff/cluster-client/streams/topic-changes.ts';
-import type { Shares } from '@grapevine/shared/bff/quotas/shares.ts';
+import type { Quotas } from '@grapevine/shared/bff/quotas/quotas.ts';
 import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
@@ -44,7 +44,7 @@ interface Watch {
 export interface OldestMessagesParts {
   readonly cluster: Pick<ClusterClient, 'messages' | 'writes'>;
   readonly changes: Pick<TopicChanges, 'stands'>;
-  readonly shares: Pick<Shares, 'subscribeAs'>;
+  readonly quotas: Pick<Quotas, 'subscribeAs'>;
   readonly clock: Clock;
 }
 
@@ -70,7 +70,7 @@ export class OldestMessages {
    * caller may not read has none. Throws `RATE_LIMITED` if an end user has too many subscriptions.
    */
   follow({ identity, signal }: Caller, topic: string): Reader<OldestMessage> {
-    const release = this.#parts.shares.subscribeAs(identity);
+    const release = this.#parts.quotas.subscribeAs(identity);
     const watch = topicAccess(identity, 'messages:read').allows(topic) ? this.#watchOf(topic) : newWatch(none);
     let sent: OldestMessage | undefined;
     const take = (): OldestMessage | undefined => {

@@ -1,5 +1,5 @@
 import { ResultSize } from '@grapevine/shared/bff/graphql/result-size.ts';
-import type { Shares } from '@grapevine/shared/bff/quotas/shares.ts';
+import type { Quotas } from '@grapevine/shared/bff/quotas/quotas.ts';
 import {
   createSourceEventStream,
   type ExecutionArgs,
@@ -30,7 +30,7 @@ interface SubscriptionParts {
    */
   readonly createContext: () => GraphContext;
   readonly maxBytes: number;
-  readonly shares: Shares;
+  readonly quotas: Quotas;
 }
 
 /**
@@ -38,7 +38,7 @@ interface SubscriptionParts {
  * response. An event is executed and encoded once for all subscribers that get the same object and have selected the
  * same fields. `maxBytes` limits an event as it does a response.
  */
-export function useSharedResults(sources: GraphSources, maxBytes: number, shares: Shares): Plugin<GraphContext> {
+export function useSharedResults(sources: GraphSources, maxBytes: number, quotas: Quotas): Plugin<GraphContext> {
   const recent = new RecentResults();
   return {
     onSubscribe({ context, setSubscribeFn }) {
@@ -50,7 +50,7 @@ export function useSharedResults(sources: GraphSources, maxBytes: number, shares
         reportCost,
         reportToken,
       };
-      setSubscribeFn(subscribeWith({ recent, createContext: () => contextOf(lasting, sources), maxBytes, shares }));
+      setSubscribeFn(subscribeWith({ recent, createContext: () => contextOf(lasting, sources), maxBytes, quotas }));
     },
   };
 }
@@ -61,7 +61,7 @@ function subscribeWith(parts: SubscriptionParts) {
     if (!('schema' in args)) return { errors: args };
     const contextValue = parts.createContext();
     // It throws for an invalid argument of a directive, and nothing would end a source that has started.
-    const limits = new EventLimits(contextValue.caller.identity, args, parts.maxBytes, parts.shares);
+    const limits = new EventLimits(contextValue.caller.identity, args, parts.maxBytes, parts.quotas);
     const events = await createSourceEventStream({ ...args, contextValue });
     if (!isAsyncIterable(events)) return events;
     return new Results(events, args, limits, parts);

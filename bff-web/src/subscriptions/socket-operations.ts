@@ -2,7 +2,7 @@ import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import { graphQLErrorOf } from '@grapevine/shared/bff/graphql/graphql-errors.ts';
 import { type PlannedOperation, rootFieldsOf, rulesOf } from '@grapevine/shared/bff/graphql/operation-cost.ts';
 import type { Transport } from '@grapevine/shared/bff/graphql/transport.ts';
-import type { Shares } from '@grapevine/shared/bff/quotas/shares.ts';
+import type { Quotas } from '@grapevine/shared/bff/quotas/quotas.ts';
 import { isEndUser } from '@grapevine/shared/end-users/end-user.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type ExecutionResult, GraphQLError, getOperationAST } from 'graphql';
@@ -14,7 +14,7 @@ import type { PersistedOperations } from '../limits/persisted-operations.ts';
 export interface OperationParts {
   readonly yoga: Yoga;
   readonly persisted: PersistedOperations;
-  readonly shares: Shares;
+  readonly quotas: Quotas;
 }
 
 /**
@@ -22,7 +22,7 @@ export interface OperationParts {
  * result. `admitSubscription` throws to refuse a subscription.
  */
 export async function startOperation(
-  { yoga, persisted, shares }: OperationParts,
+  { yoga, persisted, quotas }: OperationParts,
   payload: SubscribePayload,
   caller: Caller,
   admitSubscription: () => void,
@@ -35,7 +35,7 @@ export async function startOperation(
     hasStreams: true,
   };
   try {
-    if (isEndUser(caller.identity)) await shares.operations.take(caller.identity.subject, 1);
+    if (isEndUser(caller.identity)) await quotas.operations.take(caller.identity.subject, 1);
     const params = persisted.resolve(payload as GraphQLParams);
     const { schema, parse, validate, contextFactory, execute, subscribe } = yoga.getEnveloped({ transport, params });
     const document = parse(params.query);

@@ -81,7 +81,7 @@ test('two machines have all roles by default', async () => {
   assert.deepEqual(gateway.upstreams['mobile'], ['https://a.test:8082', 'https://b.test:8082']);
 });
 
-test('all nodes have the same voters for work queues, also when nodes are added', async () => {
+test('all nodes have the same voters for work queues, even when nodes are added', async () => {
   await using folder = await temporaryFolder();
   const votersOf = (host: string) => configOf(folder.path, host).node.queues.voters;
   await init(folder.path, '--nodes', 'a.test,b.test,c.test,d.test');

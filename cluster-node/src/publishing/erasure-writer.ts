@@ -10,7 +10,7 @@ const onOwnDisk: WriteConcern = { acks: 1, timeoutMs: 0 };
 
 /**
  * Writes the records that erase messages. It writes none for messages that are erased already, or are being erased:
- * these records count against no share, so repeated requests could otherwise grow the log without a limit.
+ * these records count against no quota, so repeated requests could otherwise grow the log without a limit.
  */
 export class ErasureWriter {
   readonly #views: Views;

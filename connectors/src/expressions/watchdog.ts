@@ -14,7 +14,7 @@ const [running, timeout] = [0, 1];
 const [idle, ended] = [0, -1];
 
 export interface Usage {
-  processorMs(): number;
+  cpuMs(): number;
   residentBytes(): number;
 }
 
@@ -43,9 +43,9 @@ export function watch(cells: Int32Array, usage: Usage): keyof typeof limitSignal
   for (;;) {
     Atomics.wait(cells, running, idle);
     const number = Atomics.load(cells, running);
-    const endMs = usage.processorMs() + Atomics.load(cells, timeout);
+    const endMs = usage.cpuMs() + Atomics.load(cells, timeout);
     while (number !== idle && Atomics.wait(cells, running, number, checkMs) === 'timed-out') {
-      const isLate = usage.processorMs() > endMs;
+      const isLate = usage.cpuMs() > endMs;
       if (!isLate && usage.residentBytes() <= maxMemoryMiB * 2 ** 20) continue;
       if (Atomics.compareExchange(cells, running, number, ended) === number) return isLate ? 'time' : 'memory';
     }

@@ -4,8 +4,8 @@ import { type Cell, keyIn } from '../request/cell.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { Route } from '../routes/route.ts';
 import { LoopDelay } from './loop-delay.ts';
-import { RouteShares } from './route-shares.ts';
-import { StreamShares } from './stream-shares.ts';
+import { RouteQuotas } from './route-quotas.ts';
+import { StreamQuotas } from './stream-quotas.ts';
 
 type LoadOptions = GatewayConfig['load'];
 
@@ -31,7 +31,7 @@ const priorityShare = 1.1;
 export class LoadLimits {
   readonly #options: LoadOptions;
   readonly #delay = new LoopDelay();
-  readonly #shares = new RouteShares();
+  readonly #quotas = new RouteQuotas();
   /**
    * The open requests by cell and route. Routes go by name, because a new configuration creates new routes while
    * requests of the old ones are still open.
@@ -40,11 +40,11 @@ export class LoadLimits {
   /** Open requests without streams, by the name of their cell. */
   readonly #byCell = new Map<string, number>();
   readonly #shed: Record<ShedReason, number> = { 'in-flight': 0, streams: 0, cell: 0, route: 0, 'loop-delay': 0 };
-  readonly #streams: StreamShares;
+  readonly #streams: StreamQuotas;
   #inFlight = 0;
 
   constructor(options: LoadOptions, limited: LimitedPrincipals) {
-    this.#streams = new StreamShares(options.maxStreams, limited);
+    this.#streams = new StreamQuotas(options.maxStreams, limited);
     this.#options = options;
   }
 
@@ -115,8 +115,8 @@ export class LoadLimits {
     const isLate = this.#delay.ms > this.#options.maxLoopDelayMs;
     if (isPriority(context)) return false;
     const route = context.route?.name ?? '';
-    this.#shares.count(route);
-    return isLate && this.#shares.isBusy(route);
+    this.#quotas.count(route);
+    return isLate && this.#quotas.isBusy(route);
   }
 
   #countInFlight({ cell }: RequestContext, change: number): void {

@@ -18,7 +18,7 @@ import { exposeFeeds } from './cluster-client/feeds/feed-metrics.ts';
 import { timeCalls } from './cluster-client/nodes/call-metrics.ts';
 import { Presence } from './presence/presence.ts';
 import { FairClusterClient } from './quotas/fair-cluster-client.ts';
-import { Shares } from './quotas/shares.ts';
+import { Quotas } from './quotas/quotas.ts';
 
 /** What every BFF needs to serve the gateway and to call nodes. Disposal closes it. */
 export interface OpenBff extends AsyncDisposable {
@@ -27,7 +27,7 @@ export interface OpenBff extends AsyncDisposable {
   readonly verifier: IdentityVerifier;
   readonly cluster: ClusterClient;
   readonly presence: Presence;
-  readonly shares: Shares;
+  readonly quotas: Quotas;
   readonly registry: Registry;
   /** Certificates of the service, if gateways have to use TLS. */
   readonly tls: MutualTls | undefined;
@@ -59,9 +59,9 @@ export async function openBff(
   const tls = tlsFiles === undefined ? undefined : await MutualTls.open({ files: tlsFiles, logger });
   opened.defer(() => tls?.stop());
   watchCertificateExpiry(registry, { [`${section}.tls`]: tls, [`${section}.nodeTls`]: keys.tls }, { clock, logger });
-  const shares = new Shares(config.endUsers, new LimitedPrincipals(registry, clock), clock);
+  const quotas = new Quotas(config.endUsers, new LimitedPrincipals(registry, clock), clock);
   const cluster = new FairClusterClient({
-    shares,
+    quotas,
     name,
     seeds,
     signer: keys.signer,
@@ -77,7 +77,7 @@ export async function openBff(
   opened.defer(() => cluster.stop());
   exposeFeeds(registry, cluster.feeds);
   const { relays } = cluster;
-  const presence = new Presence({ relays, clock, random: systemRandom, registry, config: config.presence, shares });
+  const presence = new Presence({ relays, clock, random: systemRandom, registry, config: config.presence, quotas });
   opened.defer(() => presence.stop());
   const running = opened.move();
   return {
@@ -85,7 +85,7 @@ export async function openBff(
     verifier: keys.verifier,
     cluster,
     presence,
-    shares,
+    quotas,
     registry,
     tls,
     tracing,

@@ -126,7 +126,7 @@ async function expectNoHarm(loads) {
   assert.deepEqual(await cluster.fatalLogLines(), []);
 }
 
-/** `tokenFor` is called for each operation, so that none finds the shares used up by an earlier one. */
+/** `tokenFor` is called for each operation, so that none finds the quotas used up by an earlier one. */
 function everyOperation(tokenFor) {
   const names = { topic, pattern: topic, group: topic, name: topic, node: 'node-1', from: '2030-01-01T00:00:00Z' };
   return Promise.all(

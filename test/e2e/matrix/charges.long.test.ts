@@ -38,8 +38,8 @@ async function isHeldBack(calls, subject, limit) {
 }
 
 /**
- * Whether calls that each exceed a share of bytes are held back after the first. Each has a scene of its own, because
- * cached responses are free. On a busy machine, the period of a share can end between two calls.
+ * Whether calls that each exceed a quota of bytes are held back after the first. Each has a scene of its own, because
+ * cached responses are free. On a busy machine, the period of a quota can end between two calls.
  */
 async function usesBytes(row, column, kind, isExpected) {
   const subject = randomUUID();

@@ -4,10 +4,10 @@ import process from 'node:process';
 
 /**
  * Starts the program in `file` again, with `--in-namespace`, in namespaces of its own, in which it may create networks,
- * also when it was not started by root. All processes in them end with it. The shell is their init process, because
+ * even when it was not started by root. All processes in them end with it. The shell is their init process, because
  * Node would leave ended processes behind.
  *
- * Linux shares the processor between sessions, and every service has its own. So the program gets one too: in a session
+ * Linux divides CPU time among sessions, and every service has its own. So the program gets one too: in a session
  * with all other tests, its client would get so little time that its connections time out.
  */
 export async function inNamespace(file: string): Promise<number> {

@@ -82,7 +82,7 @@ export function libraryWay(gateway: string): Way {
 }
 
 async function send(url: string, method: Method, { token, values, until, signal }: Call): Promise<Reply> {
-  // The library retries a call above a share, and an outbox waits for a better token. Both only report that here.
+  // The library retries a call above a quota, and an outbox waits for a better token. Both only report that here.
   const refused = Promise.withResolvers<never>();
   const onConnection = (error?: GrapevineError): void => {
     if (error?.code === 'RATE_LIMITED' || error?.code === 'FORBIDDEN') refused.reject(error);

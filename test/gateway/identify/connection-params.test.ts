@@ -66,7 +66,7 @@ test('a refusal names its code, and nothing reaches the upstream', async (t) => 
   await until(() => gateway.logs.some(({ status, code }) => status === 403 && code === 'FORBIDDEN'));
 });
 
-test("the caller's rate and share apply, with a code after which clients retry", async (t) => {
+test("the caller's rate and quota apply, with a code after which clients retry", async (t) => {
   for (const rateLimit of [{ endUsers: { maxStreams: 1 } }, { principal: { perSecond: 1, burst: 1 } }]) {
     const { gateway, outcomeOf } = await start(t, { rateLimit }, slowPoints);
     const init = initWith({ token: await gateway.token({ scope: 'messages:read:rooms/*' }) });

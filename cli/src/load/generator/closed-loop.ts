@@ -3,7 +3,7 @@ import { Pool } from 'undici';
 import type { Generator } from './exchange.ts';
 import { poolOptions, send } from './send.ts';
 
-/** Pause of a client that got no response, in milliseconds. Refused connections would otherwise fill the processor. */
+/** Pause of a client that got no response, in milliseconds. Refused connections would otherwise use all CPU time. */
 const reconnectMs = 10;
 const lostCodes: ReadonlySet<string | undefined> = new Set(['UND_ERR_SOCKET', 'ECONNRESET', 'EPIPE']);
 

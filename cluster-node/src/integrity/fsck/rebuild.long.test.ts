@@ -241,7 +241,7 @@ describe('a rebuild of a data folder', () => {
     await requireRestored(join(root, 'killed'));
   });
 
-  it('keeps the owner and mode of the database, also if root runs it', async () => {
+  it('keeps the owner and mode of the database, even if root runs it', async () => {
     const dataDir = join(root, 'of another user');
     await (await openNodeStore(dataDir)).close();
     const file = dataFile(databaseFolder(dataDir));

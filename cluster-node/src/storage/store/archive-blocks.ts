@@ -3,7 +3,7 @@
  * consecutive entries, from a multiple of 256 on. Its object contains them as `segment-frames.ts` describes. A segment
  * with one large message has an object of its own, which limits the size of the others. An object is named after the
  * log, its first entry, and the root that the origin has signed at its end. So all nodes give one name to the same
- * content, also when they do not have all bodies.
+ * content, even when they do not have all bodies.
  */
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';

@@ -147,7 +147,7 @@ export const ageing: readonly CacheCase[] = [
   },
   {
     section: 'RFC 5861 section 4',
-    rule: 'stale-if-error: also when the client asks for it',
+    rule: 'stale-if-error: even when the client asks for it',
     requests: [
       { upstream: freshFor(1, { etag: '"1"' }), ...anew },
       { after: 2, headers: { 'cache-control': 'stale-if-error=60' }, upstream: { status: 503 }, expect: 'stale' },

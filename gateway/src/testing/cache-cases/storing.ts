@@ -31,7 +31,7 @@ export const storing: readonly CacheCase[] = [
   kept('an empty list member is none', '5.2', { 'cache-control': ', ,max-age=60,' }),
   kept('an answer with s-maxage is kept', '5.2.2.10', { 'cache-control': 's-maxage=60' }),
   kept('s-maxage counts before max-age', '5.2.2.10', { 'cache-control': 'max-age=0, s-maxage=60' }),
-  notKept('s-maxage counts before max-age also when it is shorter', '5.2.2.10', {
+  notKept('s-maxage counts before max-age even when it is shorter', '5.2.2.10', {
     'cache-control': 's-maxage=0, max-age=60',
   }),
   {

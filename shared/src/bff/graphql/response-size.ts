@@ -2,14 +2,14 @@ import { type ExecutionArgs, type ExecutionResult, getOperationAST } from 'graph
 import { isAsyncIterable, type Plugin } from 'graphql-yoga';
 import { isEndUser } from '../../end-users/end-user.ts';
 import { GrapevineError, toGrapevineError } from '../../errors/grapevine-error.ts';
-import type { Shares } from '../quotas/shares.ts';
+import type { Quotas } from '../quotas/quotas.ts';
 import { fragmentsOf } from './document-limits.ts';
 import { graphQLErrorOf } from './graphql-errors.ts';
 import { ResultLimit, ResultSize } from './result-size.ts';
 import { selectedPlaces } from './selected-places.ts';
 import type { Transport } from './transport.ts';
 
-/** Smaller results are not counted towards a share again: their reads were, and aliases cannot have added much. */
+/** Smaller results are not counted towards a quota again: their reads were, and aliases cannot have added much. */
 const countedBytes = 256 * 1024;
 /** Fields whose size the author of an event chooses. */
 const largeFields: ReadonlySet<string> = new Set(['body', 'headers', 'state', 'result']);
@@ -23,7 +23,7 @@ const maxPlaces = 3;
  * Limits the bytes of a response. Also refuses at once the subscriptions of end users that repeat a large field; their
  * events are limited by `EventLimits`. List it before the response cache, which serializes.
  */
-export function useResponseSize(maxBytes: number, shares: Shares): Plugin<Transport> {
+export function useResponseSize(maxBytes: number, quotas: Quotas): Plugin<Transport> {
   return {
     onExecute: ({ args, context: { caller } }) => ({
       onExecuteDone({ result, setResult }) {
@@ -36,9 +36,9 @@ export function useResponseSize(maxBytes: number, shares: Shares): Plugin<Transp
           return setResult(refusal(limit.refusal('a response', advice)));
         }
         if (!isEndUser(caller.identity) || !size.exceeds(countedBytes)) return undefined;
-        if (isMutation()) return shares.responseBytes.add(caller.identity.subject, size.bytes);
+        if (isMutation()) return quotas.responseBytes.add(caller.identity.subject, size.bytes);
         // The reads of this operation have counted about as much, which must not be the reason to refuse it.
-        return shares.responseBytes
+        return quotas.responseBytes
           .take(caller.identity.subject, size.bytes, size.bytes)
           .catch((error: unknown) => setResult(refusal(toGrapevineError(error))));
       },

@@ -11,7 +11,7 @@ import type { Clock, Timer } from '../../ports/clock.ts';
 import type { Random } from '../../ports/random.ts';
 import type { Caller } from '../cluster-client/caller.ts';
 import { Reader } from '../cluster-client/streams/reader.ts';
-import type { Shares } from '../quotas/shares.ts';
+import type { Quotas } from '../quotas/quotas.ts';
 import { jsonWithin, requireTopic, sessionSchema } from './admission.ts';
 import { type Added, OwnList } from './own-list.ts';
 import { type PresenceMetrics, presenceMetrics } from './presence-metrics.ts';
@@ -36,7 +36,7 @@ export interface PresenceParts {
   readonly registry: Registry;
   readonly config: PresenceConfig;
   /** Counts the readers of end users as subscriptions. */
-  readonly shares?: Pick<Shares, 'subscribeAs'>;
+  readonly quotas?: Pick<Quotas, 'subscribeAs'>;
 }
 
 type Watchers = WatchedTopic['watchers'];
@@ -56,7 +56,7 @@ export class Presence {
   readonly #clock: Clock;
   readonly #config: PresenceConfig;
   readonly #rate: CallRate;
-  readonly #shares: PresenceParts['shares'];
+  readonly #quotas: PresenceParts['quotas'];
   readonly #members: Quota;
   readonly #own: OwnList;
   readonly #watched: WatchedTopics;
@@ -66,11 +66,11 @@ export class Presence {
   /** Lists that readers have got, by their first signal. */
   readonly #lists = new WeakMap<Signal, readonly Signal[]>();
 
-  constructor({ relays, clock, random, registry, config, shares }: PresenceParts) {
+  constructor({ relays, clock, random, registry, config, quotas }: PresenceParts) {
     const ports = { relays, clock, source: random.bytes(12).toHex() };
     this.#clock = clock;
     this.#config = config;
-    this.#shares = shares;
+    this.#quotas = quotas;
     this.#rate = new CallRate(config.maxPerSecond);
     this.#members = new Quota('memberships', config.maxMembersPerPrincipal, config.maxMembers);
     const topics = new Quota('watched topics', config.maxTopicsPerPrincipal, config.maxTopics);
@@ -204,7 +204,7 @@ export class Presence {
 
   /** Keeps `watcher` among `watchers` until the reader ends. Throws `RATE_LIMITED` above an end user's quota. */
   #readerOf<Item>(caller: Caller, watchers: Watchers, watcher: Watcher, take: () => Item | undefined): Reader<Item> {
-    const release = this.#shares?.subscribeAs(caller.identity);
+    const release = this.#quotas?.subscribeAs(caller.identity);
     watchers.add(watcher);
     const leave = (): void => {
       watchers.delete(watcher);

@@ -3,32 +3,32 @@ import { isEndUser } from '../../end-users/end-user.ts';
 import type { GrapevineError } from '../../errors/grapevine-error.ts';
 import type { Caller } from '../cluster-client/caller.ts';
 import { ClusterClient, type PublishOrder } from '../cluster-client/cluster-client.ts';
-import type { Shares } from './shares.ts';
+import type { Quotas } from './quotas.ts';
 
 /** What a node keeps for a message besides its content: topic, author, keys, hashes and index records. */
 const overheadBytes = 512;
 
-type Options = ConstructorParameters<typeof ClusterClient>[0] & { readonly shares: Shares };
+type Options = ConstructorParameters<typeof ClusterClient>[0] & { readonly quotas: Quotas };
 
 /**
  * The client of a BFF: it keeps each end user within their quotas. All APIs publish and read through it, so a batch, a
- * stream or an alias counts for what it does. Its feeds get `shares` with the other options.
+ * stream or an alias counts for what it does. Its feeds get `quotas` with the other options.
  */
 export class FairClusterClient extends ClusterClient {
-  readonly #shares: Shares;
+  readonly #quotas: Quotas;
 
   constructor(options: Options) {
     super(options);
-    this.#shares = options.shares;
+    this.#quotas = options.quotas;
   }
 
   override publish(...args: Parameters<ClusterClient['publish']>): ReturnType<ClusterClient['publish']> {
     const [{ identity }, { messages }] = args;
     if (!isEndUser(identity)) return super.publish(...args);
     const bytes = messages.reduce((sum, message) => sum + messageBytes(message), 0);
-    return this.#shares.operations
+    return this.#quotas.operations
       .take(identity.subject, messages.length)
-      .then(() => this.#shares.store(identity.subject, bytes, () => super.publish(...args)));
+      .then(() => this.#quotas.store(identity.subject, bytes, () => super.publish(...args)));
   }
 
   override async publishIf(...args: Parameters<ClusterClient['publishIf']>): ReturnType<ClusterClient['publishIf']> {
@@ -38,8 +38,8 @@ export class FairClusterClient extends ClusterClient {
     // A refusal makes the owner write an empty plan. After a failure, the next owner may store the message.
     const spent = ({ code, status }: GrapevineError): number =>
       code === 'RATE_LIMITED' ? 0 : status < 500 || code === 'QUEUE_FULL' ? overheadBytes : bytes;
-    await this.#shares.operations.take(identity.subject, 1);
-    return this.#shares.store(identity.subject, bytes, () => super.publishIf(...args), spent);
+    await this.#quotas.operations.take(identity.subject, 1);
+    return this.#quotas.store(identity.subject, bytes, () => super.publishIf(...args), spent);
   }
 
   override readonly call: ClusterClient['call'] = (caller, name, request) =>
@@ -67,7 +67,7 @@ export class FairClusterClient extends ClusterClient {
   #read<Result>(caller: Caller, read: (reader: Caller) => Promise<Result>): Promise<Result> {
     const { identity, signal } = caller;
     if (!isEndUser(identity)) return read(caller);
-    return this.#shares.read(identity.subject, () => {
+    return this.#quotas.read(identity.subject, () => {
       signal?.throwIfAborted();
       // A node finishes a read whose caller has left. So the turn lasts until its response, or giving up would be a way
       // around it.

@@ -8,7 +8,7 @@ import type { PlacedPublish, Writer } from './writer.ts';
  */
 const maxInFlight = 2;
 /**
- * While a commit is in progress, the next one waits for at least this many bytes. A write costs the processor as much
+ * While a commit is in progress, the next one waits for at least this many bytes. A write costs as much CPU time
  * as some 10 KB of messages.
  */
 const worthwhileBytes = 16 * 1024;

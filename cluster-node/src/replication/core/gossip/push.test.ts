@@ -40,7 +40,7 @@ describe('a publish in a small cluster', () => {
     assert.equal(author.replica.heldBy(peer.signer.origin), 3);
   });
 
-  it('takes a pull if pushes are off, also when the nudge is lost', async () => {
+  it('takes a pull if pushes are off, even when the nudge is lost', async () => {
     const network = new TestNetwork();
     const author = await network.start({ index: 1, changes: { pushes: false } });
     await network.start({ index: 2 });

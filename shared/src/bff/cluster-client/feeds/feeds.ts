@@ -3,13 +3,13 @@ import { isEndUser } from '../../../end-users/end-user.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import type { Identity } from '../../../identity/identity.ts';
 import { topicAccess } from '../../../identity/topic-access.ts';
-import type { Shares } from '../../quotas/shares.ts';
+import type { Quotas } from '../../quotas/quotas.ts';
 import { Feed, type FeedPorts } from './feed.ts';
 import { erasures, messages, states } from './feed-kinds.ts';
 import { ReadQueue } from './read-queue.ts';
 import type { SubscriberState } from './subscriber.ts';
 import type { ErasureEvent, FeedEvent, MessageEvent, Sink, Subscription, SubscriptionRequest } from './subscription.ts';
-import { sourceWithinShares, subscribeWithinShares } from './within-shares.ts';
+import { sourceWithinQuotas, subscribeWithinQuotas } from './within-quotas.ts';
 
 export interface MessagesRequest extends SubscriptionRequest {
   /** Only messages that are the newest of their key. */
@@ -19,7 +19,7 @@ export interface MessagesRequest extends SubscriptionRequest {
 export interface FeedsOptions extends Omit<FeedPorts, 'reads'> {
   readonly maxSubscriptions?: number | undefined;
   /** Without it, end users are not limited. */
-  readonly shares?: Shares | undefined;
+  readonly quotas?: Quotas | undefined;
 }
 
 /**
@@ -27,7 +27,7 @@ export interface FeedsOptions extends Omit<FeedPorts, 'reads'> {
  * has subscribers.
  *
  * A subscriber gets every event after its token that it has selected and may read, once and in the order of each log,
- * also when nodes fail. Its subscription fails if no node can be reached for `requestTimeoutMs`. Subscribing throws
+ * even when nodes fail. Its subscription fails if no node can be reached for `requestTimeoutMs`. Subscribing throws
  * `INVALID_CURSOR`, `FORBIDDEN`, `RATE_LIMITED`, `OVERLOADED` or, after `stop`, `UNAVAILABLE`.
  */
 export class Feeds {
@@ -37,12 +37,12 @@ export class Feeds {
   readonly #all: readonly (Feed<MessageEvent> | Feed<ErasureEvent>)[];
   readonly #reads = new ReadQueue();
   readonly #maxSubscriptions: number;
-  readonly #shares: Shares | undefined;
+  readonly #quotas: Quotas | undefined;
   #stopped = false;
 
-  constructor({ source, clock, shares, maxSubscriptions = Number.POSITIVE_INFINITY }: FeedsOptions) {
+  constructor({ source, clock, quotas, maxSubscriptions = Number.POSITIVE_INFINITY }: FeedsOptions) {
     const ports = {
-      source: shares === undefined ? source : sourceWithinShares(shares, source),
+      source: quotas === undefined ? source : sourceWithinQuotas(quotas, source),
       clock,
       reads: this.#reads,
     };
@@ -51,7 +51,7 @@ export class Feeds {
     this.#erasures = new Feed(erasures, ports);
     this.#all = [this.#messages, this.#states, this.#erasures];
     this.#maxSubscriptions = maxSubscriptions;
-    this.#shares = shares;
+    this.#quotas = quotas;
   }
 
   get stopped(): boolean {
@@ -99,9 +99,9 @@ export class Feeds {
   ): Subscription {
     this.#admit(identity, request);
     const subscribe = (to: Sink<Event>): Subscription => feed.subscribe(identity, request, to);
-    if (this.#shares === undefined || !isEndUser(identity)) return subscribe(sink);
+    if (this.#quotas === undefined || !isEndUser(identity)) return subscribe(sink);
     const { subject: principal } = identity;
-    return subscribeWithinShares(this.#shares, { principal, request, sink, subscribe });
+    return subscribeWithinQuotas(this.#quotas, { principal, request, sink, subscribe });
   }
 
   #feedOf({ newestPerKey }: MessagesRequest): Feed<MessageEvent> {

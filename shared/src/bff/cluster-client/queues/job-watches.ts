@@ -2,7 +2,7 @@ import { hasEnded, type JobStatus, type KnownJobStatus } from '../../../contract
 import { isEndUser } from '../../../end-users/end-user.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import type { Shares } from '../../quotas/shares.ts';
+import type { Quotas } from '../../quotas/quotas.ts';
 import type { Caller } from '../caller.ts';
 import { ReadQueue } from '../feeds/read-queue.ts';
 import { Reader } from '../streams/reader.ts';
@@ -42,12 +42,12 @@ export class JobWatches {
   readonly #calls: OwnerCalls;
   readonly #clock: Clock;
   readonly #followers: JobFollowers;
-  readonly #shares: Shares | undefined;
+  readonly #quotas: Quotas | undefined;
   readonly #reads = new ReadQueue(maxReads);
 
-  /** `subject` is the name of this process. `shares` counts the watches of end users, and the states that they read. */
-  constructor(calls: OwnerCalls, clock: Clock, subject: string, shares?: Shares) {
-    this.#shares = shares;
+  /** `subject` is the name of this process. `quotas` counts the watches of end users, and the states that they read. */
+  constructor(calls: OwnerCalls, clock: Clock, subject: string, quotas?: Quotas) {
+    this.#quotas = quotas;
     this.#calls = calls;
     this.#clock = clock;
     this.#followers = new JobFollowers(calls, subject);
@@ -111,7 +111,7 @@ export class JobWatches {
 
   async *#watch(caller: Caller, group: string, ids: readonly string[], isSubscription: boolean): Statuses {
     const { signal } = caller;
-    const release = isSubscription ? this.#shares?.subscribeAs(caller.identity) : undefined;
+    const release = isSubscription ? this.#quotas?.subscribeAs(caller.identity) : undefined;
     /** The jobs that have not ended, with what was yielded last. */
     const open = new Map<string, string | undefined>(ids.map((id) => [id, undefined]));
     const due = new DueJobs(ids, signal);
@@ -159,10 +159,10 @@ export class JobWatches {
       const ids = wanted();
       if (ids.length === 0) return [];
       const { identity } = caller;
-      const share = isEndUser(identity) ? this.#shares?.responseBytes : undefined;
-      await share?.take(identity.subject, 0);
+      const quota = isEndUser(identity) ? this.#quotas?.responseBytes : undefined;
+      await quota?.take(identity.subject, 0);
       const { jobs } = await this.#calls.callOwner(caller, 'readJobs', { group, ids });
-      await share?.add(identity.subject, Buffer.byteLength(JSON.stringify(jobs)));
+      await quota?.add(identity.subject, Buffer.byteLength(JSON.stringify(jobs)));
       return jobs;
     };
     return new Promise((resolve, reject) =>

@@ -31,9 +31,9 @@ const mayBeStored: ReadonlySet<ErrorCode> = new Set([
 
 /**
  * What each end user may use of one BFF. Methods take the principal of an end user, and throw `RATE_LIMITED` above a
- * share.
+ * quota.
  */
-export class Shares {
+export class Quotas {
   /** Calls for messages, and the events of subscriptions. */
   readonly responseBytes: Allowance;
   /** Published messages and operations over WebSockets. */

@@ -17,7 +17,7 @@ const many = 1 / 100;
  * Keeps one principal or address from taking all streams of this process. It has no effect until places become scarce,
  * because a single service may be the only caller.
  */
-export class StreamShares {
+export class StreamQuotas {
   readonly #places: number;
   readonly #limited: LimitedPrincipals;
   readonly #byPrincipal = new Counts();

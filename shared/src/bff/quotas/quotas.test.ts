@@ -8,15 +8,15 @@ import { GrapevineError } from '../../errors/grapevine-error.ts';
 import { SeededRandom } from '../../ports/random.ts';
 import { Feeds } from '../cluster-client/feeds/feeds.ts';
 import { ModelCluster } from '../cluster-client/feeds/model-cluster.fixture.ts';
-import { Shares } from './shares.ts';
+import { Quotas } from './quotas.ts';
 
 function start(t, config) {
   t.mock.timers.enable({ apis: ['Date'] });
   const clock = { monotonicMs: () => Date.now() };
   const registry = new Registry();
-  const shares = new Shares(endUsersSchema.parse(config), new LimitedPrincipals(registry, clock), clock);
+  const quotas = new Quotas(endUsersSchema.parse(config), new LimitedPrincipals(registry, clock), clock);
   const cluster = new ModelCluster(new SeededRandom(1), 1);
-  const feeds = new Feeds({ source: cluster, clock, shares });
+  const feeds = new Feeds({ source: cluster, clock, quotas });
   t.after(() => feeds.stop());
   const subscribe = (subject, since = cluster.tokenOfAnyNode()) => {
     const [events, errors] = [[], []];
@@ -30,13 +30,13 @@ function start(t, config) {
       cluster.transmit();
     }
   };
-  return { shares, registry, cluster, subscribe, run };
+  return { quotas, registry, cluster, subscribe, run };
 }
 
 test('stored bytes count for an hour and a day, and refused ones not at all', async (t) => {
-  const { shares, registry } = start(t, { storedBytesPerHour: 2_000, storedBytesPerDay: 4_000 });
+  const { quotas, registry } = start(t, { storedBytesPerHour: 2_000, storedBytesPerDay: 4_000 });
   const store = (principal, code) =>
-    shares.store(principal, 2_000, async () => {
+    quotas.store(principal, 2_000, async () => {
       if (code !== undefined) throw new GrapevineError(code, '');
     });
   await assert.rejects(store('eve', 'DISK_FULL'), { code: 'DISK_FULL' });
@@ -51,10 +51,10 @@ test('stored bytes count for an hour and a day, and refused ones not at all', as
   await assert.rejects(store('eve'), { retryAfterSeconds: 22 * 3_600, message: /storedBytesPerDay/ });
 });
 
-test('of many reads at once, only a few run after the share is used up', async (t) => {
-  const { shares } = start(t, { responseBytesPer10Seconds: 2_000, maxWaitingReads: 50 });
+test('of many reads at once, only a few run after the quota is used up', async (t) => {
+  const { quotas } = start(t, { responseBytesPer10Seconds: 2_000, maxWaitingReads: 50 });
   const read = () =>
-    shares
+    quotas
       .read('eve', () => nextTurn('x'.repeat(2_000)))
       .then(
         () => 'ok',
@@ -70,17 +70,17 @@ test('of many reads at once, only a few run after the share is used up', async (
 });
 
 test('a read counts with its bytes, not its characters', async (t) => {
-  const { shares } = start(t, { responseBytesPer10Seconds: 2_000 });
-  const read = () => shares.read('eve', async () => '€'.repeat(700));
+  const { quotas } = start(t, { responseBytesPer10Seconds: 2_000 });
+  const read = () => quotas.read('eve', async () => '€'.repeat(700));
   await read();
   await assert.rejects(read(), { code: 'RATE_LIMITED' });
 });
 
 test('a read that has waited too long for its turn is refused, and another user does not wait', async (t) => {
-  const { shares } = start(t, {});
+  const { quotas } = start(t, {});
   const slow = Promise.withResolvers();
-  const reads = [1, 2, 3].map(() => shares.read('eve', () => slow.promise));
-  assert.equal(await shares.read('ada', async () => 'page'), 'page');
+  const reads = [1, 2, 3].map(() => quotas.read('eve', () => slow.promise));
+  assert.equal(await quotas.read('ada', async () => 'page'), 'page');
   t.mock.timers.tick(5_001);
   slow.resolve('page');
   await assert.rejects(reads[2], { code: 'RATE_LIMITED', retryAfterSeconds: 1 });

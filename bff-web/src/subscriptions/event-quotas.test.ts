@@ -102,7 +102,7 @@ describe('an event is measured like a response', () => {
       );
     });
 
-    test(`for the share of its user, whichever fields make it large, by ${name}`, async (t) => {
+    test(`for the quota of its user, whichever fields make it large, by ${name}`, async (t) => {
       const topic = randomUUID();
       const long = 'a'.repeat(200_000);
       const messages = await subscribe(t, web, newUser(), await added(topic, `${long}: consistencyToken`));
@@ -113,7 +113,7 @@ describe('an event is measured like a response', () => {
         `subscription { ${long}: signals(topic: "${topic}") { topic } }`,
       );
       await until(() => signals.length === 1);
-      // One event uses up the share, but a new period may begin before the next one.
+      // One event uses up the quota, but a new period may begin before the next one.
       for (let count = 1; count <= 7; count++) {
         await Promise.all([publish(topic, 'x'), send(`signal(topic: "${topic}")`)]);
         await until(() => signals.length > count || signals.includes('RATE_LIMITED'));

@@ -10,7 +10,7 @@ import { asksForStream } from './shed-load.ts';
  * Limits the open requests and streams of each end user in this process, so that one cannot take the places that
  * `gateway.load` has for all.
  */
-export function endUserShares(config: GatewayConfig['rateLimit']['endUsers'], limited: LimitedPrincipals): Step {
+export function endUserQuotas(config: GatewayConfig['rateLimit']['endUsers'], limited: LimitedPrincipals): Step {
   const shareOf = (option: keyof typeof config, what: string) => {
     const limit = `gateway.rateLimit.endUsers.${option}`;
     return { limit, quota: new Quota(`${what} (${limit})`, config[option]) };

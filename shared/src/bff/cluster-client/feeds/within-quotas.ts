@@ -1,6 +1,6 @@
 import { isEndUser } from '../../../end-users/end-user.ts';
 import { type GrapevineError, toGrapevineError } from '../../../errors/grapevine-error.ts';
-import type { Shares } from '../../quotas/shares.ts';
+import type { Quotas } from '../../quotas/quotas.ts';
 import { deliveryBytes, stepBytes } from './delivery-bytes.ts';
 import type { FeedSource } from './feed-source.ts';
 import type { FeedEvent, Sink, Subscription, SubscriptionRequest } from './subscription.ts';
@@ -22,18 +22,18 @@ export interface SharedSubscription<Event> {
  * Starts a subscription of an end user. Throws `RATE_LIMITED` if they have too many. It fails with this code when they
  * have received too many bytes; its last token then continues without a gap.
  */
-export function subscribeWithinShares<Event extends FeedEvent>(
-  shares: Shares,
+export function subscribeWithinQuotas<Event extends FeedEvent>(
+  quotas: Quotas,
   { principal, request: { since, sent }, sink, subscribe }: SharedSubscription<Event>,
 ): Subscription {
-  const release = shares.subscribe(principal);
+  const release = quotas.subscribe(principal);
   let isOpen = true;
   let uncounted = 0;
   const close = (): void => {
     if (!isOpen) return;
     isOpen = false;
     release();
-    if (uncounted > 0) void shares.responseBytes.add(principal, uncounted);
+    if (uncounted > 0) void quotas.responseBytes.add(principal, uncounted);
     subscription.close();
   };
   const fail = (error: GrapevineError): void => {
@@ -42,7 +42,7 @@ export function subscribeWithinShares<Event extends FeedEvent>(
     sink.fail(error);
   };
   const count = (then?: () => void): void => {
-    shares.responseBytes.take(principal, uncounted).then(then, (error: unknown) => fail(toGrapevineError(error)));
+    quotas.responseBytes.take(principal, uncounted).then(then, (error: unknown) => fail(toGrapevineError(error)));
     uncounted = 0;
   };
   let delivered = since;
@@ -57,7 +57,7 @@ export function subscribeWithinShares<Event extends FeedEvent>(
     deliver(events, wereRead) {
       const bytes = deliveryBytes(events, sent, wereRead === true ? principal : undefined);
       uncounted += bytes;
-      // Old messages count first too. Otherwise each new subscription would get some, whatever is left of the share.
+      // Old messages count first too. Otherwise each new subscription would get some, whatever is left of the quota.
       if (bytes < largeBytes && (wereRead !== true || bytes === 0)) {
         if (uncounted >= stepBytes) count();
         return pass(events);
@@ -86,13 +86,13 @@ export function subscribeWithinShares<Event extends FeedEvent>(
  * Lets the reads of each end user take turns. `ReadQueue` alone is not enough: it stops counting a read that is slow,
  * so a user's reads of large messages would pile up at a node.
  */
-export function sourceWithinShares(shares: Shares, source: FeedSource): FeedSource {
+export function sourceWithinQuotas(quotas: Quotas, source: FeedSource): FeedSource {
   return {
     currentToken: () => source.currentToken(),
     follow: (format, since, signal) => source.follow(format, since, signal),
     sync(identity, request, signal) {
       const read = () => source.sync(identity, request, signal);
-      return isEndUser(identity) ? shares.catchUps.run(identity.subject, read) : read();
+      return isEndUser(identity) ? quotas.catchUps.run(identity.subject, read) : read();
     },
   };
 }

@@ -6,21 +6,21 @@ import { endUsersSchema } from '../../../config/end-users-schema.ts';
 import { LimitedPrincipals } from '../../../end-users/limited-principals.ts';
 import { ManualClock } from '../../../ports/clock.ts';
 import { SeededRandom } from '../../../ports/random.ts';
-import { Shares } from '../../quotas/shares.ts';
+import { Quotas } from '../../quotas/quotas.ts';
 import { Feeds } from './feeds.ts';
 import { ModelCluster } from './model-cluster.fixture.ts';
-import { sourceWithinShares } from './within-shares.ts';
+import { sourceWithinQuotas } from './within-quotas.ts';
 
 const onlyIds = { bodies: 0, headers: 0 };
 
-/** Bob may receive 250,000 bytes, and the period of his share never ends. */
+/** Bob may receive 250,000 bytes, and the period of his quota never ends. */
 function start(t) {
   t.mock.timers.enable({ apis: ['Date', 'setTimeout'] });
   const clock = new ManualClock();
   const config = endUsersSchema.parse({ responseBytesPer10Seconds: 250_000 });
-  const shares = new Shares(config, new LimitedPrincipals(new Registry(), clock), clock);
+  const quotas = new Quotas(config, new LimitedPrincipals(new Registry(), clock), clock);
   const cluster = new ModelCluster(new SeededRandom(1), 1);
-  const feeds = new Feeds({ source: cluster, clock, shares });
+  const feeds = new Feeds({ source: cluster, clock, quotas });
   t.after(() => feeds.stop());
   const run = async () => {
     for (let step = 0; step < 50; step++) {
@@ -44,7 +44,7 @@ function start(t) {
       await run();
     }
   };
-  return { shares, since: cluster.tokenOfAnyNode(), subscribe, publish };
+  return { quotas, since: cluster.tokenOfAnyNode(), subscribe, publish };
 }
 
 const outcomesOf = (tabs) => tabs.map(({ events, errors }) => [events.length, ...errors].join(' '));
@@ -67,11 +67,11 @@ test('a read at a node counts in full, but once for the subscriptions that share
   assert.deepEqual(outcomesOf(await subscribe(1, onlyIds, since)), ['0 RATE_LIMITED']);
 });
 
-test('a new subscription gets no old messages once the share is used up, however small they are', async (t) => {
-  const { shares, since, subscribe, publish } = start(t);
+test('a new subscription gets no old messages once the quota is used up, however small they are', async (t) => {
+  const { quotas, since, subscribe, publish } = start(t);
   await publish(1, 100);
   assert.deepEqual(outcomesOf(await subscribe(1, undefined, since)), ['1']);
-  await shares.responseBytes.add('bob', 250_000);
+  await quotas.responseBytes.add('bob', 250_000);
   assert.deepEqual(outcomesOf(await subscribe(1, undefined, since)), ['0 RATE_LIMITED']);
 });
 
@@ -83,17 +83,17 @@ test('of the events of a delivery, only those count that are sent', async (t) =>
 });
 
 test('subscriptions that end after a small delivery count too', async (t) => {
-  const { shares, subscribe, publish } = start(t);
+  const { quotas, subscribe, publish } = start(t);
   const polls = await subscribe(25);
   await publish(1, 10_000);
   for (const { subscription } of polls) subscription.close();
-  await assert.rejects(shares.responseBytes.take('bob', 0), { code: 'RATE_LIMITED' });
+  await assert.rejects(quotas.responseBytes.take('bob', 0), { code: 'RATE_LIMITED' });
 });
 
 test('the reads of an end user take turns, and those of a service do not', async (t) => {
   const reads = [];
   const sync = ({ subject }) => new Promise((end) => reads.push({ subject, end }));
-  const source = sourceWithinShares(start(t).shares, { sync });
+  const source = sourceWithinQuotas(start(t).quotas, { sync });
   const bob = { subject: 'bob', scopes: ['messages:read:a'] };
   const exporter = { subject: 'exporter', scopes: ['messages:read'] };
   for (const identity of [bob, exporter]) for (let i = 0; i < 4; i++) void source.sync(identity, {});

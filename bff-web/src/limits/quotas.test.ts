@@ -16,7 +16,7 @@ before(async () => {
 });
 after(() => web.stop());
 
-test('an end user is refused after their share of storage, others are not, and operators see who it is', async () => {
+test('an end user is refused after their quota of storage, others are not, and operators see who it is', async () => {
   const subject = 'e"ve';
   const post = async (who) => (await web.graph(publish, { topic: 'b', body }, who)).errors[0];
   assert.deepEqual([await post(userOf(subject)), await post(userOf(subject))], [undefined, undefined]);
@@ -55,7 +55,7 @@ test('a result counts as a whole if it is above 256 KiB', async (t) => {
     return (await small.graph(query, {}, userOf('eve'))).errors[0]?.extensions.code;
   };
   assert.equal(await read(8), undefined);
-  // A new period may begin between two reads. The messages of all these reads together are within the share.
+  // A new period may begin between two reads. The messages of all these reads together are within the quota.
   const later = [await read(8), await read(8), await read(8), await read(8)];
   assert.ok(later.includes('RATE_LIMITED'));
 
@@ -75,7 +75,7 @@ test('the paths of errors count for the size of a response', async (t) => {
   assert.deepEqual([errors.length, errors[0].extensions.code], [1, 'QUERY_TOO_COMPLEX']);
 });
 
-test('a subscription that fails at its start takes nothing from the share of its user', async (t) => {
+test('a subscription that fails at its start takes nothing from the quota of its user', async (t) => {
   const small = await startWeb(1, {}, { maxSubscriptions: 1 });
   t.after(() => small.stop());
   const query =
