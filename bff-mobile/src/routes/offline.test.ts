@@ -81,6 +81,7 @@ describe('sync', () => {
       const response = await mobile.call(`/sync?${new URLSearchParams(query)}`);
       assert.equal(response.status, 400, JSON.stringify(query).slice(0, 50));
     }
+    assert.match(await (await mobile.call('/sync?topics=a&topics=b')).text(), /topics: .* separated by commas/);
     const response = await mobile.call('/sync?since=garbage');
     assert.equal(((await response.json()) as { code: string }).code, 'INVALID_CURSOR');
   });

@@ -27,7 +27,7 @@ const syncQuerySchema = z.strictObject({
     .optional()
     .describe('The `token` of the last sync, of an overview or of a page. Default: start with the oldest messages.'),
   topics: z
-    .string()
+    .string('expected the parameter once, with names that are separated by commas')
     .max(selectionLimits.topicsLength)
     .transform((list) => list.split(','))
     .pipe(z.array(topicPatternSchema))
