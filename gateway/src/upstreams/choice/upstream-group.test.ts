@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { unreachable } from '../engines/failures.ts';
 import { InstanceHealth } from '../health/instance-health.ts';
 import { UpstreamGroup } from './upstream-group.ts';
 
@@ -33,6 +34,23 @@ test('an instance whose host is being tested yields to a healthy one, but not to
 test('the healthy instance gets all requests even if most are unhealthy', async (t) => {
   const unhealthy = ['a', 'b', 'c'].map((name) => instance(t, name, { healthy: false }));
   assert.deepEqual(await chosenOf(...unhealthy, instance(t, 'healthy', {})), ['healthy']);
+});
+
+test('the client gets the error of a running instance, even if the retries reach none', async (t) => {
+  const noQuorum = { status: 503, headers: {}, body: Buffer.from('NO_QUORUM') };
+  const sending = (outcome, options) => ({
+    ...instance(t, '', options),
+    send({ tried }) {
+      tried.push(this);
+      return outcome();
+    },
+  });
+  const dead = [1, 2].map(() => sending(() => Promise.reject(unreachable()), { healthy: false }));
+  const group = new UpstreamGroup('service', config, { clock: systemClock, random: new SeededRandom(1) });
+  group.setInstances([sending(async () => noQuorum, {}), ...dead], new Map());
+  const exchange = { tried: [], options: { method: 'GET', deadlineMs: Infinity } };
+  assert.equal(await group.send(exchange), noQuorum);
+  assert.equal(exchange.tried.length, 3);
 });
 
 test('a request that no instance takes is refused once, and uses up no retries', async (t) => {

@@ -5,7 +5,7 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
 import type { Exchange } from '../engines/exchange.ts';
-import { ClientDisconnected } from '../engines/failures.ts';
+import { ClientDisconnected, RequestNotSent } from '../engines/failures.ts';
 import { StreamedBody } from '../engines/request-body.ts';
 import type { UpstreamResponse } from '../engines/upstream-response.ts';
 import { FailedCallers } from '../health/failed-callers.ts';
@@ -77,6 +77,8 @@ export class UpstreamGroup {
    */
   async send(exchange: Exchange): Promise<UpstreamResponse> {
     this.#budget.deposit();
+    /** An instance's own error, such as `NO_QUORUM`, tells the client more than that another one is unreachable. */
+    let earlier: UpstreamResponse | undefined;
     for (;;) {
       // A refusal is final: it adds no attempt, so retries would repeat it until their budget is empty.
       const instance = this.#pick(exchange);
@@ -87,8 +89,10 @@ export class UpstreamGroup {
         retryTarget = this.#retryTarget(exchange, response);
         if (retryTarget === 'none') return response;
         if ('cancel' in response.body) response.body.cancel();
+        else earlier = response;
       } catch (error) {
         retryTarget = this.#retryTarget(exchange, { error });
+        if (retryTarget === 'none' && earlier !== undefined && error instanceof RequestNotSent) return earlier;
         if (retryTarget === 'none') throw error;
       }
       if (retryTarget === 'any-instance') await this.#backOff(exchange);
