@@ -100,7 +100,7 @@ const queue = {
 const node = {
   ...{ name: 'node-1', origin: 'a'.repeat(32), state: 'alive', reachable: true, messages: 0, startedAt: new Date(0) },
   ...{ version: null, commit: null, trouble: null, forks: 0, quarantined: 0, mendedViews: 0, catchUp: null },
-  ...{ damage: null, brokenObjects: [], agreement: null },
+  ...{ damage: null, brokenObjects: [], agreement: null, voters: null },
 };
 const oneNode = { data: { clusterChanged: { consistency: { verdict: 'equal', pairs: [] }, nodes: [node] } } };
 

@@ -49,7 +49,8 @@ export async function addApiKeyEntry(path: string, entry: ApiKeyEntry): Promise<
     await writePrivateFile(path, text, await stat(path));
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
-    const remedy = code === 'ENOENT' ? '; `grapevine up` creates this file, --data-dir selects its folder' : '';
+    const remedy =
+      code === 'ENOENT' ? '; `grapevine up` and `grapevine init` create it, --data-dir selects their folder' : '';
     throw new CommandError(`cannot add an API key to ${path} (${message})${remedy}.`, 1, { cause });
   }
 }

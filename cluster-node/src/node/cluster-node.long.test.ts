@@ -112,6 +112,7 @@ async function startNode(network: MemoryNetwork, address: Address, seeds: readon
     logger: log,
     raiseBootEpoch: () => {},
     maxBodyBytes: 1_000,
+    voters: [],
   });
   running.push(node);
   const publish = (request: PublishRequestInput) => node.publish('ada', publishRequestSchema.parse(request));

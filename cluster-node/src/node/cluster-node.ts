@@ -67,6 +67,8 @@ export interface ClusterNodeParts extends ReplicaDriverParts {
   readonly integrity: (node: ClusterNode) => Integrity;
   /** Largest message body in bytes. */
   readonly maxBodyBytes: number;
+  /** The names of the nodes that deliver jobs, for the node's status. */
+  readonly voters: readonly string[];
 }
 
 const stallReason = 'It copies no messages of other nodes until there is free space.';
@@ -286,7 +288,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
     if (refusal !== undefined) throw new GrapevineError(refusal.code, refusal.message, { retryAfterSeconds: 1 });
   }
 
-  #ownReport(): OwnReport & Pick<Member, 'damage' | 'disk' | 'pruning' | 'agreement'> {
+  #ownReport(): OwnReport & Pick<Member, 'damage' | 'disk' | 'pruning' | 'agreement' | 'voters'> {
     const { quarantined, viewRecords: mendedViews, history: damage } = this.integrity.scrubber.counts;
     const { open: forks } = this.integrity.forks.counts;
     const { clock } = this.#parts;
@@ -305,6 +307,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
       disk: this.diskUsage,
       pruning: this.pruning?.report(),
       agreement: this.comparison?.report(),
+      voters: this.#parts.voters,
     };
   }
 }

@@ -47,6 +47,7 @@ export function startReplication(
     logger,
     raiseBootEpoch: (epoch) => raiseBootEpoch(config.node.dataDir, epoch),
     maxBodyBytes: config.node.maxBodyBytes,
+    voters: config.node.queues.voters,
   });
   opened.defer(() => node.stop());
   network.registry.onChange((seeds) => node.driver.applySeeds(seeds));

@@ -251,6 +251,8 @@ const memberSchema = z.object({
   pruning: pruningSchema.optional(),
   /** Absent up to release 0.4.0. */
   agreement: agreementSchema.optional(),
+  /** Its `node.queues.voters`. Absent up to release 0.4.0. */
+  voters: z.array(z.string()).readonly().optional(),
 });
 export type Member = z.infer<typeof memberSchema>;
 

@@ -5,7 +5,7 @@ import { readGroups } from './read-groups.ts';
 
 const nowMs = Date.parse('2030-01-01T12:00:00Z');
 const unknown = { trouble: null, damage: null, disk: null, pruning: null, agreement: null, brokenObjects: null };
-const node = (name, changes) => ({ name, state: 'alive', reachable: true, ...unknown, ...changes });
+const node = (name, changes) => ({ name, state: 'alive', reachable: true, voters: null, ...unknown, ...changes });
 const proven = { kind: 'proven', upToMs: 0, isExact: false };
 const unproven = { kind: 'unproven', reason: 'No.', isInStep: false };
 const pair = (verdict) => ({ verdict, pairs: [{ a: 'a', b: 'b', state: verdict }] });
@@ -41,6 +41,22 @@ test('repaired damage is a problem for six hours', () => {
   assert.match(after('2030-01-01T06:01:00Z')[0], /^a has found 11 damaged records so far/);
   assert.deepEqual(after('2030-01-01T05:59:00Z'), []);
   assert.deepEqual(after('2040-01-01T00:00:00Z'), [], 'it was found while the clock was wrong');
+});
+
+test('a voter that is lost has to be replaced, and stays a problem when it is forgotten', () => {
+  const [a, b] = ['a', 'b'].map((name) => node(name, { voters: ['a', 'b', 'c'] }));
+  const dead = (name) => node(name, { state: 'dead', reachable: false });
+  const advice = (changes) => health(changes).problems.flatMap(({ details = [] }) => details);
+  const replace = 'if c is gone for good, start an empty node with the name c, because it is a voter';
+  assert.deepEqual(sentences({ nodes: [a, b, node('c')] }), []);
+  assert.deepEqual(advice({ nodes: [a, b, dead('c'), dead('d')] }), [
+    replace,
+    'if d is gone for good, run: grapevine forget d',
+  ]);
+  assert.deepEqual(advice({ nodes: [a, b], finding: { kind: 'incomplete', missing: ['c'] } }), [replace]);
+  assert.deepEqual(sentences({ nodes: [a, b, node('d')] }), [
+    'the voter c is not in the cluster, so jobs survive the loss of fewer nodes',
+  ]);
 });
 
 test('an instance that several gateways avoid is one problem, with its reason', () => {

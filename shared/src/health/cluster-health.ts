@@ -2,6 +2,7 @@
 import { knownDifferences } from '../contracts/cluster/agreement-words.ts';
 import type { Finding } from '../verifier/agreement/finding.ts';
 import { type GatewayFacts, gatewayProblems, type ServiceFacts } from './gateway-problems.ts';
+import { missingVoters } from './lost-nodes.ts';
 import { type NodeFacts, nodeProblems } from './node-problems.ts';
 import type { Problem } from './problem.ts';
 import { type GroupFacts, queueProblems } from './queue-problems.ts';
@@ -49,6 +50,7 @@ export function healthOf(facts: ClusterFacts): Health {
     problems: [
       ...replicaProblems(finding, consistency.pairs, nodes),
       ...nodeProblems(nodes, nowMs),
+      ...missingVoters(nodes, finding.kind === 'incomplete' ? finding.missing : []),
       ...gatewayProblems(services, gateways, nowMs),
       ...queueProblems(groups, nowMs),
     ],

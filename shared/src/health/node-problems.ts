@@ -1,10 +1,11 @@
 import { agreementWarnings, refusesByClock } from '../contracts/cluster/agreement-words.ts';
 import type { NodeSpace } from '../contracts/cluster/node-space.ts';
 import { spaceWarnings } from '../contracts/cluster/space-words.ts';
+import { ifGoneForGood, type VoterFacts } from './lost-nodes.ts';
 import { counted, type Problem } from './problem.ts';
 
 /** The fields of GraphQL's `ClusterNode` that show problems. */
-export interface NodeFacts extends NodeSpace {
+export interface NodeFacts extends NodeSpace, Pick<VoterFacts, 'voters'> {
   readonly state: string;
   readonly reachable: boolean;
   readonly trouble: string | null;
@@ -32,7 +33,7 @@ export function nodeProblems(nodes: readonly NodeFacts[], nowMs: number): Proble
     nodes.flatMap((node) => find(node).map((found) => ({ ...found, place: { page: 'node', name: node.name } })));
   const place = { page: 'overview' } as const;
   return [
-    ...ofEach((node) => (refusesByClock(nodes, node) ? [] : outage(node))),
+    ...ofEach((node) => (refusesByClock(nodes, node) ? [] : outage(node, nodes))),
     ...ofEach(forks),
     ...agreementWarnings(nodes).map(({ sentence, difference }) => {
       return { sentence, place, runbook: runbookOfDifference[difference ?? 'none'] };
@@ -46,7 +47,7 @@ export function nodeProblems(nodes: readonly NodeFacts[], nowMs: number): Proble
   ];
 }
 
-function outage({ name, state, reachable, trouble }: NodeFacts): Found[] {
+function outage({ name, state, reachable, trouble }: NodeFacts, nodes: readonly NodeFacts[]): Found[] {
   if (reachable) {
     const runbook = 'docs/reference/runbooks.md#grapevinestorenotwritable';
     return trouble === null ? [] : [{ sentence: `${name} accepts no messages: ${trouble}`, runbook }];
@@ -54,7 +55,7 @@ function outage({ name, state, reachable, trouble }: NodeFacts): Found[] {
   return [
     {
       sentence: `${name} did not respond${trouble === null ? '' : `: ${trouble}`}`,
-      details: state === 'dead' ? [`if ${name} is gone for good, run: grapevine forget ${name}`] : [],
+      details: state === 'dead' ? [ifGoneForGood(name, nodes)] : [],
       runbook: 'docs/reference/runbooks.md#grapevinenodedown',
     },
   ];

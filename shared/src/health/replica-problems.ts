@@ -1,4 +1,5 @@
 import type { Finding } from '../verifier/agreement/finding.ts';
+import { ifGoneForGood, type VoterFacts } from './lost-nodes.ts';
 import type { Problem } from './problem.ts';
 
 export interface PairFacts {
@@ -7,7 +8,7 @@ export interface PairFacts {
   readonly state: string;
 }
 
-type Nodes = readonly { readonly name: string; readonly reachable: boolean }[];
+type Nodes = readonly (VoterFacts & { readonly reachable: boolean })[];
 
 /** Returns what the statements of the nodes, and the server's comparison of their logs, have found. */
 export function replicaProblems(finding: Finding, pairs: readonly PairFacts[], nodes: Nodes): Problem[] {
@@ -15,10 +16,10 @@ export function replicaProblems(finding: Finding, pairs: readonly PairFacts[], n
   const isTold = finding.kind === 'forked' && forks.length > 0;
   // A comparison can time out on a busy machine. That matters only if there is no proof either.
   const uncompared = finding.kind === 'unproven' ? pairs.filter((pair) => isUncompared(pair, nodes)) : [];
-  return [...(isTold ? [] : problemsIn(finding)), ...forks, ...uncompared.map(comparisonProblem)];
+  return [...(isTold ? [] : problemsIn(finding, nodes)), ...forks, ...uncompared.map(comparisonProblem)];
 }
 
-function problemsIn(finding: Finding): Problem[] {
+function problemsIn(finding: Finding, nodes: Nodes): Problem[] {
   switch (finding.kind) {
     case 'invalid':
     case 'forked': {
@@ -36,7 +37,7 @@ function problemsIn(finding: Finding): Problem[] {
     case 'incomplete':
       return finding.missing.map((name) => ({
         sentence: `${name} is a member, but it was stopped, or the server hides it`,
-        details: [`if ${name} is gone for good, run: grapevine forget ${name}`],
+        details: [ifGoneForGood(name, nodes)],
         place: { page: 'overview' },
         runbook: 'docs/reference/runbooks.md#grapevinenodedown',
       }));

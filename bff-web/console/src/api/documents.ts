@@ -14,7 +14,8 @@ export const documents = {
     consistency { verdict pairs { a b state by } }
     nodes {
       name origin state reachable root messages startedAt protocol version commit trouble http udp forks quarantined mendedViews
-      catchUp { from entries of bytesPerSecond } damage { records lastFoundAt } brokenObjects ${agreementFields}
+      catchUp { from entries of bytesPerSecond } damage { records lastFoundAt } brokenObjects voters
+      ${agreementFields}
     }
   } }`,
   scopes: 'query Scopes { cluster { callerScopes } }',

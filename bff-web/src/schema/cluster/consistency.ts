@@ -109,6 +109,10 @@ export const ClusterNodeType = builder.objectRef<NodeReport>('ClusterNode').impl
       nullable: true,
       description: 'Null if the node does not respond or does not report it.',
     }),
+    voters: t.exposeIDList('voters', {
+      nullable: true,
+      description: 'Its `node.queues.voters`; null if it does not respond or does not report them.',
+    }),
     damage: t.expose('damage', {
       type: DamageHistoryType,
       nullable: true,

@@ -42,6 +42,7 @@ const reportSchema = z.object({
       disk: nodeSpaceSchema.shape.disk,
       pruning: nodeSpaceSchema.shape.pruning,
       agreement: nodeSpaceSchema.shape.agreement,
+      voters: z.array(z.string()).nullable().default(null),
     }),
   ),
   services: z
@@ -76,7 +77,7 @@ export interface Status extends Report, ReadGroups, Partial<CellList> {
 
 /** The fields that a BFF of release 0.4.0 lacks. */
 const addedFields = {
-  ofNodes: `${agreementFields} damage { records lastFoundAt }`,
+  ofNodes: `${agreementFields} damage { records lastFoundAt } voters`,
   ofCluster: 'gateways { name troubles instances { upstream url state inUse reason } }',
 };
 

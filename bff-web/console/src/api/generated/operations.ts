@@ -120,6 +120,7 @@ export type ClusterChangedOperation = {
       readonly quarantined: number | null;
       readonly mendedViews: number | null;
       readonly brokenObjects: ReadonlyArray<string> | null;
+      readonly voters: ReadonlyArray<string> | null;
       readonly catchUp: {
         readonly from: string;
         readonly entries: number;

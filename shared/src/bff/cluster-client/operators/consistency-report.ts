@@ -52,6 +52,8 @@ export interface NodeReport {
   readonly mendedViews: number | null;
   /** `null` if the node did not respond or does not report it. */
   readonly damage: DamageHistory | null;
+  /** The node's list of voters; `null` if it did not respond or does not report it. */
+  readonly voters: readonly string[] | null;
   /** Open forks between the node's logs and those of others; `null` if it did not respond. */
   readonly forks: number | null;
   /** The first few objects of the archive that the node has found broken; `null` if it did not respond. */
@@ -215,6 +217,7 @@ function nodeReport(
     disk: own?.disk ?? null,
     pruning: own?.pruning ?? null,
     agreement: own?.agreement ?? null,
+    voters: own?.voters ?? null,
   };
 }
 

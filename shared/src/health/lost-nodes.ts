@@ -1,0 +1,32 @@
+/** What an operator has to do about nodes that are gone. That depends on whether they are voters. */
+import type { Problem } from './problem.ts';
+
+export interface VoterFacts {
+  readonly name: string;
+  /** The node's list of voters; null if it does not respond or does not report it. */
+  readonly voters: readonly string[] | null;
+}
+
+export function ifGoneForGood(name: string, nodes: readonly VoterFacts[]): string {
+  return votersOf(nodes).has(name)
+    ? `if ${name} is gone for good, start an empty node with the name ${name}, because it is a voter`
+    : `if ${name} is gone for good, run: grapevine forget ${name}`;
+}
+
+/**
+ * Nodes forget a dead one after an hour, and the cluster would then look sound although it lacks a voter. `unlisted`
+ * are further members, which the server does not list in `nodes`.
+ */
+export function missingVoters(nodes: readonly VoterFacts[], unlisted: readonly string[]): Problem[] {
+  const members = new Set([...nodes.map(({ name }) => name), ...unlisted]);
+  return Array.from(votersOf(nodes).difference(members), (name) => ({
+    sentence: `the voter ${name} is not in the cluster, so jobs survive the loss of fewer nodes`,
+    details: [ifGoneForGood(name, nodes)],
+    place: { page: 'overview' },
+    runbook: 'docs/reference/runbooks.md#a-voter-is-missing',
+  }));
+}
+
+function votersOf(nodes: readonly VoterFacts[]): Set<string> {
+  return new Set(nodes.flatMap(({ voters }) => voters ?? []));
+}
