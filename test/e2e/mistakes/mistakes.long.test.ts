@@ -148,5 +148,6 @@ test('a node that was lost before the others restarted can be forgotten, and pru
   const forgotten = await run('forget', 'node-3');
   assert.equal(forgotten.ending, 0, forgotten.stderr);
   await untilResponse(first, id, 404);
-  await untilNoWarning(2);
+  // Pruning is no longer held up, but the cluster lacks a voter.
+  await untilStatus(/^equal: all 2 replicas agree; there is 1 problem\n/, /\nthe voter node-3 is not in the cluster/);
 });
