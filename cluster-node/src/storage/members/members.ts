@@ -92,6 +92,11 @@ export class Members {
     if (nowMs > 0) this.#lastTimeMs = nowMs;
   }
 
+  /** Whether a member has responded to the last roll call of `watch`. */
+  responds(name: string): boolean {
+    return this.#standings.some((standing) => standing.name === name && standing.response !== 'unreachable');
+  }
+
   differences(): MemberDifferences {
     const wrongClocks = this.clock.wrongClocks(this.#parts.replica.membership.self.name);
     const otherRules = this.#standings.filter(({ response }) => response === 'other-rules').map(({ name }) => name);

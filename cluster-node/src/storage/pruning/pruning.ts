@@ -14,7 +14,7 @@ import { Pruner, type PrunerParts } from './pruner.ts';
 export interface PruningParts extends Pick<PrunerParts, 'store' | 'checks' | 'onDamage' | 'isArchiveOff'> {
   /** Undefined if this node does not prune. It still accepts the gaps of others. */
   readonly pruneAfterSeconds: number | undefined;
-  readonly members: Pick<Members, 'clock' | 'newRollCall' | 'isAlone'>;
+  readonly members: Pick<Members, 'clock' | 'newRollCall' | 'isAlone' | 'responds'>;
   readonly comparison: Pick<Comparison, 'isReconciled' | 'uncheckedIn'>;
   readonly views: Pick<Views, 'vector' | 'expand'>;
   readonly replica: Pick<Replica, 'membership' | 'mayWrite'>;
@@ -65,9 +65,11 @@ export class Pruning implements CommonHistory {
 
   /** Returns the state of pruning for operators; undefined if this node does not prune. */
   report(): PruningReport | undefined {
-    const { pruneAfterSeconds: afterSeconds } = this.#parts;
-    const { prunedEntries } = this.#pruner;
-    return afterSeconds === undefined ? undefined : { afterSeconds, prunedEntries, heldUpBy: [...this.#obstacles] };
+    const { pruneAfterSeconds: afterSeconds, members } = this.#parts;
+    if (afterSeconds === undefined) return undefined;
+    // The obstacles can be a minute old, and a member may have started since.
+    const heldUpBy = this.#obstacles.filter(({ node, reason }) => reason !== 'unreachable' || !members.responds(node));
+    return { afterSeconds, prunedEntries: this.#pruner.prunedEntries, heldUpBy };
   }
 
   /** Runs one transaction. Returns whether more is left to do immediately. */
