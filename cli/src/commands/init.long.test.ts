@@ -87,6 +87,10 @@ test('all nodes have the same voters for work queues, even when nodes are added'
   await init(folder.path, '--nodes', 'a.test,b.test,c.test,d.test');
   await init(folder.path, '--nodes', '0.test');
   for (const host of ['a.test', 'd.test', '0.test']) assert.deepEqual(votersOf(host), ['a', 'b', 'c']);
+  const warnings = async () => (await runCommand(['init', '--out', folder.path])).stderr;
+  assert.equal(await warnings(), '');
+  await rm(`${folder.path}/c.test`, { recursive: true });
+  assert.match(await warnings(), /^grapevine: warning: no host has the voter c\. .* node\.name to c /);
 });
 
 test('a new cluster prunes after a week, and added nodes do as the others do', async () => {

@@ -62,8 +62,14 @@ Examples:
       const folder = resolve(context.host.cwd(), options.out);
       const report = await write(folder, options);
       for (const cell of clustersIn(report)) await writeOperatorFile(folder, report, cell);
-      const output = options.json === true ? printableJson(report) : describe(report, options.out, context);
+      const { missingVoters, ...printed } = report;
+      const output = options.json === true ? printableJson(printed) : describe(report, options.out, context);
       context.stdout.write(`${output}\n`);
+      for (const name of missingVoters) {
+        context.stderr.write(
+          `grapevine: warning: no host has the voter ${name}. If a new node replaces it, set its node.name to ${name} before its first start.\n`,
+        );
+      }
     });
 }
 

@@ -46,6 +46,8 @@ export interface DeploymentReport {
   readonly hosts: readonly HostReport[];
   /** URL of a gateway; undefined if there is none. */
   readonly gateway: string | undefined;
+  /** Names of voters that no node of their cluster has, as after the folder of a dead host was deleted. */
+  readonly missingVoters: readonly string[];
 }
 
 /**
@@ -90,7 +92,8 @@ export async function writeDeployment(options: DeploymentOptions): Promise<Deplo
     hosts.push({ host: config.host, cell: config.cell, roles: config.roles, written });
   }
   const [gateway] = gateways;
-  return { hosts, gateway: gateway && urlOf(gateway, gateway.config.gateway) };
+  const missingVoters = [...clustersOf(configs).values()].flatMap(missingVotersOf);
+  return { hosts, gateway: gateway && urlOf(gateway, gateway.config.gateway), missingVoters };
 }
 
 /** Returns the secrets that a host needs: their paths in the folder `secrets`, by their names at the host. */
@@ -208,11 +211,19 @@ function addressesOf(configs: readonly HostConfig[]): Addresses {
 
 /** Those that some host has already, because all have to use the same and a change needs a restart of all nodes. */
 function votersOf(configs: readonly HostConfig[]): readonly string[] {
-  const nodes = configs.filter(({ roles }) => roles.includes('node')).map(({ config }) => config.node);
+  const nodes = nodesOf(configs);
   return (
     nodes.map(({ queues }) => queues.voters).find(({ length }) => length > 0) ??
     chooseVoters(nodes.map(({ name }) => name))
   );
+}
+
+function missingVotersOf(configs: readonly HostConfig[]): string[] {
+  return votersOf(configs).filter((voter) => !nodesOf(configs).some(({ name }) => name === voter));
+}
+
+function nodesOf(configs: readonly HostConfig[]): HostConfig['config']['node'][] {
+  return configs.filter(({ roles }) => roles.includes('node')).map(({ config }) => config.node);
 }
 
 function requireComplete(cell: string | undefined, { nodes, web }: Addresses, hasGateways: boolean): void {

@@ -337,7 +337,7 @@ export const catalogue = {
     status: 503,
     title: 'This part of the cluster cannot deliver jobs or decide conditional publishes',
     remedy:
-      'Retry later: the part with the majority of `node.queues.voters` does so meanwhile, and other publishes work everywhere. A change of a group or a conditional publish may still take effect.',
+      'Retry this call when a majority of `node.queues.voters` runs and can be reached. Ordinary publishes still work, and jobs that were added are kept. A change of a group or a conditional publish may still take effect.',
     retryable: true,
   },
   QUEUE_FULL: {

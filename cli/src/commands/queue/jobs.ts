@@ -66,7 +66,7 @@ Example:
     const { id } = await client.post(z.object({ id: z.string() }), path, message);
     if (options.wait !== true) return void context.stdout.write(`${id}\n`);
     // With the id, the user can continue to wait after a failure.
-    context.stderr.write(`Waiting for the job ${id}.\n`);
+    context.stderr.write(`Waiting for the job ${id}. It is stored, and runs even if this command ends.\n`);
     printResult(context, await endOf(client, group, id));
   });
 }
