@@ -7,9 +7,18 @@ const root = join(import.meta.dirname, '../..');
 /** Files that pages link to and that are no pages, such as examples and schemas. The site has a copy of each. */
 const linkedFiles = new Set();
 
+/** The theme cuts code off after about 70 columns. Diagrams and tables of commands are plain text, and do not wrap. */
+const wholeLines = `
+  html .VPDoc.has-aside .content .content-container { max-width: none; }
+  html .vp-doc :is(.language-sh, .language-js, .language-ts, .language-json, .language-yaml) pre code {
+    white-space: pre-wrap;
+    overflow-wrap: anywhere;
+  }`;
+
 export default defineConfig({
   title: 'Grapevine',
   description: 'Publish anywhere, read anywhere, and prove that all replicas hold the same messages.',
+  head: [['style', {}, wholeLines]],
   srcDir: root,
   srcExclude: ['bin/**', 'data/**', 'deployment/**', 'test/output/**'],
   outDir: join(root, 'site/dist'),
