@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { root } from '../../runner/test-files.ts';
 import { hunt } from './hunt.ts';
 import { mutants } from './mutants.ts';
 import { applyPatches, mutantNamed, requireFits } from './patch.ts';
@@ -8,6 +11,14 @@ describe('the mutants', () => {
   for (const mutant of mutants) {
     it(`fit the code: ${mutant.name}`, () => requireFits(mutant));
   }
+
+  it('name tests that exist', () => {
+    const tests = mutants.flatMap(({ caughtBy }) => ('test' in caughtBy ? [caughtBy.test] : []));
+    assert.deepEqual(
+      tests.filter((file) => !existsSync(join(root, file))),
+      [],
+    );
+  });
 
   it('are refused when they do not fit', () => {
     const patch = { file: 'a.ts', find: 'x', replace: 'y' };

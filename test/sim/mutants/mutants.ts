@@ -517,7 +517,7 @@ export const mutants: readonly Mutant[] = [
         replace: 'size < 0',
       },
     ],
-    caughtBy: { test: `${closed}/closed-logs.long.test.ts` },
+    caughtBy: { test: `${closed}/closed-logs.test.ts` },
   },
   {
     name: 'leaves out what a node wrote after its log was closed',
@@ -528,7 +528,7 @@ export const mutants: readonly Mutant[] = [
         replace: 'if (!closed.has(origin)) summary',
       },
     ],
-    caughtBy: { test: `${closed}/closed-logs.long.test.ts` },
+    caughtBy: { test: `${closed}/closed-logs.test.ts` },
   },
   ...queueMutants,
   ...conditionMutants,

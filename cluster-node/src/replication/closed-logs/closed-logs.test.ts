@@ -79,6 +79,8 @@ test('a node that returns continues its log, which no reader misses', async () =
   await store.commit([gone[3].segment([{ body: 'late' }])]);
   assert.equal(store.views.vector().size, 3);
   assert.deepEqual(read(store, before, 20).bodies, ['late']);
+  const held = new Map(store.heads().map(({ origin, size }) => [origin, size]));
+  assert.equal(store.closedLogs.summarise(held).get(gone[3].id), 3);
 });
 
 test('two nodes that close logs at the same time agree on one chain, and the other one stays valid', async () => {
