@@ -4,7 +4,7 @@ import { type Cell, keyIn } from '../request/cell.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { Route } from '../routes/route.ts';
 import { LoopDelay } from './loop-delay.ts';
-import { RouteQuotas } from './route-quotas.ts';
+import { RouteTraffic } from './route-traffic.ts';
 import { StreamQuotas } from './stream-quotas.ts';
 
 type LoadOptions = GatewayConfig['load'];
@@ -31,7 +31,7 @@ const priorityShare = 1.1;
 export class LoadLimits {
   readonly #options: LoadOptions;
   readonly #delay = new LoopDelay();
-  readonly #quotas = new RouteQuotas();
+  readonly #traffic = new RouteTraffic();
   /**
    * The open requests by cell and route. Routes go by name, because a new configuration creates new routes while
    * requests of the old ones are still open.
@@ -115,8 +115,8 @@ export class LoadLimits {
     const isLate = this.#delay.ms > this.#options.maxLoopDelayMs;
     if (isPriority(context)) return false;
     const route = context.route?.name ?? '';
-    this.#quotas.count(route);
-    return isLate && this.#quotas.isBusy(route);
+    this.#traffic.count(route);
+    return isLate && this.#traffic.isBusy(route);
   }
 
   #countInFlight({ cell }: RequestContext, change: number): void {

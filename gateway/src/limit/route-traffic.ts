@@ -2,7 +2,7 @@
 const halveEvery = 1_000;
 
 /** Tells the routes that bring most of the recent requests from those that add little. */
-export class RouteQuotas {
+export class RouteTraffic {
   /** By name of the route. */
   readonly #counts = new Map<string, number>();
   #untilHalving = halveEvery;
