@@ -24,7 +24,7 @@ import { groupOf, groupParameter, queueErrors } from './queues.ts';
  */
 const maxWaitSeconds = 20;
 
-export const jobParameter: Parameter = {
+const jobParameter: Parameter = {
   name: 'id',
   in: 'path',
   schema: hashSchema,

@@ -4,7 +4,7 @@
  * Windows ignores dots and spaces at the end of a name. Upper case first, because `ſ` and `ı` are equal to `s` and `i`
  * there.
  */
-export function foldSegment(segment: string): string {
+function foldSegment(segment: string): string {
   let end = segment.length;
   while (end > 1 && (segment[end - 1] === '.' || segment[end - 1] === ' ')) end--;
   return segment.slice(0, end).toUpperCase().toLowerCase();

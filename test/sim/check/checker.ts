@@ -36,7 +36,6 @@ export class Checker {
   /** The latest time that each origin's own clock has shown, in milliseconds. */
   readonly #latestWallMs = new Map<string, number>();
   #acknowledged: Acknowledged[] = [];
-  #lost = 0;
   #count = 0;
   /** For origins that lost entries with failed disks: how many entries were left then. */
   readonly #shortened = new Map<string, number>();
@@ -50,11 +49,6 @@ export class Checker {
   /** Acknowledged messages. */
   get acknowledged(): number {
     return this.#count;
-  }
-
-  /** Acknowledged messages that are lost because every disk that held them failed. */
-  get lostWithDisks(): number {
-    return this.#lost;
   }
 
   /**
@@ -112,7 +106,6 @@ export class Checker {
           `${origin}:${seq} was lost with ${failed} disks, but acknowledged as on ${heldBy}`,
         );
       }
-      this.#lost++;
       this.#situations.reached('acknowledged message lost with its disks');
       return false;
     });

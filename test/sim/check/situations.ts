@@ -51,7 +51,7 @@ export const situations = {
 } as const;
 
 /** The same for a sweep with a bad member. */
-export const badMemberSituations = {
+const badMemberSituations = {
   'clock ahead': "the bad member's clock was ahead by minutes or more",
   'clock behind': "the bad member's clock was behind",
   'wrong rules': 'the bad member ran with other retention rules',

@@ -8,7 +8,7 @@ import { type JobStatus, jobIdsSchema, type PublicJobStatus } from '@grapevine/s
 import { builder } from '../builder.ts';
 import { groupOf } from './queue-group.ts';
 
-export const JobStatusType = builder.objectRef<JobStatus>('JobStatus').implement({
+const JobStatusType = builder.objectRef<JobStatus>('JobStatus').implement({
   description: 'What has become of a job.',
   fields: (t) =>
     ({

@@ -99,4 +99,3 @@ export const upstreamTls = z
   })
   .optional()
   .describe('Certificates for upstreams with https URLs, as in `bffWeb.tls`. The files are reloaded when they change.');
-export type UpstreamTlsConfig = NonNullable<z.output<typeof upstreamTls>>;

@@ -6,7 +6,7 @@ import { fieldText } from '../input/field-text.ts';
 import { fewHeaders } from './message.ts';
 
 /** Size of a filter as JSON, in bytes of UTF-8. In the URL of a request to a node it can be three times as long. */
-export const maxFilterBytes = 1_024;
+const maxFilterBytes = 1_024;
 
 const headerNameSchema = z.string().regex(headerName, expected('a lower-case header name'));
 

@@ -7,7 +7,7 @@ import { limits } from '../limits.ts';
 import { receiptSchema } from './queue-api.ts';
 
 /** `unknown`: the group has no such job, or the caller may not see it. */
-export const jobStates = ['waiting', 'running', 'done', 'dead', 'cancelled', 'erased', 'unknown'] as const;
+const jobStates = ['waiting', 'running', 'done', 'dead', 'cancelled', 'erased', 'unknown'] as const;
 
 /** The status of one job. After you add a field, `npm run check` names each BFF that lacks it. */
 export const jobStatusSchema = z.object({

@@ -176,7 +176,7 @@ const groupActivitySchema = z.object({
 export type GroupActivity = z.infer<typeof groupActivitySchema>;
 
 /** The state of a group. */
-export const groupSummarySchema = z.object({
+const groupSummarySchema = z.object({
   group: z.string(),
   /** The node that delivers its messages; null if none does at present. */
   owner: z.string().nullable(),

@@ -7,16 +7,16 @@ import { nameHash } from './name-hash.ts';
 import { nextRunMs, type Repetition } from './repetition.ts';
 
 /** When a message is delivered for the first time: ISO 8601 with a zone. */
-export const deliverAtHeader = 'grapevine-deliver-at';
+const deliverAtHeader = 'grapevine-deliver-at';
 /** The same as a number of milliseconds after the publication. */
-export const delayHeader = 'grapevine-delay-ms';
+const delayHeader = 'grapevine-delay-ms';
 /** `high`, `normal` or `low`. */
 export const priorityHeader = 'grapevine-priority';
 
 /** Repeats a job at the times of a cron expression. */
-export const cronHeader = 'grapevine-cron';
+const cronHeader = 'grapevine-cron';
 /** The time zone of that expression, such as `Europe/Berlin`. Default: UTC. */
-export const timezoneHeader = 'grapevine-timezone';
+const timezoneHeader = 'grapevine-timezone';
 /** Only this group delivers the message. Others that read its topic skip it. */
 export const groupHeader = 'grapevine-group';
 /** Headers that say when a message is delivered. They do not apply to its copies. */

@@ -65,11 +65,7 @@ function nextUnsettled(
 }
 
 /** The messages of all these topics after a place, in topic order. */
-export function* walkTopics(
-  reader: KeyValueReader,
-  topics: readonly string[],
-  after: TopicPlace,
-): Generator<PostedMessage> {
+function* walkTopics(reader: KeyValueReader, topics: readonly string[], after: TopicPlace): Generator<PostedMessage> {
   const walks = topics.map((topic) => walkForward(reader, topic, after));
   const heads = walks.map((walk) => walk.next().value ?? undefined);
   for (;;) {
