@@ -3,6 +3,7 @@ import { checkDisks } from '../check/end-checks.ts';
 import { SafetyViolation } from '../check/violation.ts';
 import { trueWallMs } from '../node-clock.ts';
 import type { World } from '../world.ts';
+import { repeatLostErasures } from './acts/requests.ts';
 import type { Ledger } from './ledger.ts';
 import { Verdict } from './verdict.ts';
 import { hasExpired, mustStay } from './written-message.ts';
@@ -28,7 +29,10 @@ export async function awaitHealing(world: World, ledger: Ledger): Promise<number
     const verdict = new Verdict(world, ledger);
     const violation = verdict.violation(afterMs);
     if (violation !== undefined && afterMs >= timeoutMs) throw violation;
-    if (violation !== undefined) continue;
+    if (violation !== undefined) {
+      repeatLostErasures(world, ledger.messages);
+      continue;
+    }
     if (!verdict.needsOperator) checkDisks(world);
     else world.situations.reached(world.nodes.length === 2 ? 'pair needs an operator' : 'cluster needs an operator');
     await readBodies(world, ledger);

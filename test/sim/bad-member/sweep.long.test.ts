@@ -10,4 +10,9 @@ describe('a cluster with one bad member', () => {
       assert.ok(situations.has(situation), situation);
     }
   });
+
+  it('prunes again once an operator repeats an erasure that was lost with its disk', async () => {
+    const { failures } = await sweep({ from: 91_036, count: 1, overrides: { hasBadMember: true }, jobs: 1 });
+    assert.deepEqual(failures, []);
+  });
 });

@@ -5,7 +5,10 @@ import { actKind } from '../../acts/act-kind.ts';
 import { pick } from '../../plan/drawing.ts';
 import { nodeIndex } from '../../plan/plan.ts';
 import { isErasable, topicsByRule } from '../../retention.ts';
+import type { SimProcess } from '../../sim-process.ts';
 import type { World } from '../../world.ts';
+import { storedForm } from '../stored-form.ts';
+import type { WrittenMessage } from '../written-message.ts';
 
 /** Few enough that most messages with a key replace another one. */
 const keys = 3;
@@ -57,16 +60,34 @@ export const eraseWritten = actKind({
     );
     const message = shown[choice % Math.max(1, shown.length)];
     if (message === undefined || message.isAskedToErase) return;
-    message.isAskedToErase = true;
-    process.erase([message.id]).then(
-      ({ results: [record] }) => {
-        message.erasure = record;
-        world.situations.reached('message erased');
-      },
-      (error) => refused(world, error),
-    );
+    erase(world, process, message);
   },
 });
+
+/**
+ * A node can remove a body from the archive on request, and then lose its disk with the only record of that request.
+ * The others report a broken object, and do not prune its block until an operator erases the message again.
+ */
+export function repeatLostErasures(world: World, messages: readonly WrittenMessage[]): void {
+  for (const message of messages) {
+    if (!message.isAskedToErase || message.erasure !== undefined || world.archive?.holds(message.id)) continue;
+    const reporter = world.nodes.find(
+      (node) => storedForm(node, message) === 'archived' && node.process?.bodies.brokenObjects().length,
+    );
+    if (reporter?.process !== undefined) erase(world, reporter.process, message);
+  }
+}
+
+function erase(world: World, process: SimProcess, message: WrittenMessage): void {
+  message.isAskedToErase = true;
+  process.erase([message.id]).then(
+    ({ results: [record] }) => {
+      message.erasure = record;
+      world.situations.reached('message erased');
+    },
+    (error) => refused(world, error),
+  );
+}
 
 function refused(world: World, error: unknown): void {
   if (error instanceof GrapevineError) world.clients.counts.refused++;

@@ -1,4 +1,5 @@
 import { covers } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { hlcMs, maxForwardMs } from '@grapevine/shared/log/hlc.ts';
 import { BrokenPromise } from '../queue-checker.ts';
 import { calm, disturb } from '../queue-faults.ts';
 import type { QueueNode } from '../queue-node.ts';
@@ -67,10 +68,10 @@ export function runConditions(seed: number): ConditionRun {
   return { checker, error: undefined };
 }
 
-function hasOpenPlan({ disk, queues }: QueueNode): boolean {
-  return disk
-    .plans(new Map())
-    .some((plan) => plan.messages.length > 0 && queues?.known.plans.of(plan.slot)?.hlc === plan.hlc);
+/** A plan from a clock that was ahead is open too: the next owner has to wait for its time before it writes one. */
+function hasOpenPlan(node: QueueNode): boolean {
+  const latest = node.disk.plans(new Map()).filter((plan) => node.queues?.known.plans.of(plan.slot)?.hlc === plan.hlc);
+  return latest.some(({ messages, hlc }) => messages.length > 0 || hlcMs(hlc) > node.now().wallMs + maxForwardMs);
 }
 
 /** Each node erases the messages that it sees replaced. Ended keys go once every member has everything. */
