@@ -49,6 +49,14 @@ test('a cookie keeps a client with its instance at every gateway, until that ins
   for (let count = 0; count < 6; count++) {
     assert.equal((await visit(gateways[count % 2], moved.cookie)).number, moved.number);
   }
+
+  // The retries go to the stopped instances, and the client gets the error of the running one.
+  await servers.find((_server, number) => number !== first.number && number !== moved.number).stop();
+  servers[moved.number].respondWith((_request, response) => response.writeHead(503, { 'content-length': 0 }).end());
+  for (let count = 0; count < 2; count++) {
+    const [cookie] = (await gateways[0].fetch('/web/x')).headers.getSetCookie();
+    assert.equal(cookie?.split(';')[0], moved.cookie, 'the cookie names the instance that has responded');
+  }
 });
 
 test('principals get the same instance at every gateway, and only those of a failed instance move', async (t) => {

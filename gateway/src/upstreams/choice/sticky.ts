@@ -7,7 +7,7 @@ import { hash } from 'node:crypto';
 import type { UpstreamOptions } from '@grapevine/shared/config/gateway/upstream-schema.ts';
 import { rateKeyOf } from '../../limit/address-key.ts';
 import type { EdgeRequest, RequestContext } from '../../request/request-context.ts';
-import type { Affinity } from '../engines/exchange.ts';
+import type { Affinity, Exchange } from '../engines/exchange.ts';
 import type { UpstreamResponse } from '../engines/upstream-response.ts';
 import { lowest, type Rank, smallestWeight } from './ranked-choice.ts';
 
@@ -50,12 +50,12 @@ export function instanceFor<Instance extends Identified>(
 /** Adds the cookie for the instance that responded, unless the client has it already. */
 export function withInstanceCookie(
   response: UpstreamResponse,
-  { tried, options }: { readonly tried: readonly Identified[]; readonly options: { affinity: Affinity | undefined } },
+  exchange: Exchange,
   upstream: string,
   scheme: RequestContext['scheme'],
 ): UpstreamResponse {
-  const id = tried.at(-1)?.id;
-  const { affinity } = options;
+  const id = exchange.senderOf(response)?.id;
+  const { affinity } = exchange.options;
   if (affinity !== undefined && 'instanceId' in affinity && affinity.instanceId === id) return response;
   const cookie = `${cookieName(upstream)}=${id}; Path=/; HttpOnly; SameSite=Lax${scheme === 'https' ? '; Secure' : ''}`;
   const { headers } = response;
