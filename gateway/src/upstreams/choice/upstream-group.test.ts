@@ -53,6 +53,24 @@ test('the client gets the error of a running instance, even if the retries reach
   assert.equal(exchange.tried.length, 3);
 });
 
+test('a hedge that reaches no instance does not hide the error of the first attempt', async (t) => {
+  const noQuorum = { status: 503, headers: {}, body: Buffer.from('NO_QUORUM') };
+  const slow = Promise.withResolvers();
+  function send({ tried }) {
+    if (tried.push(this) === 1) return slow.promise;
+    slow.resolve(noQuorum);
+    return Promise.reject(unreachable());
+  }
+  const group = new UpstreamGroup('service', config, { clock: systemClock, random: new SeededRandom(1) });
+  group.setInstances(
+    [1, 2, 3].map(() => ({ ...instance(t, '', {}), send })),
+    new Map(),
+  );
+  const options = { method: 'GET', deadlineMs: Infinity, hedgeAfterMs: 1 };
+  assert.equal(await group.send({ tried: [], options, cancelOthers() {} }), noQuorum);
+  assert.equal(group.counts.hedges, 1);
+});
+
 test('a request that no instance takes is refused once, and uses up no retries', async (t) => {
   const broken = instance(t, 'broken', {});
   broken.health.confirm(true);

@@ -204,11 +204,13 @@ function overloaded(): GrapevineError {
   return refusal('OVERLOADED', 'Too many requests are open at the service behind the gateway.');
 }
 
-/** Returns the first response that is not a server error, or else that of the hedge. */
+/** Returns the first response that is not a server error, or else that of the hedge, if that was sent. */
 function firstSuccess(first: Promise<UpstreamResponse>, hedge: Promise<UpstreamResponse>): Promise<UpstreamResponse> {
   const successes = [first, hedge].map(async (response) => {
     if ((await response).status >= 500) throw new Error('a server error');
     return response;
   });
-  return Promise.any(successes).catch(() => hedge);
+  return Promise.any(successes).catch(() =>
+    hedge.catch((error: unknown) => (error instanceof RequestNotSent ? first : Promise.reject(error))),
+  );
 }
