@@ -57,6 +57,9 @@ test('a voter that is lost has to be replaced, and stays a problem when it is fo
   assert.deepEqual(sentences({ nodes: [a, b, node('d')] }), [
     'the voter c is not in the cluster, so jobs survive the loss of fewer nodes',
   ]);
+  assert.deepEqual(sentences({ nodes: [node('b', { voters: ['a'] }), node('d')] }), [
+    'the voter a is not in the cluster, so no jobs are delivered',
+  ]);
 });
 
 test('an instance that several gateways avoid is one problem, with its reason', () => {

@@ -19,8 +19,11 @@ export function ifGoneForGood(name: string, nodes: readonly VoterFacts[]): strin
  */
 export function missingVoters(nodes: readonly VoterFacts[], unlisted: readonly string[]): Problem[] {
   const members = new Set([...nodes.map(({ name }) => name), ...unlisted]);
-  return Array.from(votersOf(nodes).difference(members), (name) => ({
-    sentence: `the voter ${name} is not in the cluster, so jobs survive the loss of fewer nodes`,
+  const voters = votersOf(nodes);
+  const missing = voters.difference(members);
+  const effect = missing.size < voters.size / 2 ? 'jobs survive the loss of fewer nodes' : 'no jobs are delivered';
+  return Array.from(missing, (name) => ({
+    sentence: `the voter ${name} is not in the cluster, so ${effect}`,
     details: [ifGoneForGood(name, nodes)],
     place: { page: 'overview' },
     runbook: 'docs/reference/runbooks.md#a-voter-is-missing',
