@@ -149,5 +149,8 @@ test('a node that was lost before the others restarted can be forgotten, and pru
   assert.equal(forgotten.ending, 0, forgotten.stderr);
   await untilResponse(first, id, 404);
   // Pruning is no longer held up, but the cluster lacks a voter.
-  await untilStatus(/^equal: all 2 replicas agree; there is 1 problem\n/, /\nthe voter node-3 is not in the cluster/);
+  await untilStatus(
+    /^equal: all 2 replicas agree; there is 1 problem\n\nnode .*\n(node-\d {2}alive .*\n){2}\n(.*\n){3}$/,
+    /\nthe voter node-3 is not in the cluster/,
+  );
 });

@@ -4,9 +4,22 @@ import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { advanceKeptSince } from '../erasure-notes/kept-since.ts';
 import { beginComparison } from '../erasure-notes/missed-entries.ts';
+import { resumeProgress } from '../retention/progress.ts';
 import { RetentionRules } from '../retention/rules.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { Comparison } from './comparison.ts';
+
+test('a node with changed rules reports that it may lack messages even before its first search', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const [mistyped, corrected] = [1, 1_000].map((maxAgeSeconds) => new RetentionRules([{ topics: '*', maxAgeSeconds }]));
+  const members = { clock: new ManualClock(), isAlone: false, newRollCall: () => undefined, differences: () => ({}) };
+  const holesWith = (rules) =>
+    new Comparison({ rules, store: log, members, replica: { overtaken: new Map() } }).report().holes;
+  assert.equal(holesWith(mistyped), null);
+  await log.maintain((batch) => resumeProgress(batch, mistyped.digest(), 1));
+  assert.equal(holesWith(mistyped), null);
+  assert.deepEqual(holesWith(corrected), { messages: 0, pruned: 0, keptAt: [], waitsFor: [] });
+});
 
 test('an interrupted comparison suspends the rules by size and by key only if it is going to continue', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);

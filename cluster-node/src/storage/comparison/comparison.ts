@@ -53,11 +53,14 @@ export class Comparison {
   #leftovers = new Tally();
   #holes = new Tally();
   #disputedSinceMs: number | undefined;
+  /** Whether the rules have changed with this start, and no search for holes has ended yet. */
+  #awaitsFirstSearch: boolean;
 
   constructor(parts: ComparisonParts) {
     const timed = { ...parts, clock: parts.members.clock };
     this.#parts = { ...parts, leftovers: new Leftovers(timed) };
     this.#rules = parts.rules.digest();
+    this.#awaitsFirstSearch = hadOtherRules(parts.store.flushed, this.#rules);
     this.#leftoverSearch = new LeftoverSearch(this.#parts);
     this.#holeSearch = new HoleSearch(timed);
   }
@@ -143,6 +146,7 @@ export class Comparison {
     const tally = new Tally();
     if (hasNewHoles(store.flushed) || takenHoles(store.flushed).length > 0) await this.#holeSearch.round(tally, stop);
     this.#holes = tally;
+    this.#awaitsFirstSearch = false;
     return !tally.isEmpty;
   }
 
@@ -169,7 +173,8 @@ export class Comparison {
 
   #holesReport(): HolesReport | null {
     // The check of new holes does not begin while no member responds.
-    if (takenHoles(this.#parts.store.flushed).length === 0 && this.#holes.isEmpty) return null;
+    const isChecking = this.#awaitsFirstSearch || takenHoles(this.#parts.store.flushed).length > 0;
+    if (!isChecking && this.#holes.isEmpty) return null;
     const { messages, pruned, differing, awaited } = this.#holes;
     return { messages, pruned, keptAt: [...differing], waitsFor: [...awaited] };
   }
