@@ -107,7 +107,8 @@ for (const erased of ['nothing', 'another message', 'its message']) {
       body: Uint8Array.of(1),
       idempotencyKey: 'once',
     };
-    const add = (number) => node.add(planDraft({ slot: 0, epoch: 1, number, messages: [message] }, 'node-1'));
+    const add = (number) =>
+      node.add(planDraft({ slot: 0, epoch: 1, number, validMs: 5_000, messages: [message] }, 'node-1'));
     const { origin, seq } = await add(1);
     await node.add(message);
     await add(2);

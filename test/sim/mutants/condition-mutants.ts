@@ -67,6 +67,10 @@ export const conditionMutants: readonly Mutant[] = [
     patch('rounds.ts', 'latest !== undefined && messages.length > 0 ? ceilingOf(latest)', 'false ? 0n'),
   ),
   mutant(
+    'takes the usual ceiling for that of a repeated plan of the previous owner',
+    patch('rounds.ts', '0 ? ceilingOf(latest)', '0 ? ceilingOf({ ...latest, validMs: usualValidMs })'),
+  ),
+  mutant(
     'responds to a winner before the next plan is confirmed',
     patch(
       'rounds.ts',

@@ -1,5 +1,7 @@
 /** Faults that strike the owner between the steps of a round, and those of clocks, disks and forks. */
 import { majorityOf } from '@grapevine/cluster-node/queues/core/ownership/voter.ts';
+import { usualValidMs } from '@grapevine/cluster-node/queues/core/plans/plan.ts';
+import { planIn } from '@grapevine/cluster-node/queues/core/plans/plan-bytes.ts';
 import { cutOff, restart } from '../queue-faults.ts';
 import type { QueueNode } from '../queue-node.ts';
 import type { QueueWorld } from '../queue-world.ts';
@@ -91,6 +93,22 @@ export function strikeWriters(world: QueueWorld): void {
     const fault = faults[random.below(faults.length)];
     const delayMs = random.below(3) === 0 ? 0 : random.float() * 6;
     world.schedule(delayMs, () => world.isCalm || fault?.(world, node, 500 + random.float() * 4_000));
+  });
+}
+
+/** Some plans reach the voters too late. Their owner repeats them with more time, and then its next write is stuck. */
+export function delayPlans(world: QueueWorld): void {
+  const { nodes, random } = world;
+  world.onEntry.add((node, { entry }) => {
+    const plan = planIn(entry);
+    if (world.isCalm || plan === undefined || plan.messages.length === 0) return;
+    if (plan.validMs > usualValidMs) stuckWrite(world, node, 2_000 + random.float() * 4_000);
+    else if (random.below(4) === 0) {
+      for (const other of nodes) other.lagging.add(entry.origin);
+      world.schedule(usualValidMs + random.float() * 3_000, () => {
+        for (const other of nodes) other.lagging.delete(entry.origin);
+      });
+    }
   });
 }
 

@@ -6,7 +6,7 @@ import type { QueueNode } from '../queue-node.ts';
 import { QueueWorld } from '../queue-world.ts';
 import { ConditionChecker, keys, type Profile, topic } from './condition-checker.ts';
 import { ConditionClients } from './condition-clients.ts';
-import { jumpOften, strikeWriters } from './condition-faults.ts';
+import { delayPlans, jumpOften, strikeWriters } from './condition-faults.ts';
 
 export interface ConditionRun {
   readonly checker: ConditionChecker;
@@ -15,6 +15,8 @@ export interface ConditionRun {
 }
 
 const faultsMs = 30_000;
+/** Some faults have a second step, such as a partition after a restart. It can follow this long after the first. */
+const secondStepMs = 8_000;
 /** An owner may have to wait for the time of a clock that was two minutes ahead. */
 const calmMs = 150_000;
 /** Enough for the last plans, and for their erasure. */
@@ -24,7 +26,8 @@ const profiles: readonly Profile[] = ['history', 'retention', 'erasure', 'plain'
 
 /**
  * Runs conditional publishes under faults, ends the faults, and checks every node. Clocks differ by up to 20 s. With
- * every third seed, that of one member is far wrong. With two of seven, the faults of work queues come on top.
+ * every third seed, that of one member is far wrong. With two of seven, the faults of work queues come on top. With
+ * every eleventh, plans are late.
  */
 export function runConditions(seed: number): ConditionRun {
   const voters = seed % 4 < 2 ? 3 : 5;
@@ -52,9 +55,12 @@ export function runConditions(seed: number): ConditionRun {
     for (let client = 0; client < 4; client++) clients.run();
     strikeWriters(world);
     if (seed % 7 < 2) disturb(world);
+    if (seed % 11 === 0) delayPlans(world);
     const wrong = nodes[random.below(nodes.length)];
     if (seed % 3 === 0 && wrong !== undefined) jumpOften(world, wrong);
     runFor(faultsMs);
+    calm(world);
+    runFor(secondStepMs);
     calm(world);
     const open = () => [...checker.calls.values()].filter(({ outcome }) => outcome === undefined);
     const isDone = () => open().length === 0 && nodes.every((node) => !node.isWriting && !hasOpenPlan(node));

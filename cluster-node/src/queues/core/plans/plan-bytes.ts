@@ -2,7 +2,7 @@
  * A plan as the body of an entry:
  *
  * ```
- * 0xff · version u8 = 1 · slot u8 · epoch u48 · number u48 · to the end: (length u32 · entry)
+ * 0xff · version u8 = 1 · slot u8 · epoch u48 · number u48 · validMs u32 · to the end: (length u32 · entry)
  * ```
  *
  * Each message is encoded as an entry whose origin, sequence number and clock value are zero.
@@ -16,7 +16,7 @@ import type { EntryDraft } from '../../../replication/wire/entry-draft.ts';
 import type { Plan, StoredPlan } from './plan.ts';
 
 const version = 1;
-const headerBytes = 15;
+const headerBytes = 19;
 const noPlace = { origin: '0'.repeat(32), seq: 0, hlc: 0n };
 
 /** The most `estimatedBytes` of all messages in one plan. */
@@ -26,13 +26,14 @@ export const maxPlannedBytes = entryLimits.body - headerBytes;
 const writer = new ByteWriter(entryLimits.body);
 
 /** Returns the record with which the node `name` writes a plan. */
-export function planDraft({ slot, epoch, number, messages }: Plan, name: string): EntryDraft {
+export function planDraft({ slot, epoch, number, validMs, messages }: Plan, name: string): EntryDraft {
   writer.reset();
   writer.u8(recordMark);
   writer.u8(version);
   writer.u8(slot);
   writer.u48(epoch);
   writer.u48(number);
+  writer.u32(validMs);
   for (const message of messages) {
     const bytes = encodeEntry({ ...message, ...noPlace });
     writer.u32(bytes.length);
@@ -48,13 +49,13 @@ export function planIn({ topic, hlc, body }: LocalEntry): StoredPlan | undefined
   // A view would keep the whole segment in memory.
   const reader = new ByteReader(new Uint8Array(body.subarray(2)));
   try {
-    const [slot, epoch, number] = [reader.u8(), reader.u48(), reader.u48()];
+    const [slot, epoch, number, validMs] = [reader.u8(), reader.u48(), reader.u48(), reader.u32()];
     const messages: EntryDraft[] = [];
     while (reader.remaining > 0) {
       const { origin: _origin, seq: _seq, hlc: _hlc, ...message } = decodeEntry(reader.bytes(reader.u32()));
       messages.push(message);
     }
-    return { slot, epoch, number, hlc, messages };
+    return { slot, epoch, number, validMs, hlc, messages };
   } catch (error) {
     if (error instanceof DecodeError) return undefined;
     throw error;

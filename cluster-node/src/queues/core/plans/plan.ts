@@ -15,6 +15,8 @@ export interface PlanRank {
  */
 export interface Plan extends PlanRank {
   readonly slot: number;
+  /** How long after the plan its messages can be appended, in milliseconds of clock values. */
+  readonly validMs: number;
   readonly messages: readonly EntryDraft[];
 }
 
@@ -24,13 +26,23 @@ export interface StoredPlan extends Plan {
 }
 
 /**
- * How long after its plan a message can be appended, in milliseconds of clock values. Confirming a plan takes far less,
- * and a takeover moves the clocks ahead by up to this much. All nodes have to use the same number.
+ * The shortest `validMs`. Confirming a plan usually takes far less, and a takeover moves the clocks ahead by up to this
+ * much.
  */
-const validMs = 5_000;
+export const usualValidMs = 5_000;
+/** The longest `validMs`: enough for a full plan at 30 kbit/s. A new owner can have to wait almost as long. */
+const maxValidMs = 300_000;
+
+/**
+ * Returns the `validMs` for repeating a plan whose last attempt has failed after `tookMs`. With a fixed time, a large
+ * plan on a slow network would always be confirmed too late, and block its slot for ever.
+ */
+export function validMsAfter(tookMs: number): number {
+  return Math.min(maxValidMs, Math.max(usualValidMs, Math.ceil(2 * tookMs)));
+}
 
 /** The highest clock value that the writer of a plan can give to its messages. */
-export function ceilingOf({ hlc }: StoredPlan): bigint {
+export function ceilingOf({ hlc, validMs }: StoredPlan): bigint {
   return packHlc(hlcMs(hlc) + validMs, 0);
 }
 

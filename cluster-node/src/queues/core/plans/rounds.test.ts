@@ -27,22 +27,27 @@ function owner({ inherited = [], newest, first = () => undefined } = {}) {
   const ports = { name: 'node-1', plans, keys, usualMs: () => now.wallMs, effects, confirmations, wakeAt() {} };
   const rounds = new Rounds(claim, ports);
   let tickets = 0;
+  let at = now;
   return {
     rounds,
     take: () => effects.take(),
     serve(key, condition = null, bytes = 1) {
       const draft = message(key, bytes);
-      rounds.serve({ ...draft, ticket: ++tickets, group: 'cards', newest: condition, draft }, now);
+      rounds.serve({ ...draft, ticket: ++tickets, group: 'cards', newest: condition, draft }, at);
     },
-    confirm({ writeId, drafts }) {
-      plans.apply(drafts.flatMap((draft) => planIn({ ...draft, hlc: packHlc(now.wallMs, writeId) }) ?? []));
+    get now() {
+      return at;
+    },
+    confirm({ writeId, drafts }, afterMs = 0) {
+      plans.apply(drafts.flatMap((draft) => planIn({ ...draft, hlc: packHlc(at.wallMs, writeId) }) ?? []));
+      at = { wallMs: at.wallMs + afterMs, monotonicMs: at.monotonicMs + afterMs };
       confirmations.written(writeId, writeId);
       confirmations.held('node-1', writeId);
-      confirmations.review(() => true, now);
+      confirmations.review(() => true, at);
       return effects.take();
     },
     fail({ writeId }) {
-      confirmations.failed(writeId, now);
+      confirmations.failed(writeId, at);
       return effects.take();
     },
     /** Confirms the two empty plans of a new owner. */
@@ -58,7 +63,7 @@ function owner({ inherited = [], newest, first = () => undefined } = {}) {
 const keysIn = ({ drafts: [draft] }) => planIn({ ...draft, hlc: 0n }).messages.map(({ key }) => key);
 
 test('a plan keeps its messages, and one of another version or length is none', () => {
-  const plan = { slot: 63, epoch: 2 ** 40, number: 7, messages: [message('a', 0), message('ü', 300)] };
+  const plan = { slot: 63, epoch: 2 ** 40, number: 7, validMs: 11_000, messages: [message('a', 0), message('ü', 300)] };
   const draft = { ...planDraft(plan, 'node-1'), hlc: 5n };
   assert.deepEqual(planIn(draft), { ...plan, hlc: 5n });
   assert.equal(planIn({ ...draft, body: draft.body.subarray(0, -1) }), undefined);
@@ -82,6 +87,23 @@ test('a full disk refuses new messages, but never those of a confirmed plan', ()
   node.rounds.wake(now);
   const [again] = node.take();
   assert.deepEqual([keysIn(again), again.kind], [['planned'], 'upkeep']);
+});
+
+test('a plan that takes too long to reach the voters is repeated with enough time, and the next one has the usual', () => {
+  for (const tookMs of [5_500, 40_000, 280_000]) {
+    const node = owner();
+    const timeLeft = ({ window }) => hlcMs(window.ceiling) - node.now.wallMs;
+    node.serve('large');
+    const [late] = node.confirm(node.take()[0], tookMs);
+    assert.ok(timeLeft(late) < 0);
+    node.fail(late);
+    node.rounds.wake(node.now);
+    const [inTime] = node.confirm(node.take()[0], tookMs);
+    assert.ok(timeLeft(inTime) > 0, `${timeLeft(inTime)} ms are left after ${tookMs} ms`);
+    node.serve('next');
+    const [nextPlan] = node.confirm(inTime);
+    assert.equal(timeLeft(node.confirm(nextPlan).at(-1)), 5_000);
+  }
 });
 
 test('new messages without room hold up neither the response to a stored one, nor its retry', () => {
@@ -133,13 +155,14 @@ test('a message is stored after one from the near future, and waits for one from
 });
 
 test('a new owner waits for the ceiling of an open plan, unless all clocks were years ahead', () => {
-  const floorAfter = (aheadMs) => {
+  const floorAfter = (aheadMs, validMs = 5_000) => {
     const hlc = packHlc(now.wallMs + aheadMs, 0);
-    const node = owner({ inherited: [{ slot: 3, epoch: 1, number: 1, hlc, messages: [message('open')] }] });
+    const node = owner({ inherited: [{ slot: 3, epoch: 1, number: 1, validMs, hlc, messages: [message('open')] }] });
     node.rounds.wake(now);
     const [plan] = node.take();
     assert.deepEqual(keysIn(plan), ['open']);
     return hlcMs(plan.window.floor) - now.wallMs;
   };
   assert.deepEqual([floorAfter(100_000), floorAfter(100_000_000_000)], [105_000, -60_000]);
+  assert.equal(floorAfter(0, 40_000), 40_000);
 });

@@ -16,7 +16,7 @@ import {
   verdictOfWinner,
 } from './conditions.ts';
 import type { LatestPlans } from './latest-plans.ts';
-import { ceilingOf } from './plan.ts';
+import { ceilingOf, usualValidMs, validMsAfter } from './plan.ts';
 import { maxPlannedBytes, planDraft } from './plan-bytes.ts';
 
 export interface RoundPorts {
@@ -61,6 +61,10 @@ export class Rounds {
   /** Whether the messages of `#round` may be in a log already. Every plan then has to contain them. */
   #isBinding: boolean;
   #number = 1;
+  /** The monotonic time at which the write of the latest plan began. */
+  #plannedAtMs = 0;
+  /** For the next plan. Longer than usual only while the messages of `#round` need more time. */
+  #validMs = usualValidMs;
   #waiting: ConditionalPublish[] = [];
   #waitingBytes = 0;
   /** The winners of the previous round. Until the next plan is confirmed, a new owner would append them again. */
@@ -118,7 +122,8 @@ export class Rounds {
     const { messages, decided, floor } = this.#round;
     // The room for the messages is checked with their first plan. Afterwards, nothing may refuse them.
     const kind = messages.length > 0 && !this.#isBinding ? 'new' : decided.length > 0 ? 'work' : 'upkeep';
-    const draft = planDraft({ slot, epoch, number: this.#number, messages }, name);
+    const draft = planDraft({ slot, epoch, number: this.#number, validMs: this.#validMs, messages }, name);
+    this.#plannedAtMs = now.monotonicMs;
     this.#append([draft], kind, planWindow([this.#floor, floor], usualMs()), (then) => this.#publish(then));
   }
 
@@ -141,6 +146,7 @@ export class Rounds {
     this.#append(messages, 'upkeep', { floor: 0n, ceiling: plan === undefined ? 0n : ceilingOf(plan) }, (then) => {
       this.#published = winners.map((winner) => verdictOfWinner(winner, keys));
       this.#isBinding = false;
+      this.#validMs = usualValidMs;
       this.#plan(then);
     });
   }
@@ -165,7 +171,8 @@ export class Rounds {
       return;
     }
     for (const { ticket } of [...decided, ...this.#waiting]) effects.refuse(ticket, 'store-failed');
-    if (!this.#isBinding) this.#round = noRound();
+    if (this.#isBinding) this.#validMs = validMsAfter(now.monotonicMs - this.#plannedAtMs);
+    else this.#round = noRound();
     this.#keepWaiting([]);
     wakeAt(this, now.monotonicMs + retryMs);
   }

@@ -16,7 +16,7 @@ for (const [size, bytes] of Object.entries({ small: 100, large: 100_000 })) {
     const { log, own, parts, run } = await archivingNode({ archive, erasedEverywhere: async () => new Set() });
     const body = Buffer.from('planned text'.padEnd(bytes));
     const messages = [{ topic: 'cards', author: 'ann', contentType: 'text/plain', headers: {}, body }];
-    const plan = planDraft({ slot: 0, epoch: 1, number: 1, messages }, 'node-1');
+    const plan = planDraft({ slot: 0, epoch: 1, number: 1, validMs: 5_000, messages }, 'node-1');
     await log.commit([own.segment([plan]), own.segment(Array(255).fill({ body: 'other text' }))]);
     await run();
     assert.equal(archive.has('planned text'), true);
