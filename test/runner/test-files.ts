@@ -20,6 +20,7 @@ const longest = [
   'e2e/several-machines',
   'e2e/package',
   'e2e/console',
+  'e2e/conditional-publish',
   'e2e/examples',
   'e2e/packages-at-work',
   'e2e/grapevine-client',
