@@ -85,6 +85,31 @@ test('a new node waits for an absent member, which has the last copy', async () 
   assert.deepEqual(reportOf(a).otherRules, [c.name]);
 });
 
+test('an emptied node reports that it may lack messages from the moment in which it copies a hole', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  await eraseByMistake(scenario);
+  b.crash(false);
+  await scenario.restart(a, () => a.loseData());
+  for (let ms = 0; ms < 10_000 && shapeOf(a, c.signer.origin) === ''; ms++) await scenario.run(1);
+  assert.equal(shapeOf(a, c.signer.origin), 'erased');
+  assert.notEqual(reportOf(a).holes, null);
+});
+
+test('a new node without holes reports none, whether it has been alone or joins later', async () => {
+  const scenario = await Scenario.start();
+  const [a, b] = scenario.nodes;
+  for (const node of scenario.nodes) node.crash(false);
+  for (const node of [a, b]) {
+    await scenario.restart(node, () => node.loseData());
+    for (let ms = 0; ms < 5_000; ms += 50) {
+      await scenario.run(50);
+      assert.deepEqual([reportOf(a).holes, reportOf(node).holes], [null, null]);
+    }
+  }
+  assert.equal(a.process.members.isAlone, false);
+});
+
 test('a node prunes no hole while it cannot fetch the message', async () => {
   const scenario = await Scenario.start();
   const [, , c] = scenario.nodes;

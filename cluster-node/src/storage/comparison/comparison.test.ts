@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { advanceKeptSince } from '../erasure-notes/kept-since.ts';
 import { beginComparison } from '../erasure-notes/missed-entries.ts';
+import { takeHoles, uncheckAllHoles } from '../erasure-notes/unchecked-holes.ts';
 import { resumeProgress } from '../retention/progress.ts';
 import { RetentionRules } from '../retention/rules.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
@@ -19,6 +21,21 @@ test('a node with changed rules reports that it may lack messages even before it
   await log.maintain((batch) => resumeProgress(batch, mistyped.digest(), 1));
   assert.equal(holesWith(mistyped), null);
   assert.deepEqual(holesWith(corrected), { messages: 0, pruned: 0, keptAt: [], waitsFor: [] });
+});
+
+test('a node reports at once that all its holes have become unchecked, also after a restart', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const members = { clock: new ManualClock(), isAlone: false, newRollCall: () => undefined, differences: () => ({}) };
+  const start = () =>
+    new Comparison({ rules: new RetentionRules([]), store: log, members, replica: { overtaken: new Map() } });
+  const running = start();
+  await log.maintain(takeHoles);
+  await running.fillHoles(new AbortController().signal);
+  await log.commit([new OriginLog('a').segment([{}])]);
+  const warnings = () => [running, start()].map((comparison) => comparison.report().holes !== null);
+  assert.deepEqual(warnings(), [false, false]);
+  await log.maintain(uncheckAllHoles);
+  assert.deepEqual(warnings(), [true, true]);
 });
 
 test('an interrupted comparison suspends the rules by size and by key only if it is going to continue', async () => {

@@ -5,10 +5,10 @@ import type { Replica } from '../../replication/core/replica.ts';
 import type { Gap } from '../../replication/wire/segment.ts';
 import { hasEverPruned, keptSinceMs } from '../erasure-notes/kept-since.ts';
 import { hasMissed } from '../erasure-notes/missed-entries.ts';
-import { hasNewHoles, takenHoles, uncheckedIn } from '../erasure-notes/unchecked-holes.ts';
+import { hasNewHoles, hasNotedHoles, isListed, takenHoles, uncheckedIn } from '../erasure-notes/unchecked-holes.ts';
 import type { Members } from '../members/members.ts';
 import { hadOtherRules, resumeProgress } from '../retention/progress.ts';
-import { sizeOf } from '../store/head-record.ts';
+import { readHeads, sizeOf } from '../store/head-record.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import type { Stretch } from '../store/quarantine.ts';
 import type { RequestedErasures } from '../views/erasure/requested-erasures.ts';
@@ -53,14 +53,14 @@ export class Comparison {
   #leftovers = new Tally();
   #holes = new Tally();
   #disputedSinceMs: number | undefined;
-  /** Whether the rules have changed with this start, and no search for holes has ended yet. */
-  #awaitsFirstSearch: boolean;
+  /** Whether this node has started without logs, and has not checked holes yet. It has no earlier mistakes to find. */
+  #isNew: boolean;
 
   constructor(parts: ComparisonParts) {
     const timed = { ...parts, clock: parts.members.clock };
     this.#parts = { ...parts, leftovers: new Leftovers(timed) };
     this.#rules = parts.rules.digest();
-    this.#awaitsFirstSearch = hadOtherRules(parts.store.flushed, this.#rules);
+    this.#isNew = readHeads(parts.store.flushed).length === 0;
     this.#leftoverSearch = new LeftoverSearch(this.#parts);
     this.#holeSearch = new HoleSearch(timed);
   }
@@ -146,7 +146,7 @@ export class Comparison {
     const tally = new Tally();
     if (hasNewHoles(store.flushed) || takenHoles(store.flushed).length > 0) await this.#holeSearch.round(tally, stop);
     this.#holes = tally;
-    this.#awaitsFirstSearch = false;
+    this.#isNew &&= !isListed(store.flushed);
     return !tally.isEmpty;
   }
 
@@ -172,9 +172,9 @@ export class Comparison {
   }
 
   #holesReport(): HolesReport | null {
-    // The check of new holes does not begin while no member responds.
-    const isChecking = this.#awaitsFirstSearch || takenHoles(this.#parts.store.flushed).length > 0;
-    if (!isChecking && this.#holes.isEmpty) return null;
+    const { flushed } = this.#parts.store;
+    const mayHaveErred = hadOtherRules(flushed, this.#rules) || !(this.#isNew || isListed(flushed));
+    if (!mayHaveErred && !hasNotedHoles(flushed) && this.#holes.isEmpty) return null;
     const { messages, pruned, differing, awaited } = this.#holes;
     return { messages, pruned, keptAt: [...differing], waitsFor: [...awaited] };
   }

@@ -48,6 +48,11 @@ export function hasNewHoles(reader: KeyValueReader): boolean {
   return !isListed(reader) || all(reader, newPrefix).length > 0;
 }
 
+/** Whether some stretch is noted as unchecked, whether or not its check has begun. */
+export function hasNotedHoles(reader: KeyValueReader): boolean {
+  return all(reader, newPrefix).length > 0 || takenHoles(reader).length > 0;
+}
+
 /** Begins the check of new holes. Those that are noted from now on need another one. */
 export function takeHoles(batch: Batch): void {
   const logs = isListed(batch) ? [] : readHeads(batch).map(({ head }) => head);
@@ -74,7 +79,8 @@ export function spanning(one: Stretch, other: Stretch = one): Stretch {
   return { origin: one.origin, firstSeq, endSeq };
 }
 
-function isListed(reader: KeyValueReader): boolean {
+/** Whether only the noted stretches are unchecked. False before the first check, and after `uncheckAllHoles`. */
+export function isListed(reader: KeyValueReader): boolean {
   return reader.get('meta', mark) !== undefined;
 }
 
