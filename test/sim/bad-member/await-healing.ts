@@ -30,7 +30,7 @@ export async function awaitHealing(world: World, ledger: Ledger): Promise<number
     const violation = verdict.violation(afterMs);
     if (violation !== undefined && afterMs >= timeoutMs) throw violation;
     if (violation !== undefined) {
-      repeatLostErasures(world, ledger.messages);
+      repeatLostErasures(world, ledger);
       continue;
     }
     if (!verdict.needsOperator) checkDisks(world);

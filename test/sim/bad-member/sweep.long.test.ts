@@ -15,4 +15,9 @@ describe('a cluster with one bad member', () => {
     const { failures } = await sweep({ from: 91_036, count: 1, overrides: { hasBadMember: true }, jobs: 1 });
     assert.deepEqual(failures, []);
   });
+
+  it('prunes again once an operator gives up a message whose replacement was lost with its disk', async () => {
+    const { failures } = await sweep({ from: 193, count: 1, overrides: { hasBadMember: true }, jobs: 1 });
+    assert.deepEqual(failures, []);
+  });
 });

@@ -35,6 +35,12 @@ export function mustStay(message: WrittenMessage, rules: RetentionRules, wallMs:
   return isKeptByKey(message, rules) && !message.hasNewer && !message.isEmpty;
 }
 
+/** Whether the nodes have to erase a message by this wall time: on request, for its age, or because it is replaced. */
+export function mustGo(message: WrittenMessage, rules: RetentionRules, wallMs: number): boolean {
+  if (message.erasure !== undefined || hasExpired(message, rules, wallMs)) return true;
+  return replacementsOf(message, rules, wallMs).length > 0;
+}
+
 /** Whether a message is past the age in its rule, and is of a kind that expires for its age alone. */
 export function hasExpired(message: WrittenMessage, rules: RetentionRules, wallMs: number): boolean {
   return isOld(message, rules, wallMs) && !isKeptByKey(message, rules);

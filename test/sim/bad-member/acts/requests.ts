@@ -2,13 +2,15 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { z } from 'zod';
 import { maxSharedRecordBytes } from '../../../../cluster-node/src/replication/wire/segment.ts';
 import { actKind } from '../../acts/act-kind.ts';
+import { trueWallMs } from '../../node-clock.ts';
 import { pick } from '../../plan/drawing.ts';
 import { nodeIndex } from '../../plan/plan.ts';
 import { isErasable, topicsByRule } from '../../retention.ts';
 import type { SimProcess } from '../../sim-process.ts';
 import type { World } from '../../world.ts';
+import type { Ledger } from '../ledger.ts';
 import { storedForm } from '../stored-form.ts';
-import type { WrittenMessage } from '../written-message.ts';
+import { mustGo, mustStay, type WrittenMessage } from '../written-message.ts';
 
 /** Few enough that most messages with a key replace another one. */
 const keys = 3;
@@ -65,12 +67,15 @@ export const eraseWritten = actKind({
 });
 
 /**
- * A node can remove a body from the archive on request, and then lose its disk with the only record of that request.
- * The others report a broken object, and do not prune its block until an operator erases the message again.
+ * A node can remove a body from the archive, and then lose its disk with the only record of the reason: a request, or a
+ * newer message with that key. The others report a broken object, and do not prune its block until an operator erases
+ * the message. Messages that must stay, or that the nodes have to erase by themselves, get no such help.
  */
-export function repeatLostErasures(world: World, messages: readonly WrittenMessage[]): void {
+export function repeatLostErasures(world: World, { messages, rules }: Ledger): void {
+  const wallMs = trueWallMs(world.nowMs());
   for (const message of messages) {
-    if (!message.isAskedToErase || message.erasure !== undefined || world.archive?.holds(message.id)) continue;
+    if (mustStay(message, rules, wallMs) || mustGo(message, rules, wallMs) || world.archive?.holds(message.id))
+      continue;
     const reporter = world.nodes.find(
       (node) => storedForm(node, message) === 'archived' && node.process?.bodies.brokenObjects().length,
     );
