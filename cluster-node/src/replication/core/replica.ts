@@ -489,7 +489,8 @@ export class Replica {
   }
 }
 
-const outOfTime = "its clock or that of the previous owner differs from most members', or its disk is too slow";
+const outOfTime =
+  "its clock or that of the previous owner differs from most members', or a disk or the network is too slow";
 const tooManyWait = 'too many publishes are waiting for other nodes';
 
 /** Describes the later process, so that an operator can find and stop one of the two. */

@@ -23,7 +23,7 @@ export class OwnedPlans {
   }
 
   serve(claim: Claim, request: ConditionalPublish, now: Now): void {
-    this.#rounds.getOrInsertComputed(claim.slot, () => new Rounds(claim, this.#ports)).serve(request, now);
+    this.#rounds.getOrInsertComputed(claim.slot, () => new Rounds(claim, this.#ports, now)).serve(request, now);
   }
 
   /**
@@ -32,7 +32,7 @@ export class OwnedPlans {
    */
   takeOver(claim: Claim, now: Now): void {
     if (this.#rounds.has(claim.slot) || this.#ports.plans.of(claim.slot) === undefined) return;
-    const rounds = new Rounds(claim, this.#ports);
+    const rounds = new Rounds(claim, this.#ports, now);
     this.#rounds.set(claim.slot, rounds);
     rounds.wake(now);
   }

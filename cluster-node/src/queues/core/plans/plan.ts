@@ -30,7 +30,10 @@ export interface StoredPlan extends Plan {
  * much.
  */
 export const usualValidMs = 5_000;
-/** The longest `validMs`: enough for a full plan at 30 kbit/s. A new owner can have to wait almost as long. */
+/**
+ * The longest `validMs`: enough for a full plan that has 30 kbit/s to itself. A new owner can have to wait almost as
+ * long.
+ */
 const maxValidMs = 300_000;
 
 /**

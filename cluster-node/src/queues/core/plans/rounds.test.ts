@@ -1,7 +1,8 @@
 /** What the simulation in `test/sim/queues/conditions/` does not reach: disks without room, limits, and odd times. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
+import { HybridClock, hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
+import { outsideWindows } from '../../../replication/core/commits/clock-window.ts';
 import { Effects } from '../effects.ts';
 import { Confirmations } from '../ownership/confirmations.ts';
 import { LatestPlans } from './latest-plans.ts';
@@ -23,11 +24,11 @@ const message = (key, bytes = 1) => ({
 function owner({ inherited = [], newest, first = () => undefined } = {}) {
   const [effects, confirmations, plans] = [new Effects(), new Confirmations(['node-1']), new LatestPlans()];
   plans.apply(inherited);
-  const keys = { first, newest: () => newest };
-  const ports = { name: 'node-1', plans, keys, usualMs: () => now.wallMs, effects, confirmations, wakeAt() {} };
-  const rounds = new Rounds(claim, ports);
-  let tickets = 0;
   let at = now;
+  const keys = { first, newest: () => newest };
+  const ports = { name: 'node-1', plans, keys, usualMs: () => at.wallMs, effects, confirmations, wakeAt() {} };
+  const rounds = new Rounds(claim, ports, now);
+  let tickets = 0;
   return {
     rounds,
     take: () => effects.take(),
@@ -40,11 +41,14 @@ function owner({ inherited = [], newest, first = () => undefined } = {}) {
     },
     confirm({ writeId, drafts }, afterMs = 0) {
       plans.apply(drafts.flatMap((draft) => planIn({ ...draft, hlc: packHlc(at.wallMs, writeId) }) ?? []));
-      at = { wallMs: at.wallMs + afterMs, monotonicMs: at.monotonicMs + afterMs };
+      this.wait(afterMs);
       confirmations.written(writeId, writeId);
       confirmations.held('node-1', writeId);
       confirmations.review(() => true, at);
       return effects.take();
+    },
+    wait(ms) {
+      at = { wallMs: at.wallMs + ms, monotonicMs: at.monotonicMs + ms };
     },
     fail({ writeId }) {
       confirmations.failed(writeId, at);
@@ -158,11 +162,36 @@ test('a new owner waits for the ceiling of an open plan, unless all clocks were 
   const floorAfter = (aheadMs, validMs = 5_000) => {
     const hlc = packHlc(now.wallMs + aheadMs, 0);
     const node = owner({ inherited: [{ slot: 3, epoch: 1, number: 1, validMs, hlc, messages: [message('open')] }] });
-    node.rounds.wake(now);
+    node.wait(validMs - 5_000);
+    node.rounds.wake(node.now);
     const [plan] = node.take();
     assert.deepEqual(keysIn(plan), ['open']);
     return hlcMs(plan.window.floor) - now.wallMs;
   };
   assert.deepEqual([floorAfter(100_000), floorAfter(100_000_000_000)], [105_000, -60_000]);
   assert.equal(floorAfter(0, 40_000), 40_000);
+});
+
+test('a new owner waits out the extra time of a repeated plan, so that other nodes can follow its clock', () => {
+  /** Returns when the first plan is written, and how far that moves the clock ahead. */
+  const takeOver = (aheadMs, validMs) => {
+    const hlc = packHlc(now.wallMs + aheadMs, 0);
+    const node = owner({ inherited: [{ slot: 3, epoch: 1, number: 1, validMs, hlc, messages: [message('open')] }] });
+    const clock = new HybridClock();
+    for (; node.now.monotonicMs < 400_000; node.wait(1_000)) {
+      node.rounds.wake(node.now);
+      const [plan] = node.take();
+      if (outsideWindows([plan], clock, node.now.wallMs).length === 0) break;
+      node.fail(plan);
+    }
+    const written = clock.tick(node.now.wallMs);
+    assert.ok(hlcMs(written) >= hlcMs(hlc) + validMs);
+    assert.ok(new HybridClock().observe(written, node.now.wallMs - 30_000), 'a clock that is 30 s behind follows');
+    return { afterMs: node.now.monotonicMs, leadMs: hlcMs(written) - node.now.wallMs };
+  };
+  assert.deepEqual(takeOver(0, 5_000), { afterMs: 0, leadMs: 5_000 });
+  assert.deepEqual(takeOver(0, 300_000), { afterMs: 295_000, leadMs: 5_000 });
+  assert.deepEqual(takeOver(-30_000, 80_000), { afterMs: 45_000, leadMs: 5_000 });
+  assert.deepEqual(takeOver(-100_000, 80_000), { afterMs: 0, leadMs: 0 });
+  assert.deepEqual(takeOver(20_000, 11_000), { afterMs: 6_000, leadMs: 25_000 });
 });

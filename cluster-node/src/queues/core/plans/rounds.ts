@@ -1,5 +1,5 @@
 import { estimatedBytes } from '@grapevine/shared/log/entry.ts';
-import { isFarAhead, maxForwardMs, packHlc } from '@grapevine/shared/log/hlc.ts';
+import { hlcMs, isFarAhead, maxForwardMs, packHlc } from '@grapevine/shared/log/hlc.ts';
 import type { ClockWindow } from '../../../replication/core/commits/clock-window.ts';
 import type { Now } from '../../../replication/core/ports.ts';
 import type { EntryDraft } from '../../../replication/wire/entry-draft.ts';
@@ -40,6 +40,8 @@ const requestBytes = 512;
 const idleMs = 3_000;
 /** Time after a failed write, in milliseconds. A full disk or a wrong clock lasts longer than that. */
 const retryMs = 250;
+/** No write fits into this window, and it does not move the clock. */
+const closedWindow: ClockWindow = { floor: 0n, ceiling: 0n };
 
 /**
  * Serves the conditional publishes of a slot while this node owns it under one claim. It repeats this round:
@@ -57,6 +59,11 @@ export class Rounds {
   readonly #ports: RoundPorts;
   /** Above all clock values that earlier owners can have given to messages. */
   readonly #floor: bigint;
+  /**
+   * The monotonic time before which plans fail. The extra time of an inherited plan has to pass instead of being
+   * skipped: other nodes would not follow a clock so far ahead, and date their messages before those they have read.
+   */
+  readonly #opensAtMs: number;
   #round: Round;
   /** Whether the messages of `#round` may be in a log already. Every plan then has to contain them. */
   #isBinding: boolean;
@@ -74,7 +81,7 @@ export class Rounds {
   /** Whether a write is in progress, or the pause after one that has failed. */
   #isBusy = false;
 
-  constructor(claim: Claim, ports: RoundPorts) {
+  constructor(claim: Claim, ports: RoundPorts, now: Now) {
     const latest = ports.plans.of(claim.slot);
     const messages = [...(latest?.messages ?? [])];
     const floor = latest !== undefined && messages.length > 0 ? ceilingOf(latest) : (latest?.hlc ?? 0n);
@@ -82,6 +89,8 @@ export class Rounds {
     this.#ports = ports;
     // Only a time at which most clocks were wrong can be so far ahead. Waiting for it could take years.
     this.#floor = isFarAhead(floor, ports.usualMs()) ? 0n : floor;
+    const leftMs = Math.min(latest?.validMs ?? 0, hlcMs(this.#floor) - now.wallMs);
+    this.#opensAtMs = now.monotonicMs + leftMs - usualValidMs;
     this.#round = { ...noRound(), messages };
     this.#isBinding = messages.length > 0;
   }
@@ -124,7 +133,8 @@ export class Rounds {
     const kind = messages.length > 0 && !this.#isBinding ? 'new' : decided.length > 0 ? 'work' : 'upkeep';
     const draft = planDraft({ slot, epoch, number: this.#number, validMs: this.#validMs, messages }, name);
     this.#plannedAtMs = now.monotonicMs;
-    this.#append([draft], kind, planWindow([this.#floor, floor], usualMs()), (then) => this.#publish(then));
+    const window = now.monotonicMs < this.#opensAtMs ? closedWindow : planWindow([this.#floor, floor], usualMs());
+    this.#append([draft], kind, window, (then) => this.#publish(then));
   }
 
   /** Steps 3 and 4. */
