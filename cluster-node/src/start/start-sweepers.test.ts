@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
-import { hlcMs } from '@grapevine/shared/log/hlc.ts';
+import { hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
 import {
   erasuresTopic,
   plansTopic,
@@ -119,6 +119,23 @@ for (const erased of ['nothing', 'another message', 'its message']) {
     assert.equal(hasRemains(node.log.flushed, origin, seq), isWiped);
   });
 }
+
+test('a repeated plan is wiped if its message was erased, and another one has soon reused the idempotency key', async () => {
+  const node = await openNode({ prunes: false });
+  const message = { topic: 'cards', author: 'ann', contentType: 'text/plain', headers: {}, idempotencyKey: 'once' };
+  const messages = [{ ...message, body: Uint8Array.of(1) }];
+  const add = (number) => node.add(planDraft({ slot: 0, epoch: 1, number, validMs: 80_000, messages }, 'node-1'));
+  const { origin, seq } = await add(1);
+  await node.add(messages[0]);
+  await add(2);
+  const { id } = node.log.views.byIdempotencyKey('ann', 'once');
+  await node.add(erasureRecord('ann', [{ id, topic: 'cards' }]));
+  await node.log.commit([node.origin.segment([{ ...message, body: Uint8Array.of(2) }], packHlc(startMs + 50_000, 0))]);
+  const reuser = node.log.views.byIdempotencyKey('ann', 'once').entry;
+  assert.deepEqual([reuser.body[0], hlcMs(reuser.hlc)], [2, startMs + 50_000]);
+  assert.equal(await node.left(plansTopic, 50_000), 1);
+  assert.equal(hasRemains(node.log.flushed, origin, seq), true);
+});
 
 const lasting = {
   'the record of an erasure': erasureRecord('ann', [{ id: unknownId, topic: 'news' }]),

@@ -5,7 +5,7 @@ import { noteOwnRemains } from '../../../storage/erasure-notes/remains.ts';
 import type { ExpiringRecords } from '../../../storage/retention/record-eraser.ts';
 import { newestHlc } from '../../../storage/views/postings.ts';
 import type { KeyReader } from '../../core/plans/conditions.ts';
-import { ceilingOf, type StoredPlan } from '../../core/plans/plan.ts';
+import { ceilingOf, type StoredPlan, usualValidMs } from '../../core/plans/plan.ts';
 import { planIn } from '../../core/plans/plan-bytes.ts';
 
 /** Plans contain messages, which users may erase. So they are kept for far less time than other records. */
@@ -34,9 +34,10 @@ export function replacedPlans(isReplaced: (plan: StoredPlan) => boolean, keys: K
 
 /** Whether all messages of a plan are there. Wiping every plan of a busy slot would delay the wipes of erasures. */
 function isStillStored(plan: StoredPlan, keys: KeyReader): boolean {
+  // A later message may have reused an idempotency key, even while a repeated plan was still valid.
+  const latest = ceilingOf({ ...plan, validMs: usualValidMs });
   return plan.messages.every(({ author, idempotencyKey = '' }) => {
     const stored = keys.first(author, idempotencyKey);
-    // A later message may have reused the idempotency key.
-    return typeof stored === 'object' && stored.entry.hlc <= ceilingOf(plan);
+    return typeof stored === 'object' && stored.entry.hlc <= latest;
   });
 }
