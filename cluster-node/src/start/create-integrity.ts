@@ -34,6 +34,7 @@ export function createIntegrity(
     peers: () => node.members().filter(({ name }) => name !== node.name),
     access,
     random,
+    clock,
     stopping,
   });
   const repairer = new Repairer({ ...common, source });

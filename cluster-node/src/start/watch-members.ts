@@ -3,13 +3,17 @@ import { BackgroundTask } from '../background/background-task.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
 import { httpUrl } from '../replication/membership-report.ts';
 import { PeerClient } from '../replication/peers/peer-client.ts';
+import { TransferLimit } from '../replication/peers/transfer-limit.ts';
 import { Members } from '../storage/members/members.ts';
 import { RetentionRules } from '../storage/retention/rules.ts';
 import type { NodeData } from './open-data.ts';
 import type { NodeNetwork } from './open-network.ts';
 import { runTask, type Startup } from './startup.ts';
 
-/** Time limit for one request to another member, in milliseconds. It reads for some milliseconds to respond. */
+/**
+ * Time limit for one request to another member, in milliseconds. It reads for some milliseconds to respond. Segments
+ * can take longer while they keep arriving.
+ */
 const requestMs = 5_000;
 /** Time between two looks at the members that gossip lists, in milliseconds. Retention runs as often. */
 const everyMs = 1_000;
@@ -35,8 +39,8 @@ export function watchMembers(
     peerNamed(name) {
       const member = replica.membership.reachable().find((one) => one.name === name);
       if (member === undefined) return undefined;
-      const signal = AbortSignal.any([stopping, AbortSignal.timeout(requestMs)]);
-      return new PeerClient({ name, http: httpUrl(member) }, access, signal);
+      const limit = new TransferLimit(systemClock, requestMs);
+      return new PeerClient({ name, http: httpUrl(member) }, access, stopping, limit);
     },
   });
   const run = async (): Promise<undefined> => void (await members.watch());

@@ -17,6 +17,7 @@ import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
 import type { PeerTree } from '../../integrity/forks/find-fork.ts';
 import { maxOrigins } from '../../storage/store/indexes/ordinals.ts';
 import { FrameDecoder } from '../wire/segment-frames.ts';
+import type { TransferLimit } from './transfer-limit.ts';
 
 type VoteCall = Omit<RequestOf<'vote'>, 'claims'> & { readonly claims: Readonly<RequestOf<'vote'>['claims']> };
 type PeerVote = Omit<ResponseOf<'vote'>, 'vector'> & { readonly vector: Vector };
@@ -49,16 +50,18 @@ export interface PeerAccess {
 /** The operations with a JSON response that nodes call. */
 type PeerOperation = 'heads' | 'root' | 'originRoot' | 'subtree' | 'proveConsistency' | 'vote' | 'holdings';
 
-/** Sends requests to another node's HTTP API. `signal` limits the time for all of them together. */
+/** Sends requests to another node's HTTP API. `signal` and `limit` limit the time for all of them together. */
 export class PeerClient {
   readonly #peer: Pick<Member, 'name' | 'http'>;
   readonly #access: PeerAccess;
   readonly #signal: AbortSignal;
+  readonly #limit: TransferLimit | undefined;
 
-  constructor(peer: Pick<Member, 'name' | 'http'>, access: PeerAccess, signal: AbortSignal) {
+  constructor(peer: Pick<Member, 'name' | 'http'>, access: PeerAccess, signal: AbortSignal, limit?: TransferLimit) {
     this.#peer = peer;
     this.#access = access;
-    this.#signal = signal;
+    this.#signal = limit === undefined ? signal : AbortSignal.any([signal, limit.signal]);
+    this.#limit = limit;
   }
 
   /**
@@ -122,7 +125,10 @@ export class PeerClient {
       throw this.#refused(operations.segments.path, response.status, await this.#bodyOf(response));
     const frames = new FrameDecoder();
     try {
-      for await (const bytes of response.body) yield frames.push(bytes);
+      for await (const bytes of response.body) {
+        this.#limit?.received(bytes.length);
+        yield frames.push(bytes);
+      }
       frames.end();
     } catch (error) {
       throw error instanceof DecodeError

@@ -7,6 +7,7 @@ import test, { type TestContext } from 'node:test';
 import type { RepairReport } from '@grapevine/shared/contracts/cluster/repair.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { headBytes } from '@grapevine/shared/log/head.ts';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { MemoryNode } from '@grapevine/test/fixtures/nodes/memory-node.ts';
 import { peerAccess } from '@grapevine/test/fixtures/nodes/node-http.ts';
@@ -65,6 +66,7 @@ async function repairFrom(t: TestContext, bytes: Uint8Array) {
     peers: () => [peer.member()],
     access: peerAccess,
     random: new SeededRandom(1),
+    clock: new ManualClock(),
     stopping: t.signal,
   });
   const report: RepairReport = await createRepairs(store.log, source).repair({ dryRun: false });
@@ -84,6 +86,46 @@ for (const [what, forge] of Object.entries(forgeries)) {
 test('accepts what the origin wrote', async (t) => {
   const { report, stored } = await repairFrom(t, genuine.bytes);
   assert.deepEqual([report.origins[0]?.state, stored], ['mended', genuine.bytes]);
+});
+
+/** Asks a peer whose response arrives in `pieces`, one each second. Returns the outcomes and the time that it took. */
+async function fetchSlowly(t: TestContext, pieces: Iterable<Uint8Array>) {
+  const clock = new ManualClock();
+  function* body(signal: AbortSignal) {
+    for (const piece of pieces) {
+      clock.advance(1_000);
+      signal.throwIfAborted();
+      yield piece;
+    }
+  }
+  const source = peerSegments({
+    peers: () => [{ ...new MemoryNode('node-2').member(), http: 'http://node-2.invalid' }],
+    access: { ...peerAccess, fetch: async (_url, { signal }) => ({ status: 200, body: body(signal) }) },
+    random: new SeededRandom(1),
+    clock,
+    stopping: t.signal,
+  });
+  const copies = await Array.fromAsync(source(log.id, 0));
+  return { last: copies.at(-1), seconds: clock.monotonicMs() / 1_000 };
+}
+
+const large = new OriginLog('alice').segment([{ body: 'x'.repeat(1_000_000) }]).segment.bytes;
+
+function* largeInPieces(pieceBytes: number) {
+  const frames = encodeFrames([large]);
+  for (let at = 0; at < frames.length; at += pieceBytes) yield frames.subarray(at, at + pieceBytes);
+}
+
+test('a large segment arrives over a slow network', async (t) => {
+  const { last } = await fetchSlowly(t, largeInPieces(4_000));
+  assert.deepEqual([last.refusal, last.bytes?.length], [undefined, large.length]);
+});
+
+test('a peer is given up if it sends hardly anything, or far more than a segment', async (t) => {
+  const trickle = await fetchSlowly(t, largeInPieces(100));
+  const flood = await fetchSlowly(t, Array(100).fill(encodeFrames([large])));
+  for (const { last } of [trickle, flood]) assert.match(last.refusal, /failed: it took too long/);
+  assert.deepEqual([trickle.seconds, flood.seconds], [10, 14]);
 });
 
 test('reads the heads of a peer that has thousands of logs', async (t) => {

@@ -1,11 +1,13 @@
 import type { Member, MemberState } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { CopySource } from '../wire/segment-copies.ts';
 import { type PeerAccess, PeerClient } from './peer-client.ts';
+import { TransferLimit } from './transfer-limit.ts';
 
-/** Time limit for one segment from one peer, in milliseconds. A segment has at most about 1 MiB. */
-const deadlineMs = 10_000;
+/** Time in milliseconds after which a peer that sends hardly anything of a segment is given up. */
+const stallMs = 10_000;
 /** Maximum number of peers that are asked for one segment before a pause. */
 const maxPeers = 8;
 
@@ -14,12 +16,13 @@ export interface PeerSegmentsOptions {
   readonly peers: () => readonly Member[];
   readonly access: PeerAccess;
   readonly random: Random;
+  readonly clock: Pick<Clock, 'setTimer'>;
   /** Ends all requests. The source then throws, because a refusal would let its caller settle for a worse copy. */
   readonly stopping: AbortSignal;
 }
 
 /** Returns single segments from peers, in random order. */
-export function peerSegments({ peers, access, random, stopping }: PeerSegmentsOptions): CopySource {
+export function peerSegments({ peers, access, random, clock, stopping }: PeerSegmentsOptions): CopySource {
   return async function* (origin, seq, from) {
     const rest = peers().filter(({ name, state }) => (from === undefined ? isReachable(state) : name === from));
     for (let asked = 0; asked < maxPeers && rest.length > 0; asked++) {
@@ -27,7 +30,7 @@ export function peerSegments({ peers, access, random, stopping }: PeerSegmentsOp
       if (peer === undefined) return;
       let received = 0;
       try {
-        const client = new PeerClient(peer, access, AbortSignal.any([stopping, AbortSignal.timeout(deadlineMs)]));
+        const client = new PeerClient(peer, access, stopping, new TransferLimit(clock, stallMs));
         const request = { since: new Map([[origin, seq]]), origins: [origin], limitBytes: 1 };
         for await (const segments of client.segments(request)) {
           received += segments.length;
