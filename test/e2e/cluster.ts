@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { ChildProcessByStdio } from 'node:child_process';
-import { readdir, readFile } from 'node:fs/promises';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
@@ -59,6 +59,7 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     });
     try {
       await cluster.ready();
+      if (options.single) await raiseCpuShare(cluster);
       return cluster;
     } catch (error) {
       await cluster.stop();
@@ -66,6 +67,16 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
       if (!isTaken || options.basePort !== undefined || attempt === maxAttempts) throw error;
     }
   }
+}
+
+/**
+ * Linux divides CPU time among sessions (sched(7), autogroup), and each service usually has its own. Beside busy
+ * clusters, seven services in one process would get hardly enough to stay idle. A nice value of -6 gives their session
+ * the weight of about four. Without root or without autogroups, nothing changes.
+ */
+async function raiseCpuShare(cluster: Cluster): Promise<void> {
+  const { pid } = await cluster.process('gateway');
+  await writeFile(`/proc/${pid}/autogroup`, '-6').catch(() => undefined);
 }
 
 /**
