@@ -129,18 +129,9 @@ test('a full queue refuses the message', async () => {
 
 test('large messages take several plans, and one that fits into none is refused', async () => {
   const topic = newTopic();
-  const outcomeOf = (key, length) => {
-    const attempt = () =>
-      service.publishIf(topic, 'x'.repeat(length), { key, newest: null, idempotencyKey: topic + key }).then(
-        () => 'stored',
-        (error) => (error.retryable ? Promise.reject(error) : error.code),
-      );
-    // Beside other tests, one process can need longer for these megabytes than the library retries.
-    return until(`the outcome of ${key} is known`, attempt, 240_000);
-  };
-  const outcomes = await Promise.all(['a', 'b', 'c'].map((key) => outcomeOf(key, 700_000)));
-  assert.deepEqual(outcomes, ['stored', 'stored', 'stored']);
-  assert.equal(await outcomeOf('d', 1024 * 1024), 'PAYLOAD_TOO_LARGE');
+  const publish = (key, length) => service.publishIf(topic, 'x'.repeat(length), { key, newest: null });
+  await Promise.all(['a', 'b', 'c'].map((key) => publish(key, 700_000)));
+  await assert.rejects(publish('d', 1024 * 1024), { code: 'PAYLOAD_TOO_LARGE' });
   assert.equal((await service.count(topic)).count, 3);
 });
 
