@@ -39,6 +39,7 @@ export function agreementOf(
   };
   const members = new Members({
     ...common,
+    voters: [],
     forgetAfterMs: settings.forgetAfterMs,
     clock,
     peerNamed(name) {

@@ -47,6 +47,7 @@ import type { LoggedRevocations } from '../storage/views/records/logged-revocati
 import type { TopicSchemas } from '../storage/views/records/topic-schemas.ts';
 import type { Views } from '../storage/views/views.ts';
 import type { NodeFacade } from './node-facade.ts';
+import { OwnFitness } from './own-fitness.ts';
 import { ReplicaDriver, type ReplicaDriverParts } from './replica-driver.ts';
 
 /** What finds and repairs damage and forks in a node's logs. */
@@ -71,8 +72,6 @@ export interface ClusterNodeParts extends ReplicaDriverParts {
   readonly voters: readonly string[];
 }
 
-const stallReason = 'It copies no messages of other nodes until there is free space.';
-
 /** A running node, as the HTTP layer, the work queues and the background tasks use it. */
 export class ClusterNode implements NodeFacade, Stoppable {
   readonly name: string;
@@ -84,6 +83,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
   readonly revocations: Revocations;
   readonly driver: ReplicaDriver;
   readonly replica: Replica;
+  readonly fitness: OwnFitness;
   readonly integrity: Integrity;
   /** Set by the work queues, which are opened after the node. */
   admission: Admission | undefined;
@@ -118,6 +118,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
     const publishing = { origin: this.origin, views, maxBodyBytes: parts.maxBodyBytes, schemas: this.schemas };
     this.driver = new ReplicaDriver(parts, publishing, (peer) => this.integrity.forks.suspect(peer));
     this.replica = this.driver.replica;
+    this.fitness = new OwnFitness(this.driver, parts);
     this.#publisher = this.driver.publisher;
     this.#erasures = new ErasureWriter(views, this.#publisher);
     this.integrity = parts.integrity(this);
@@ -235,14 +236,8 @@ export class ClusterNode implements NodeFacade, Stoppable {
     };
   }
 
-  get canWrite(): boolean {
-    return this.#diskTrouble() === undefined;
-  }
-
   unready(): string | undefined {
-    const trouble = this.#diskTrouble();
-    if (trouble !== undefined) return `This node cannot write to its disk: ${trouble}`;
-    return this.driver.rejectionReason();
+    return this.fitness.whyUnfit('accept')?.found;
   }
 
   suspect(damage: DataDamage): void {
@@ -272,15 +267,12 @@ export class ClusterNode implements NodeFacade, Stoppable {
     return this.driver.stalledMs !== undefined;
   }
 
-  #diskTrouble(): string | undefined {
-    const stall = this.#isStalled ? stallReason : undefined;
-    return this.#parts.disk?.refusal?.message ?? this.replica.trouble ?? stall;
-  }
-
   #requireWritable(): void {
-    const reason = this.driver.rejectionReason();
-    if (reason !== undefined) throw new GrapevineError('UNAVAILABLE', reason, { retryAfterSeconds: 1 });
-    this.#requireDisk();
+    const unfit = this.fitness.whyUnfit('accept');
+    if (unfit === undefined) return;
+    // A disk has errors of its own, and may still take revocations and erasures.
+    if (unfit.reason === 'disk-trouble') this.#requireDisk();
+    else throw new GrapevineError('UNAVAILABLE', unfit.found, { retryAfterSeconds: 1 });
   }
 
   #requireDisk(): void {
@@ -288,7 +280,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
     if (refusal !== undefined) throw new GrapevineError(refusal.code, refusal.message, { retryAfterSeconds: 1 });
   }
 
-  #ownReport(): OwnReport & Pick<Member, 'damage' | 'disk' | 'pruning' | 'agreement' | 'voters'> {
+  #ownReport(): OwnReport & Pick<Member, 'damage' | 'disk' | 'pruning' | 'agreement' | 'voters' | 'unfitness'> {
     const { quarantined, viewRecords: mendedViews, history: damage } = this.integrity.scrubber.counts;
     const { open: forks } = this.integrity.forks.counts;
     const { clock } = this.#parts;
@@ -308,6 +300,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
       pruning: this.pruning?.report(),
       agreement: this.comparison?.report(),
       voters: this.#parts.voters,
+      unfitness: this.fitness.whyUnfit('own'),
     };
   }
 }

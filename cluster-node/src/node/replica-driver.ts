@@ -21,6 +21,8 @@ interface NodeEvents {
   committed: [segments: readonly CheckedSegment[]];
   /** The replica has processed an event. */
   stepped: [];
+  /** A member has appeared, or changed its state. */
+  membersChanged: [];
   /** See `resumeLog`. */
   logReplaced: [origin: string, adopted: readonly CheckedSegment[]];
   /** The node has stopped writing for good, and needs a new origin. */
@@ -225,6 +227,7 @@ export class ReplicaDriver {
         break;
       case 'notice':
         logNotice(effect.notice, this.#parts.logger);
+        if (effect.notice.kind === 'state') this.events.emit('membersChanged');
         if (effect.notice.kind === 'outbid') this.#parts.raiseBootEpoch(effect.notice.bootEpoch);
         break;
     }

@@ -7,6 +7,7 @@ import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { Comparison } from '../storage/comparison/comparison.ts';
 import { observeComparison } from '../storage/comparison/comparison-metrics.ts';
+import { hasHoles } from '../storage/comparison/holes-in.ts';
 import { LeftoverFile } from '../storage/comparison/leftover-file.ts';
 import type { Members } from '../storage/members/members.ts';
 import { RetentionRules } from '../storage/retention/rules.ts';
@@ -51,7 +52,7 @@ export function startComparison(
     },
     retire: (reason) => node.driver.retire(reason),
   });
-  const repeat = (name: string, activity: string, round: (stop: AbortSignal) => Promise<boolean>): void => {
+  const repeat = (name: string, activity: string, round: (stop: AbortSignal) => Promise<boolean>): BackgroundTask => {
     const { min, max } = betweenRoundsMs;
     let undecidedRounds = 0;
     const run = async (stop: AbortSignal): Promise<number> => {
@@ -60,14 +61,23 @@ export function startComparison(
         if (error instanceof DataDamage) node.suspect(error);
         throw error;
       });
+      node.fitness.events.emit('compared');
       undecidedRounds = isUndecided ? undecidedRounds + 1 : 0;
       if (undecidedRounds < 2) return min;
       return Math.max(min, Math.min(max, 9 * (systemClock.monotonicMs() - startedMs)));
     };
-    runTask(startup, new BackgroundTask({ name, activity, everyMs: min, run, logger }));
+    const task = new BackgroundTask({ name, activity, everyMs: min, run, logger });
+    runTask(startup, task);
+    return task;
   };
   repeat('leftovers', 'catching up with pruned logs', (stop) => comparison.removeLeftovers(stop));
   repeat('holes', 'fetching messages that were erased too early', (stop) => comparison.fillHoles(stop));
+  const vouching = repeat('doubts', 'asking other members to vouch for holes', (stop) => comparison.vouch(stop));
+  // Until these rounds end, the node's slots pause.
+  const hurry = (): void => vouching.hurry(0);
+  node.driver.events.on('membersChanged', hurry);
+  node.driver.events.on('committed', (segments) => segments.some(({ segment }) => hasHoles(segment)) && hurry());
+  hurry();
   observeComparison(metrics, comparison, () => fetched);
   return comparison;
 }

@@ -46,8 +46,12 @@ export async function startNode(config: Config, logger: Logger): Promise<Started
   const node = startReplication(startup, data, network, stopping.signal);
   const ended = endWhenRetired(startup, node);
   const members = watchMembers(startup, data, network, node, stopping.signal);
-  const queues = startQueues(startup, data, network, node, () => members.clock.usualMs());
   const comparison = startComparison(startup, data, node, members);
+  if (!config.node.gossip.insecure) {
+    node.fitness.members = members;
+    node.fitness.comparison = comparison;
+  }
+  const queues = startQueues(startup, data, network, node, () => members.clock.usualMs());
   node.roster = members.roster;
   node.comparison = comparison;
   node.pruning = startPruning(startup, data, node, { members, comparison });
@@ -111,6 +115,7 @@ function startQueues(
   node.driver.events.on('committed', (segments) => driver.committed(segments));
   node.driver.events.on('logReplaced', (origin, adopted) => driver.logReplaced(origin, adopted));
   node.driver.events.on('stepped', () => driver.review());
+  node.fitness.events.on('compared', () => driver.reviewNow());
   opened.defer(() => driver.stop());
   observeQueues(metrics, driver, queues.backlogs, depthLimits);
   return queues;

@@ -17,20 +17,23 @@ import { runTask, type Startup } from './startup.ts';
 const requestMs = 5_000;
 /** Time between two looks at the members that gossip lists, in milliseconds. Retention runs as often. */
 const everyMs = 1_000;
+/** Members that change within this time are asked in one roll call, in milliseconds. */
+const gatherMs = 20;
 
 /** Starts to follow the other members, their clocks and their rules. `stopping` ends all requests to them. */
 export function watchMembers(
   startup: Startup,
   { store }: NodeData,
   { access }: NodeNetwork,
-  { replica }: ClusterNode,
+  { replica, driver, fitness }: ClusterNode,
   stopping: AbortSignal,
 ): Members {
   const { config, logger } = startup;
-  const { pruneAfterSeconds, gossip, retention } = config.node;
+  const { pruneAfterSeconds, gossip, retention, queues } = config.node;
   const members = new Members({
     rules: new RetentionRules(retention),
     pruneAfterSeconds,
+    voters: queues.voters,
     forgetAfterMs: gossip.forgetAfterMs,
     store: store.log,
     views: store.views,
@@ -43,7 +46,14 @@ export function watchMembers(
       return new PeerClient({ name, http: httpUrl(member) }, access, stopping, limit);
     },
   });
-  const run = async (): Promise<undefined> => void (await members.watch());
-  runTask(startup, new BackgroundTask({ name: 'members', activity: 'asking the other members', everyMs, run, logger }));
+  const run = async (): Promise<number> => {
+    await members.watch();
+    fitness.events.emit('compared');
+    return Math.max(gatherMs, Math.min(everyMs, members.nextRollCallInMs));
+  };
+  const task = new BackgroundTask({ name: 'members', activity: 'asking the other members', everyMs, run, logger });
+  runTask(startup, task);
+  task.hurry(0);
+  driver.events.on('membersChanged', () => task.hurry(gatherMs));
   return members;
 }

@@ -161,7 +161,7 @@ const queues = z
       })
       .default([])
       .describe(
-        'Names of the 1, 3, 5 or 7 nodes that decide who delivers jobs, and deliver them; work queues need a majority of them. Without names, work queues are off. Must be the same on every node, except while one name is added or removed. Higher: more nodes may fail, and each settlement waits for more of them.',
+        'Names of the 1, 3, 5 or 7 nodes that deliver jobs and decide conditional publishes; both need a majority of them. Without names, both are off. Must be the same on every node, except while one name is added or removed. Higher: more nodes may fail, and each settlement waits for more of them.',
       ),
     leaseMs: z
       .int()

@@ -6,6 +6,7 @@
 import { z } from 'zod';
 import { agreementSchema } from './cluster/agreement.ts';
 import { diskUsageSchema, pruningSchema } from './cluster/node-space.ts';
+import { unfitnessSchema } from './cluster/unfitness.ts';
 import { boundedList } from './input/bounded-list.ts';
 import { expected } from './input/expected.ts';
 import { hashSchema, hlcSchema, originSchema, sizeSchema, tokenSchema } from './input/identifiers.ts';
@@ -253,6 +254,8 @@ const memberSchema = z.object({
   agreement: agreementSchema.optional(),
   /** Its `node.queues.voters`. Absent up to release 0.4.0. */
   voters: z.array(z.string()).readonly().optional(),
+  /** Absent if the node is fit to own slots, or runs release 0.5.0. */
+  unfitness: unfitnessSchema.optional(),
 });
 export type Member = z.infer<typeof memberSchema>;
 

@@ -5,7 +5,15 @@ import { readGroups } from './read-groups.ts';
 
 const nowMs = Date.parse('2030-01-01T12:00:00Z');
 const unknown = { trouble: null, damage: null, disk: null, pruning: null, agreement: null, brokenObjects: null };
-const node = (name, changes) => ({ name, state: 'alive', reachable: true, voters: null, ...unknown, ...changes });
+const node = (name, changes) => ({
+  name,
+  state: 'alive',
+  reachable: true,
+  voters: null,
+  unfitness: null,
+  ...unknown,
+  ...changes,
+});
 const proven = { kind: 'proven', upToMs: 0, isExact: false };
 const unproven = { kind: 'unproven', reason: 'No.', isInStep: false };
 const pair = (verdict) => ({ verdict, pairs: [{ a: 'a', b: 'b', state: verdict }] });
@@ -118,4 +126,24 @@ test('queues are checked through a bff-web of release 0.4.0, which does not coun
     return { queueGroups: { nodes: [old], pageInfo: { hasNextPage: false, endCursor: null } } };
   };
   assert.deepEqual(await readGroups(send), { groups: [group], unchecked: undefined });
+});
+
+test('different lists of voters are a problem, whatever the order of their names', () => {
+  const problemsOf = (...lists) =>
+    health({ nodes: lists.map((list, i) => node('abc'[i], { voters: [...list] })) }).problems;
+  assert.deepEqual(problemsOf('abc', 'cba', 'bac'), []);
+  const [{ sentence, details }] = problemsOf('abc', 'abc', 'c');
+  assert.equal(sentence, 'the nodes have different lists of voters');
+  assert.deepEqual(details.slice(0, 2), ['  a, b and c (at a and b)', '  c (at c)']);
+});
+
+test('an unfit voter is named with its reason, its remedy and the effect on callers', () => {
+  const unfitness = { reason: 'other-rules', found: 'Its rules differ.', remedy: 'correct them', isLastResort: false };
+  const problemsOf = (voters, changes = {}) =>
+    health({ nodes: [node('a', { voters, unfitness: { ...unfitness, ...changes } }), node('b', { voters })] }).problems;
+  const [handedOver] = problemsOf(['a', 'b']);
+  assert.match(handedOver.sentence, /^a is not fit to decide, so other voters take .*: Its rules differ$/);
+  assert.deepEqual(handedOver.details, ['correct them']);
+  assert.match(problemsOf(['a'])[0].sentence, /no other voter is, so jobs wait and conditional publishes fail/);
+  assert.deepEqual([problemsOf(['b']), problemsOf(['a'], { remedy: null })], [[], []]);
 });

@@ -7,6 +7,7 @@ import { type NodeFacts, nodeProblems } from './node-problems.ts';
 import type { Problem } from './problem.ts';
 import { type GroupFacts, queueProblems } from './queue-problems.ts';
 import { type PairFacts, replicaProblems } from './replica-problems.ts';
+import { voterProblems } from './voter-problems.ts';
 
 /** What the servers report, and what the nodes have signed. */
 export interface ClusterFacts {
@@ -50,6 +51,7 @@ export function healthOf(facts: ClusterFacts): Health {
     problems: [
       ...replicaProblems(finding, consistency.pairs, nodes),
       ...nodeProblems(nodes, nowMs),
+      ...voterProblems(nodes),
       ...missingVoters(nodes, finding.kind === 'incomplete' ? finding.missing : []),
       ...gatewayProblems(services, gateways, nowMs),
       ...queueProblems(groups, nowMs),

@@ -1,11 +1,12 @@
 import { agreementWarnings, refusesByClock } from '../contracts/cluster/agreement-words.ts';
 import type { NodeSpace } from '../contracts/cluster/node-space.ts';
 import { spaceWarnings } from '../contracts/cluster/space-words.ts';
-import { ifGoneForGood, type VoterFacts } from './lost-nodes.ts';
+import { ifGoneForGood } from './lost-nodes.ts';
 import { counted, type Problem } from './problem.ts';
+import type { OwnerFacts } from './voter-problems.ts';
 
 /** The fields of GraphQL's `ClusterNode` that show problems. */
-export interface NodeFacts extends NodeSpace, Pick<VoterFacts, 'voters'> {
+export interface NodeFacts extends NodeSpace, Omit<OwnerFacts, 'name'> {
   readonly state: string;
   readonly reachable: boolean;
   readonly trouble: string | null;

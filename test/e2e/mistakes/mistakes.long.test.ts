@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { connect } from '@grapevine/client/connect.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { readIdentityKey } from '../../fixtures/key-files.ts';
@@ -22,11 +23,14 @@ const monthSeconds = 30 * 86_400;
 const yearMs = 365 * 86_400_000;
 const invoices = Array.from({ length: 50 }, (_, i) => ({ topic: 'invoices', body: `invoice ${i}` }));
 
+/** Enough topics that each node owns some. */
+const books = Array.from({ length: 12 }, (_, i) => `invoices-${i}`);
+
 const rulesWith = (invoiceSeconds) => ({
   GRAPEVINE_NODE__PRUNE_AFTER_SECONDS: '1',
   GRAPEVINE_NODE__RETENTION: JSON.stringify([
     { topics: 'metrics', maxAgeSeconds: 1 },
-    { topics: 'invoices', maxAgeSeconds: invoiceSeconds },
+    { topics: 'invoices*', maxAgeSeconds: invoiceSeconds },
   ]),
 });
 const rules = rulesWith(monthSeconds);
@@ -43,7 +47,9 @@ before(async () => {
   await Promise.all(cluster.nodes.map(({ name }) => cluster.run(name, root, rules)));
   await Promise.all(['bff-web', 'bff-mobile', 'bff-service'].map((name) => cluster.run(name, root)));
   await cluster.run('gateway', root);
-  token = await tokenOf(dataDir, 'operator', { scope: 'cluster:read cluster:admin messages:read' });
+  token = await tokenOf(dataDir, 'operator', {
+    scope: 'cluster:read cluster:admin messages:read messages:write queues:work',
+  });
   const { acknowledged } = await cluster.nodes[1].publish({ messages: invoices, acks: 3, timeoutMs: 20_000 });
   assert.ok(acknowledged);
 });
@@ -88,6 +94,7 @@ test('a mistyped rule is named, costs an emptied node nothing, and heals once it
   const { ending } = await untilStatus(
     /^equal: all 3 replicas have the same root, but the nodes differ in rules\n/,
     /\nnode-1 has other rules for retention or pruning than node-2 and node-3, so/,
+    /\nnode-1 is not fit to decide, so other voters take its .*retention rules/,
   );
   assert.equal(ending, 0);
   {
@@ -114,12 +121,15 @@ test('a mistyped rule is named, costs an emptied node nothing, and heals once it
   }
 });
 
-test('a node whose clock is a year ahead keeps its messages, and its clock is named', async () => {
+test('a node whose clock is a year ahead keeps its messages, accepts none, and its clock is named', async () => {
   const [, second, { name, url }] = cluster.nodes;
-  await cluster.run(name, root, { ...rules, ...shiftedClock(yearMs) });
+  await cluster.launch(name, root, { ...rules, ...shiftedClock(yearMs) });
   const key = readIdentityKey(join(dataDir, 'secrets/cluster.key'), 'node-identity');
   const clock = { ...systemClock, wallMs: () => Date.now() + yearMs };
   const ahead = new NodeApi(name, url, new IdentitySigner(key, 'node', clock));
+  const isRefusing = async () => /clock of this node is 365 days ahead/.test((await ahead.raw('/readyz')).text);
+  await until(`${name} says why it is not ready`, isRefusing, deadlineMs);
+  await assert.rejects(publishMetric(ahead), /365 days ahead/);
   // This shows that its retention runs.
   await untilResponse(ahead, await publishMetric(second), 410);
   assert.equal((await ahead.topic('invoices')).length, invoices.length);
@@ -132,6 +142,30 @@ test('a node whose clock is a year ahead keeps its messages, and its clock is na
   assert.doesNotMatch(stdout, /node-3 (does|did) not respond/);
 
   await cluster.run(name, root, rules);
+  await untilNoWarning(3);
+});
+
+// This comes after the wrong clock: once queues are in use, a node that reaches no voters erases nothing.
+test('a node with a mistyped rule gives away no taken name, and skips no job', async (t) => {
+  const [first] = cluster.nodes;
+  const client = connect({ url: cluster.gateway, token });
+  t.after(() => client.close());
+  const claim = (topic, name) => client.publishIf(topic, name, { key: 'owner', newest: null });
+  await Promise.all(books.map((topic) => claim(topic, 'Ada')));
+  await cluster.run('node-1', root, rulesWith(1));
+  await until('node-1 has erased the keys', async () => (await first.topics()).every(({ count }) => count === 0));
+
+  await Promise.all(books.map((topic) => assert.rejects(claim(topic, 'Bob'), { code: 'KEY_CHANGED' })));
+  await client.publishAll(books.map((topic) => ({ topic, body: 'later' })));
+  const done = new Set();
+  const stop = new AbortController();
+  const work = (topic) => client.queue(topic).work(({ id }) => void done.add(id), { signal: stop.signal });
+  const workers = books.map(work);
+  await until('all jobs have run', () => done.size === 2 * books.length, deadlineMs);
+  stop.abort();
+  await Promise.all(workers);
+
+  await cluster.run('node-1', root, rules);
   await untilNoWarning(3);
 });
 

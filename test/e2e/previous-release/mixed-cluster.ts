@@ -51,6 +51,16 @@ export class MixedCluster implements AsyncDisposable {
 
   /** Stops the process called `name` if it runs, starts it from `checkout`, and waits until it is ready. */
   async run(name: string, checkout: string, settings: Readonly<Record<string, string>> = {}): Promise<void> {
+    const { child, lastLines, readiness } = await this.launch(name, checkout, settings);
+    const isReady = async () => child.exitCode !== null || (await request(readiness)).status === 200;
+    await until(`${name} is ready`, isReady, readyMs).catch((cause: unknown) => {
+      throw new Error(withOutput(`${name} did not become ready`, lastLines), { cause });
+    });
+    assert.equal(child.exitCode, null, withOutput(`${name} did not start`, lastLines));
+  }
+
+  /** Like `run`, but does not wait for the new process. */
+  async launch(name: string, checkout: string, settings: Readonly<Record<string, string>>) {
     const plan = this.#plans.find((one) => one.name === name);
     assert.ok(plan !== undefined, `the cluster has no ${name}`);
     await this.stop(name);
@@ -64,11 +74,7 @@ export class MixedCluster implements AsyncDisposable {
     };
     createInterface(child.stderr).on('line', (line) => record(line, true));
     createInterface(child.stdout).on('line', (line) => record(line, /"level":"(error|fatal)"/.test(line)));
-    const isReady = async () => child.exitCode !== null || (await request(plan.readiness)).status === 200;
-    await until(`${name} is ready`, isReady, readyMs).catch((cause: unknown) => {
-      throw new Error(withOutput(`${name} did not become ready`, lastLines), { cause });
-    });
-    assert.equal(child.exitCode, null, withOutput(`${name} did not start`, lastLines));
+    return { child, lastLines, readiness: plan.readiness };
   }
 
   portOf(name: string, protocol: 'tcp' | 'udp'): number {

@@ -70,7 +70,7 @@ export const badMemberMutants: readonly Mutant[] = [
     scenarios,
   ),
   mutant('keeps the holes that its earlier rules have made', 'retention/progress.ts', [
-    'uncheckAllHoles(batch);',
+    'uncheckedHoles.addAll(batch);',
     '{}',
   ]),
   mutant('prunes unchecked holes', 'pruning/pruning.ts', ['unchecked === undefined || ', 'true || '], scenarios),

@@ -15,6 +15,7 @@ export const documents = {
     nodes {
       name origin state reachable root messages startedAt protocol version commit trouble http udp forks quarantined mendedViews
       catchUp { from entries of bytesPerSecond } damage { records lastFoundAt } brokenObjects voters
+      unfitness { reason found remedy isLastResort }
       ${agreementFields}
     }
   } }`,

@@ -11,6 +11,7 @@ import { PairStateType } from './comparison.ts';
 import { ForkType } from './fork.ts';
 import { SignedHeadType } from './inclusion-proof.ts';
 import { DiskUsageType, PruningType } from './node-space.ts';
+import { UnfitnessType } from './unfitness.ts';
 
 /** Cost of a separate request to the node. */
 const headRules: FieldRules = { cost: 10 };
@@ -112,6 +113,11 @@ export const ClusterNodeType = builder.objectRef<NodeReport>('ClusterNode').impl
     voters: t.exposeIDList('voters', {
       nullable: true,
       description: 'Its `node.queues.voters`; null if it does not respond or does not report them.',
+    }),
+    unfitness: t.expose('unfitness', {
+      type: UnfitnessType,
+      nullable: true,
+      description: 'Null if the node is fit, does not respond or does not report it.',
     }),
     damage: t.expose('damage', {
       type: DamageHistoryType,

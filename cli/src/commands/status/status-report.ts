@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { elapsedMs, type SendDocument } from '@grapevine/shared/audit/graphql-prover.ts';
 import { agreementFields } from '@grapevine/shared/contracts/cluster/agreement.ts';
 import { nodeSpaceFields, nodeSpaceSchema } from '@grapevine/shared/contracts/cluster/node-space.ts';
+import { unfitnessFields, unfitnessSchema } from '@grapevine/shared/contracts/cluster/unfitness.ts';
 import type { CellList } from '@grapevine/shared/contracts/edge/cells.ts';
 import { hashSchema, originSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { catchUpSchema, memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
@@ -43,6 +44,7 @@ const reportSchema = z.object({
       pruning: nodeSpaceSchema.shape.pruning,
       agreement: nodeSpaceSchema.shape.agreement,
       voters: z.array(z.string()).nullable().default(null),
+      unfitness: unfitnessSchema.nullable().default(null),
     }),
   ),
   services: z
@@ -77,7 +79,7 @@ export interface Status extends Report, ReadGroups, Partial<CellList> {
 
 /** The fields that a BFF of release 0.4.0 lacks. */
 const addedFields = {
-  ofNodes: `${agreementFields} damage { records lastFoundAt } voters`,
+  ofNodes: `${agreementFields} damage { records lastFoundAt } voters ${unfitnessFields}`,
   ofCluster: 'gateways { name troubles instances { upstream url state inUse reason } }',
 };
 

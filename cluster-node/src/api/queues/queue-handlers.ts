@@ -95,13 +95,14 @@ export function queueHandlers(
     },
     listGroups: (part, { identity }) => queues.list(part, (group, topics) => mayInspect(identity, group, topics)),
     vote(question) {
-      const { requestId, agreed, vector, isRecovering, doubts } = queues.vote(question);
+      const { requestId, agreed, vector, isRecovering, doubts, rank } = queues.vote(question);
       return {
         requestId,
         agreed: [...agreed],
         vector: encodeToken(vector),
         isRecovering,
         doubts: [...doubts],
+        rank,
         knownSettings: Object.keys(addedSettings),
       };
     },

@@ -96,8 +96,10 @@ export type QueueEvent =
   | { readonly type: 'held'; readonly voter: string; readonly size: number }
   | { readonly type: 'vote-request'; readonly from: string; readonly request: VoteRequest }
   | { readonly type: 'vote-response'; readonly from: string; readonly response: VoteResponse }
-  /** The nodes that can own groups, this one included if it can. */
-  | { readonly type: 'nodes'; readonly available: readonly string[] }
+  /** The voters that take part, this one included if it does. `owners`: those that should own slots; all by default. */
+  | { readonly type: 'nodes'; readonly available: readonly string[]; readonly owners?: readonly string[] }
+  /** Whether this node may decide for the others, as it may at first. Otherwise its slots pause. */
+  | { readonly type: 'fitness'; readonly mayDecide: boolean }
   /** A worker wants up to `count` messages, and waits up to `timeoutMs` for the first. */
   | {
       readonly type: 'lease';

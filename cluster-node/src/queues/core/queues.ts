@@ -18,6 +18,7 @@ import { majorityOf, Voter } from './ownership/voter.ts';
 import type { ConditionalPublish } from './plans/conditions.ts';
 import { OwnedPlans } from './plans/owned-plans.ts';
 import type { RoundPorts } from './plans/rounds.ts';
+import { unlessUnfit } from './plans/unless-unfit.ts';
 import { KnownRecords } from './records/known-records.ts';
 import type { Claim, Place, QueueRecord } from './records/records.ts';
 import type { WaitingReason } from './waiting/waiting-reason.ts';
@@ -79,7 +80,8 @@ export class Queues {
     });
     this.#agenda = new Agenda({ mayDeliver, retire: (queue) => this.#slotOf(queue.state.group)?.retire(queue) });
     const shared = { ...ports, effects: this.#effects, confirmations: this.#confirmations };
-    this.#plans = new OwnedPlans({ ...shared, name, plans: this.known.plans });
+    const keys = unlessUnfit(ports.keys, () => this.#ownership.mayDecide);
+    this.#plans = new OwnedPlans({ ...shared, keys, name, plans: this.known.plans });
     this.#slotPorts = {
       ...shared,
       options,
@@ -167,7 +169,7 @@ export class Queues {
 
   /** Reads the first messages of a group, so that `explain` knows them. */
   inspect(group: string, now: Now): void {
-    this.#slotOf(group)?.inspect(group, now);
+    if (this.#ownership.mayDecide) this.#slotOf(group)?.inspect(group, now);
   }
 
   /** What the log says about a group. */
@@ -204,8 +206,11 @@ export class Queues {
         this.#agenda.touchStalled();
         return true;
       case 'nodes':
-        this.#ownership.useNodes(event.available);
+        this.#ownership.useNodes(event.available, event.owners);
         if (event.available.length < majorityOf(this.#options.voters.length)) this.#endWaits(now);
+        return true;
+      case 'fitness':
+        this.#useFitness(event.mayDecide, now);
         return true;
       case 'cancel':
         this.#cancel(event, now);
@@ -248,6 +253,20 @@ export class Queues {
   /** Reads all backlogs again, because the places of the replaced log may now contain other messages. */
   #logReplaced({ origin, size }: Extract<QueueEvent, { type: 'log-replaced' }>, now: Now): void {
     this.known.applied.set(origin, size);
+    this.#readAgain(now);
+  }
+
+  /**
+   * An unfit node must read no backlog, because a settlement also covers the holes before its job. Backlogs are read
+   * only for waiting workers. Afterwards, holes may have been filled.
+   */
+  #useFitness(mayDecide: boolean, now: Now): void {
+    this.#ownership.mayDecide = mayDecide;
+    if (mayDecide) this.#readAgain(now);
+    else this.#endWaits(now);
+  }
+
+  #readAgain(now: Now): void {
     for (const queue of this.#loadedQueues()) {
       queue.backlog.readAgain(now);
       this.#agenda.touch(queue);
@@ -255,8 +274,8 @@ export class Queues {
   }
 
   /**
-   * Refuses all waiting workers when too few nodes are available. This node may be cut off, and its workers would then
-   * wait here while another node delivers.
+   * Refuses all waiting workers when this node is unfit, or may be cut off. They would otherwise wait here while
+   * another node delivers.
    */
   #endWaits(now: Now): void {
     for (const queue of this.#loadedQueues()) {
@@ -279,7 +298,7 @@ export class Queues {
   #route(request: GroupRequest, now: Now): void {
     const { type, ticket, group } = request;
     const slot = slotOf(group);
-    const owned = this.#slots.get(slot);
+    const owned = this.#servedSlot(slot);
     const needsRoom = owned?.queues.has(group) !== true;
     // During a replay, the records of an extension would still name the previous replay, and so be void.
     if (type === 'extend' && request.receipts.length > 0 && this.#pending.isReplaying(group))
@@ -293,7 +312,7 @@ export class Queues {
 
   #publishIf(request: ConditionalPublish, now: Now): void {
     const slot = slotOf(request.group);
-    const claim = this.#slots.get(slot)?.claim;
+    const claim = this.#servedSlot(slot)?.claim;
     if (claim === undefined || !this.known.board.isHighest(claim)) this.#redirect(request.ticket, slot);
     // Otherwise the request would wait here, and could be stored long after its sender has given up.
     else if (!this.#ownership.mayDeliver(slot, now.monotonicMs)) this.#effects.refuse(request.ticket, 'no-quorum');
@@ -336,6 +355,11 @@ export class Queues {
     for (const [slot, owned] of this.#slots) {
       if (this.#ownership.mayDeliver(slot, now.monotonicMs)) owned.completeTakeover(now);
     }
+  }
+
+  /** Returns a slot if this node owns it, and is fit to serve its requests. */
+  #servedSlot(slot: number): OwnedSlot | undefined {
+    return this.#ownership.mayDecide ? this.#slots.get(slot) : undefined;
   }
 
   /** Returns the slot of a group if this node owns it. */

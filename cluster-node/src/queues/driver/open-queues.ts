@@ -61,7 +61,8 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
   if (voters.length === 0) return undefined;
   const queueNode: QueueNode = {
     hasJoined: () => node.replica.hasJoined,
-    canWrite: () => node.canWrite,
+    canWrite: () => node.fitness.diskTrouble === undefined,
+    unfitness: () => node.fitness.whyUnfit('own'),
     flushed: () => node.replica.flushed.vector,
     members: () => node.replica.members(),
     heldBy: (origin) => node.replica.heldBy(origin),

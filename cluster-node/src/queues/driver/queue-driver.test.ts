@@ -31,7 +31,14 @@ async function startDriver(t, voters, others = {}) {
   const flushed = () => new Map(log.heads().map((head) => [head.origin, head.size]));
   const driver = new QueueDriver({
     options: { name: 'node-1', origin: origin.id, boot: 1, voters, leaseMs: 30_000, hasLostVotes: false },
-    node: { hasJoined: () => true, canWrite: () => true, flushed, members: () => others.members ?? [], ...others.node },
+    node: {
+      hasJoined: () => true,
+      canWrite: () => true,
+      unfitness: () => undefined,
+      flushed,
+      members: () => others.members ?? [],
+      ...others.node,
+    },
     views: log.views,
     logger: { warn() {}, error() {} },
     askVoter: others.askVoter,

@@ -1,4 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
+import type { Unfitness } from '@grapevine/shared/contracts/cluster/unfitness.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { erasuresTopic, queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
@@ -11,6 +12,7 @@ import type { Now } from '../../replication/core/ports.ts';
 import type { EntryDraft } from '../../replication/wire/entry-draft.ts';
 import type { MemberDigest } from '../../replication/wire/messages.ts';
 import type { Bodies } from '../../storage/archive/bodies.ts';
+import { hasHoles } from '../../storage/comparison/holes-in.ts';
 import { DataDamage, unlessDamaged } from '../../storage/store/damage.ts';
 import type { WriteKind } from '../../storage/store/disk/reserve-shares.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
@@ -19,6 +21,7 @@ import { erasedBy } from '../../storage/views/erasure/requested-erasures.ts';
 import type { Views } from '../../storage/views/views.ts';
 import type { OwnerRequest, QueueEffect, QueueEvent } from '../core/events.ts';
 import type { MessageReader } from '../core/message.ts';
+import { preferredOwner } from '../core/ownership/slots.ts';
 import type { VoteResponse } from '../core/ownership/voter.ts';
 import type { StoredPlan } from '../core/plans/plan.ts';
 import { planIn } from '../core/plans/plan-bytes.ts';
@@ -33,7 +36,7 @@ import { isGone } from './reading/gone-messages.ts';
 import type { RecentMessages } from './reading/recent-messages.ts';
 import { readPlans, readQueueRecords } from './reading/stored-records.ts';
 import type { StoredResults } from './reading/stored-results.ts';
-import { type AskVoter, type Survey, type Vote, type VoteQuestion, Voters } from './voters.ts';
+import { type AskVoter, type Rank, rankOf, type Survey, type Vote, type VoteQuestion, Voters } from './voters.ts';
 
 export interface QueueDriverOptions {
   readonly name: string;
@@ -53,6 +56,8 @@ export interface QueueNode {
   hasJoined(): boolean;
   /** Whether its disk accepts writes. */
   canWrite(): boolean;
+  /** Why it should not own slots. */
+  unfitness(): Unfitness | undefined;
   /** What is on disk of each log. */
   flushed(): Vector;
   members(): readonly MemberDigest[];
@@ -76,7 +81,7 @@ export interface QueueDriverParts extends Pick<QueuesPorts, 'keys' | 'usualMs'> 
   readonly reader: MessageReader;
   readonly results: StoredResults;
   /** From which `reader` takes new messages. */
-  readonly recent: Pick<RecentMessages, 'add' | 'logReplaced'>;
+  readonly recent: Pick<RecentMessages, 'add' | 'logReplaced' | 'clear'>;
   readonly askVoter: AskVoter;
   /** Called when this node votes again after a loss of its data. Throws if the disk fails. */
   readonly onVotesRecovered: () => void;
@@ -104,6 +109,11 @@ const checkpointEvery = 1_000;
  * Time between two reviews of the members. A node that died is noticed after two seconds, so more often would not help.
  */
 const reviewMs = 200;
+/**
+ * For how long the readiness of a starting voter waits for it to become fit, in milliseconds. That usually takes a
+ * moment, and the next voter should not be stopped before. Copying a long history must not delay the start.
+ */
+const becomeFitMs = 3_000;
 /** Time after which records that could not be read are tried again. Repairs take seconds. */
 const reloadMs = 5_000;
 /** Longest time for handing over all groups: claims, votes and releases take a few tenths of a second. */
@@ -147,8 +157,15 @@ export class QueueDriver implements Stoppable {
   #ticket = 0;
   #vote: VoteResponse | undefined;
   #available: readonly string[] = [];
-  /** Whether this node has found out which voters are available. Before, it would claim the groups of others. */
-  #knowsVoters = false;
+  #owners: readonly string[] = [];
+  #unfitness: Unfitness | undefined;
+  /**
+   * Until when readiness waits for this voter to become fit. Undefined until it has found out which voters are
+   * available; before, it would claim the groups of others.
+   */
+  #fitByMs: number | undefined;
+  /** Whether a request has asked for the first owner of a slot. */
+  #isWanted = false;
   #reviewAtMs = 0;
   #loadAtMs = 0;
   #timer: NodeJS.Timeout | undefined;
@@ -165,7 +182,8 @@ export class QueueDriver implements Stoppable {
       voters: options.voters,
       members: () => node.members(),
       canWrite: () => node.canWrite(),
-      isUsed: () => this.#queues?.isUsed ?? false,
+      rank: () => this.#rank,
+      isUsed: () => this.#isWanted || this.#queues?.isUsed === true,
       clock: parts.clock,
       isRecovering: () => this.#queues?.isRecovering ?? false,
       ask: (voter, request, timeoutMs) => {
@@ -185,14 +203,15 @@ export class QueueDriver implements Stoppable {
   }
 
   /**
-   * Whether this voter still reads the records, or asks the other voters for the first time. Until that ends, no other
-   * voter should be restarted.
+   * Whether this voter still reads the records, asks the other voters for the first time, or is about to become fit.
+   * Until that ends, no other voter should be restarted.
    */
   get isAboutToVote(): boolean {
     const { name, voters } = this.#parts.options;
     // A voter whose records are damaged (`#loadAtMs` is set) does not count. The repair may need other nodes, so their
     // start must not wait for this voter.
-    return !this.#knowsVoters && this.#loadAtMs === 0 && voters.includes(name);
+    if (this.#loadAtMs !== 0 || !voters.includes(name)) return false;
+    return this.#fitByMs === undefined || performance.now() < this.#fitByMs;
   }
 
   /** The core, for reading its state. Throws `UNAVAILABLE` while this node is starting. */
@@ -201,9 +220,20 @@ export class QueueDriver implements Stoppable {
     throw new GrapevineError('UNAVAILABLE', 'The work queues of this node are starting.', { retryAfterSeconds: 1 });
   }
 
-  /** The voters that run and can own groups. */
+  /** The voters that run and take part. */
   get available(): readonly string[] {
     return this.#available;
+  }
+
+  /** Whether any voter may own slots, as far as this node knows. */
+  get hasOwners(): boolean {
+    return this.#owners.length > 0;
+  }
+
+  /** Returns the voter that should claim a slot without an owner. From now on, this node watches the other voters. */
+  firstOwnerOf(slot: number): string | undefined {
+    this.#isWanted = true;
+    return preferredOwner(slot, this.#owners);
   }
 
   /** Whether this node reaches enough voters that do not abstain. */
@@ -245,14 +275,24 @@ export class QueueDriver implements Stoppable {
       return;
     }
     if (nowMs < this.#reviewAtMs) return;
+    this.#reviewFitness();
     const { name } = this.#parts.options;
     const available = this.#voters.available().filter((voter) => !this.#isLeaving || voter !== name);
-    this.#knowsVoters ||= this.#voters.hasTriedAll;
-    if (!this.#knowsVoters) return;
+    if (this.#fitByMs === undefined && !this.#voters.hasTriedAll) return;
+    const isPassing = ['asking', 'behind', 'unchecked-holes'].includes(this.#unfitness?.reason ?? '');
+    this.#fitByMs = isPassing ? (this.#fitByMs ?? nowMs + becomeFitMs) : 0;
     this.#reviewAtMs = nowMs + reviewMs;
-    if (available.join() === this.#available.join()) return;
+    const owners = this.#voters.owners(available);
+    if (available.join() === this.#available.join() && owners.join() === this.#owners.join()) return;
     this.#available = available;
-    this.#step({ type: 'nodes', available });
+    this.#owners = owners;
+    this.#step({ type: 'nodes', available, owners });
+  }
+
+  /** Call this when the node's fitness may have changed. */
+  reviewNow(): void {
+    this.#reviewAtMs = 0;
+    this.review();
   }
 
   /** Call this with the segments of every commit. */
@@ -277,6 +317,8 @@ export class QueueDriver implements Stoppable {
       this.#loading.known.plans.apply(plans);
       return;
     }
+    // The queues must not take these holes for absent messages, not even until the next review.
+    if (segments.some(({ segment }) => hasHoles(segment))) this.#reviewFitness();
     this.#parts.recent.add(segments);
     const sizes = segments
       .map(({ segment: { origin, head } }) => ({ origin, size: head.size }))
@@ -305,7 +347,7 @@ export class QueueDriver implements Stoppable {
     this.#vote = undefined;
     this.#step({ type: 'vote-request', from: '', request });
     const vote = this.#vote as VoteResponse | undefined;
-    if (vote !== undefined) return { ...vote, doubts: this.#voters.doubts() };
+    if (vote !== undefined) return { ...vote, ...this.#voters.standing() };
     throw new GrapevineError('UNAVAILABLE', 'This node does not vote yet, because it is starting.', {
       retryAfterSeconds: 1,
     });
@@ -376,6 +418,20 @@ export class QueueDriver implements Stoppable {
     for (const { origin, size } of sizes) this.#applied.set(origin, size);
     this.#step({ type: 'flushed', sizes, records: [], topics: [], written: [] });
     this.review();
+  }
+
+  get #rank(): Rank {
+    return rankOf(this.#unfitness);
+  }
+
+  #reviewFitness(): void {
+    const couldDecide = this.#rank !== 'unfit';
+    this.#unfitness = this.#parts.node.unfitness();
+    const mayDecide = this.#rank !== 'unfit';
+    if (mayDecide === couldDecide) return;
+    // Messages that have filled holes were part of no commit.
+    if (mayDecide) this.#parts.recent.clear();
+    this.#step({ type: 'fitness', mayDecide });
   }
 
   #newQueues(): Queues {

@@ -7,7 +7,7 @@ import { Voters } from './voters.ts';
 const vote = { requestId: 0, agreed: [], vector: new Map(), isRecovering: false, doubts: [] };
 
 /** The voters as `node-1` sees them. The other one responds with `response`. */
-function votersWith(response, names = ['node-1', 'node-2']) {
+function votersWith(response, names = ['node-1', 'node-2'], rank = 'fit') {
   const other = { member: record(2), questions: 0 };
   let timeMs = 0;
   const voters = new Voters({
@@ -16,6 +16,7 @@ function votersWith(response, names = ['node-1', 'node-2']) {
     members: () => [record(1), other.member],
     isRecovering: () => false,
     canWrite: () => true,
+    rank: () => rank,
     isUsed: () => false,
     clock: { monotonicMs: () => timeMs },
     ask: async () => {
@@ -40,14 +41,14 @@ test('voters are available immediately after the start of this node, and after t
   assert.deepEqual(await availableAt(700), ['node-1', 'node-2']);
 });
 
-test('a voter whose release has no work queues is asked only every ten seconds', async () => {
+test('a voter whose work queues are off is asked only every ten seconds', async () => {
   const { other, availableAt } = votersWith(undefined);
   for (const nowMs of [500, 700, 10_400, 10_500, 10_700]) assert.deepEqual(await availableAt(nowMs), ['node-1']);
   assert.equal(other.questions, 2);
 });
 
 test('a node that is no voter any more says so to those that still have the old list', () => {
-  assert.deepEqual(votersWith(vote, ['node-2']).voters.doubts(), ['node-1']);
+  assert.deepEqual(votersWith(vote, ['node-2']).voters.standing(), { doubts: ['node-1'] });
 });
 
 test('a voter that gets votes, but no gossip from a majority, tells the others to take its groups', async () => {
@@ -55,7 +56,26 @@ test('a voter that gets votes, but no gossip from a majority, tells the others t
   await availableAt(500);
   const doubtsWhile = (state) => {
     other.member = record(2, { state });
-    return voters.doubts();
+    return voters.standing().doubts;
   };
   assert.deepEqual(['suspect', 'dead', 'alive'].map(doubtsWhile), [[], ['node-1'], []]);
+});
+
+test('an unfit voter still takes part, and slots go to the voters of the best rank', async () => {
+  for (const [own, other, owners] of [
+    ['fit', 'last-resort', ['node-1']],
+    ['unfit', 'fit', ['node-2']],
+    ['unfit', 'last-resort', ['node-2']],
+    ['last-resort', 'last-resort', ['node-1', 'node-2']],
+    ['unfit', 'unfit', []],
+  ]) {
+    const response = other === 'fit' ? vote : { ...vote, doubts: ['node-2'], rank: other };
+    const { voters, availableAt } = votersWith(response, undefined, own);
+    const available = await availableAt(500);
+    assert.deepEqual([available, voters.owners(available)], [['node-1', 'node-2'], owners]);
+  }
+});
+
+test('an unfit voter doubts itself, so that voters of release 0.5.0 take its slots', () => {
+  assert.deepEqual(votersWith(vote, undefined, 'unfit').voters.standing(), { doubts: ['node-1'], rank: 'unfit' });
 });

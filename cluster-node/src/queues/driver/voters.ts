@@ -1,22 +1,36 @@
+import type { Unfitness } from '@grapevine/shared/contracts/cluster/unfitness.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { MemberDigest } from '../../replication/wire/messages.ts';
 import { majorityOf, type VoteRequest, type VoteResponse } from '../core/ownership/voter.ts';
-import { type Doubts, VoterFitness } from './voter-fitness.ts';
+import { type Doubts, VoterDoubts } from './voter-doubts.ts';
 
 /** `leaving`: the node that asks, if it is about to stop. */
 export interface VoteQuestion extends VoteRequest {
   readonly leaving?: { readonly name: string; readonly boot: number } | undefined;
 }
 
+/** Whether a voter should own slots: see `Unfitness`. */
+export type Rank = 'fit' | 'last-resort' | 'unfit';
+
+export function rankOf(unfitness: Unfitness | undefined): Rank {
+  if (unfitness === undefined) return 'fit';
+  return unfitness.isLastResort ? 'last-resort' : 'unfit';
+}
+
 export interface Vote extends VoteResponse {
   readonly doubts: Doubts;
+  /**
+   * Set if the voter takes part, but is not fit. It then also names itself in `doubts`, because only that makes voters
+   * of release 0.5.0 take its slots.
+   */
+  readonly rank?: Exclude<Rank, 'fit'> | undefined;
   /** Those of the `addedSettings` of groups that its release follows. */
   readonly knownSettings?: readonly string[];
 }
 
 /**
- * Returns the vote of a member; undefined if it belongs to a release without work queues. Rejects if it does not
+ * Returns the vote of a member; undefined if its work queues are off. Rejects if it does not
  * respond in time.
  */
 export type AskVoter = (voter: MemberDigest, request: VoteQuestion, timeoutMs: number) => Promise<Vote | undefined>;
@@ -38,7 +52,8 @@ export interface VotersParts {
   /** Whether this node abstains. */
   isRecovering(): boolean;
   canWrite(): boolean;
-  /** Whether any group has ever had an owner. Otherwise voters need not watch each other. */
+  rank(): Rank;
+  /** Whether any group has ever had or needed an owner. Otherwise voters need not watch each other. */
   isUsed(): boolean;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly ask: AskVoter;
@@ -47,10 +62,7 @@ export interface VotersParts {
 
 /** How long a response to a request can be useful. */
 const timeoutMs = 2_000;
-/**
- * Time between two questions to a voter that has not voted since its start, for example because its release has no work
- * queues.
- */
+/** Time between two questions to a voter that has not voted since its start, as when its work queues are off. */
 const probeMs = 10_000;
 /** Time between two questions to a voter that abstains or is in doubt, which usually ends within a second. */
 const doubtProbeMs = 200;
@@ -62,13 +74,15 @@ const watchMs = 1_000;
  */
 export class Voters {
   readonly #parts: VotersParts;
-  /** For each voter that has voted, the start of its process: the next one may run another release. */
+  /** For each voter that has voted, the start of its process: the next one may have other settings. */
   readonly #capable = new Map<string, number>();
-  /** For each voter whose release has no work queues, the start of its process. */
+  /** For each voter whose work queues are off, the start of its process. */
   readonly #incapable = new Map<string, number>();
   /** Voters whose last response said that they abstain. */
   readonly #recovering = new Set<string>();
-  readonly #fitness: VoterFitness;
+  /** Voters whose last response said that they are not fit. */
+  readonly #ranks = new Map<string, Rank>();
+  readonly #doubts: VoterDoubts;
   /** When the process of a voter was last asked. */
   readonly #asked = new Map<string, { readonly bootEpoch: number; readonly atMs: number }>();
   /** Voters of which a request has ended, in whatever way. */
@@ -78,7 +92,7 @@ export class Voters {
 
   constructor(parts: VotersParts) {
     this.#parts = parts;
-    this.#fitness = new VoterFitness(parts.name, parts.voters);
+    this.#doubts = new VoterDoubts(parts.name, parts.voters);
   }
 
   /** The other voters that are members. */
@@ -92,7 +106,7 @@ export class Voters {
   }
 
   /**
-   * Returns the voters that run and can own groups, this node included if it is one. Also sends the questions that are
+   * Returns the voters that run and can take part, this node included if it is one. Also sends the questions that are
    * due, so that later calls know more.
    */
   available(): readonly string[] {
@@ -104,15 +118,22 @@ export class Voters {
     const isVoter = voters.includes(name);
     for (const voter of running) {
       if (!isCapable(voter)) this.#probe(voter, probeMs);
-      else if (this.#abstains(voter.name) || this.#fitness.isInDoubt(voter.name)) this.#probe(voter, doubtProbeMs);
+      else if (this.#isInDoubt(voter.name)) this.#probe(voter, doubtProbeMs);
       else if (isVoter && this.#parts.isUsed()) this.#probe(voter, watchMs);
     }
     const capable = running.filter(isCapable).map((voter) => voter.name);
-    return this.#fitness.fitAmong([...(isVoter ? [name] : []), ...capable].sort(), this.doubts());
+    return this.#doubts.undoubted([...(isVoter ? [name] : []), ...capable].sort(), this.#ownDoubts());
+  }
+
+  /** Returns those of the `available` voters that should own slots: the fit ones, or else those of last resort. */
+  owners(available: readonly string[]): readonly string[] {
+    const { name, rank } = this.#parts;
+    const byRank = Map.groupBy(available, (voter) => (voter === name ? rank() : (this.#ranks.get(voter) ?? 'fit')));
+    return byRank.get('fit') ?? byRank.get('last-resort') ?? [];
   }
 
   /**
-   * Asks all running voters now what they have. A voter whose release has no work queues counts with an empty vector.
+   * Asks all running voters now what they have. A voter whose work queues are off counts with an empty vector.
    */
   async survey(): Promise<Survey> {
     const { name, voters } = this.#parts;
@@ -137,15 +158,11 @@ export class Voters {
     return this.others().every(({ name, state }) => state !== 'alive' || this.#tried.has(name));
   }
 
-  /** The voters that this node considers unfit to own groups. */
-  doubts(): Doubts {
-    const { name, voters, canWrite, clock } = this.#parts;
-    // Votes use HTTP, and may continue while a firewall keeps out the messages of the others.
-    const dead = this.others().filter(({ state }) => state === 'dead');
-    const hearsMajority = voters.length - dead.length >= majorityOf(voters.length);
-    // A node that is no voter by its own list doubts itself, because other nodes can still list it while the list of
-    // voters is being changed.
-    return this.#fitness.ownDoubts(voters.includes(name) && canWrite() && hearsMajority, clock.monotonicMs());
+  /** What this node says in each vote about itself and the others. */
+  standing(): Pick<Vote, 'doubts' | 'rank'> {
+    const { name } = this.#parts;
+    const [doubts, rank] = [this.#ownDoubts(), this.#parts.rank()];
+    return rank === 'fit' || doubts.includes(name) ? { doubts } : { doubts: [name, ...doubts], rank };
   }
 
   /** A voter that is about to stop should own nothing any more. */
@@ -157,11 +174,7 @@ export class Voters {
   explainMissing(available: readonly string[]): string {
     const { voters } = this.#parts;
     const missing = voters.filter((voter) => !available.includes(voter));
-    const isOld = (voter: string): boolean =>
-      this.others().some(({ name, bootEpoch }) => name === voter && this.#incapable.get(name) === bootEpoch);
-    const old = missing.filter(isOld);
     const needed = `Of the voters ${voters.join(', ')}, ${majorityOf(voters.length)} have to run`;
-    if (old.length > 0) return `${needed} a release with work queues; ${old.join(', ')} run an earlier one.`;
     const abstaining = available
       .filter((voter) => this.#abstains(voter))
       .map((voter) => `; ${voter} may have lost data and abstains until it has that of the others`);
@@ -184,9 +197,28 @@ export class Voters {
     return new Map(responses.flatMap((response) => (response.status === 'fulfilled' ? [response.value] : [])));
   }
 
+  #ownDoubts(): Doubts {
+    const { name, voters, canWrite, clock } = this.#parts;
+    // Votes use HTTP, and may continue while a firewall keeps out the messages of the others.
+    const dead = this.others().filter(({ state }) => state === 'dead');
+    const hearsMajority = voters.length - dead.length >= majorityOf(voters.length);
+    // A node that is no voter by its own list doubts itself, because other nodes can still list it while the list of
+    // voters is being changed.
+    return this.#doubts.ownDoubts(voters.includes(name) && canWrite() && hearsMajority, clock.monotonicMs());
+  }
+
+  /** Whether the next response of a voter is likely to change something. */
+  #isInDoubt(voter: string): boolean {
+    return this.#abstains(voter) || this.#ranks.has(voter) || this.#doubts.isInDoubt(voter);
+  }
+
   #explain(voter: string): string {
+    const isOff = this.others().some(
+      ({ name, bootEpoch }) => name === voter && this.#incapable.get(name) === bootEpoch,
+    );
+    if (isOff) return `${voter} has no voters in its configuration`;
     if (voter !== this.#parts.name) {
-      return this.#fitness.doubtsItself(voter)
+      return this.#doubts.doubtsItself(voter)
         ? `${voter} cannot write to its disk or reach the others, or is not in its own list of voters`
         : `${voter} cannot be reached`;
     }
@@ -214,7 +246,10 @@ export class Voters {
           return;
         }
         this.#capable.set(voter.name, voter.bootEpoch);
-        this.#fitness.responded(voter.name, response.doubts);
+        const { doubts, rank } = response;
+        this.#doubts.responded(voter.name, rank === undefined ? doubts : doubts.filter((name) => name !== voter.name));
+        if (rank === undefined) this.#ranks.delete(voter.name);
+        else this.#ranks.set(voter.name, rank);
         if (response.isRecovering) this.#recovering.add(voter.name);
         else this.#recovering.delete(voter.name);
         this.#parts.onResponse(voter.name, response);
@@ -223,7 +258,7 @@ export class Voters {
       () => {
         this.#tried.add(voter.name);
         this.#asked.delete(voter.name);
-        this.#fitness.failed(voter.name, clock.monotonicMs());
+        this.#doubts.failed(voter.name, clock.monotonicMs());
       },
     );
   }

@@ -219,6 +219,11 @@ export class Replica {
     return this.#gossip.mayWrite && this.#retired === undefined;
   }
 
+  /** No entry of this node can get an earlier date any more, in milliseconds since 1970. */
+  get lastDateMs(): number {
+    return hlcMs(this.#clock.last);
+  }
+
   /** Whether this node has been allowed to write before. */
   get hasJoined(): boolean {
     return this.#gossip.hasJoined;

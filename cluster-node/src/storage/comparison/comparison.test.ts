@@ -5,7 +5,7 @@ import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { advanceKeptSince } from '../erasure-notes/kept-since.ts';
 import { beginComparison } from '../erasure-notes/missed-entries.ts';
-import { takeHoles, uncheckAllHoles } from '../erasure-notes/unchecked-holes.ts';
+import { uncheckAllHoles, uncheckedHoles } from '../erasure-notes/unchecked-holes.ts';
 import { resumeProgress } from '../retention/progress.ts';
 import { RetentionRules } from '../retention/rules.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
@@ -29,7 +29,7 @@ test('a node reports at once that all its holes have become unchecked, also afte
   const start = () =>
     new Comparison({ rules: new RetentionRules([]), store: log, members, replica: { overtaken: new Map() } });
   const running = start();
-  await log.maintain(takeHoles);
+  await log.maintain((batch) => uncheckedHoles.take(batch));
   await running.fillHoles(new AbortController().signal);
   await log.commit([new OriginLog('a').segment([{}])]);
   const warnings = () => [running, start()].map((comparison) => comparison.report().holes !== null);

@@ -5,9 +5,9 @@ import type { Replica } from '../../replication/core/replica.ts';
 import type { Gap } from '../../replication/wire/segment.ts';
 import { hasEverPruned, keptSinceMs } from '../erasure-notes/kept-since.ts';
 import { hasMissed } from '../erasure-notes/missed-entries.ts';
-import { hasNewHoles, hasNotedHoles, isListed, takenHoles, uncheckedIn } from '../erasure-notes/unchecked-holes.ts';
+import { doubtedHoles, uncheckedHoles } from '../erasure-notes/unchecked-holes.ts';
 import type { Members } from '../members/members.ts';
-import { hadOtherRules, resumeProgress } from '../retention/progress.ts';
+import { endOtherRules, hadOtherRules } from '../retention/progress.ts';
 import { readHeads, sizeOf } from '../store/head-record.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import type { Stretch } from '../store/quarantine.ts';
@@ -19,6 +19,7 @@ import { LeftoverSearch } from './leftover-search.ts';
 import { type LeftoverParts, Leftovers } from './leftovers.ts';
 import { pruneOvertakenEnd } from './overtaken-log.ts';
 import { Tally } from './tally.ts';
+import { askToVouch } from './vouching.ts';
 
 export interface ComparisonParts
   extends Omit<LeftoverParts, 'clock'>,
@@ -28,7 +29,7 @@ export interface ComparisonParts
   readonly members: Members;
   readonly erasures: Pick<RequestedErasures, 'has' | 'isRequested' | 'onDue'>;
   readonly views: Pick<Views, 'vector'>;
-  readonly replica: Pick<Replica, 'membership' | 'overtaken' | 'mayWrite'>;
+  readonly replica: Pick<Replica, 'membership' | 'overtaken' | 'mayWrite' | 'hasJoined'>;
   /** Makes the node stop writing to its log, and take a new origin. */
   readonly retire: (reason: string) => void;
 }
@@ -42,7 +43,7 @@ const disputeMs = 10_000;
 /**
  * Equal roots mean equal hashes, but not that nodes have erased the same messages. This part brings a node in line with
  * the other members in both directions: it removes *leftovers*, and fills *holes*. It has no timers: its user calls
- * `removeLeftovers` and `fillHoles` again and again.
+ * `removeLeftovers`, `fillHoles` and `vouch` again and again.
  */
 export class Comparison {
   readonly #parts: ComparisonParts & { readonly leftovers: Leftovers };
@@ -78,16 +79,24 @@ export class Comparison {
    * dispute it is not, and its rules must keep its disk from filling.
    */
   mayHaveLeftovers(reader: KeyValueReader): boolean {
-    const { members, pruneAfterSeconds = Number.POSITIVE_INFINITY } = this.#parts;
-    if (this.#leftovers.disputed > 0 || members.isAlone) return false;
-    const dueMs = Math.max(keptSinceMs(reader), members.clock.wallMs() - pruneAfterSeconds * 1_000);
-    return this.#hasToCompare(reader, dueMs);
+    return this.#leftovers.disputed === 0 && this.#hasUncomparedData(reader);
+  }
+
+  /** Whether this node may hold messages that the other members have erased long ago. */
+  get hasUncomparedData(): boolean {
+    return this.#hasUncomparedData(this.#parts.store.flushed);
+  }
+
+  /** Whether this node has holes for which no other member has vouched yet. */
+  get hasDoubtedHoles(): boolean {
+    const { store, members } = this.#parts;
+    return (hadOtherRules(store.flushed, this.#rules) || !doubtedHoles.isEmpty(store.flushed)) && !members.isAlone;
   }
 
   /** The stretch of a log in which this node may lack messages by mistake; undefined if there is none. */
   uncheckedIn(origin: string): Stretch | undefined {
     const { flushed } = this.#parts.store;
-    if (!hadOtherRules(flushed, this.#rules)) return uncheckedIn(flushed, origin);
+    if (!hadOtherRules(flushed, this.#rules)) return uncheckedHoles.stretchIn(flushed, origin);
     return { origin, firstSeq: 0, endSeq: sizeOf(flushed, origin) };
   }
 
@@ -101,6 +110,7 @@ export class Comparison {
       hasCompared: this.#leftoverSearch.hasComparedAll && replica.overtaken.size === 0,
       keptSinceMs: keptSinceMs(store.flushed),
       members: members.roster.names,
+      voters: members.voters,
     };
   }
 
@@ -138,16 +148,35 @@ export class Comparison {
 
   /** Fetches the messages that this node lacks by mistake. Returns whether the votes have left something undecided. */
   async fillHoles(stop: AbortSignal): Promise<boolean> {
-    const { store, members } = this.#parts;
-    // Retention does this too, but it does not run if the new rules are empty.
-    if (hadOtherRules(store.flushed, this.#rules)) {
-      await store.maintain((batch) => resumeProgress(batch, this.#rules, members.clock.wallMs()));
-    }
+    const { store } = this.#parts;
+    await this.#endOtherRules();
     const tally = new Tally();
-    if (hasNewHoles(store.flushed) || takenHoles(store.flushed).length > 0) await this.#holeSearch.round(tally, stop);
+    if (!uncheckedHoles.isEmpty(store.flushed)) await this.#holeSearch.round(tally, stop);
     this.#holes = tally;
-    this.#isNew &&= !isListed(store.flushed);
+    this.#isNew &&= !uncheckedHoles.isListed(store.flushed);
     return !tally.isEmpty;
+  }
+
+  /** Lets other members vouch for doubted holes. Returns whether the votes have left something undecided. */
+  async vouch(stop: AbortSignal): Promise<boolean> {
+    const { store, replica } = this.#parts;
+    await this.#endOtherRules();
+    const tally = new Tally();
+    // Before it has joined, a node may not know that it has peers.
+    if (replica.hasJoined && !doubtedHoles.isEmpty(store.flushed)) await askToVouch(this.#parts, tally, stop);
+    return !tally.isEmpty;
+  }
+
+  async #endOtherRules(): Promise<void> {
+    const { store, members } = this.#parts;
+    if (!hadOtherRules(store.flushed, this.#rules)) return;
+    await store.maintain((batch) => endOtherRules(batch, this.#rules, members.clock.wallMs()));
+  }
+
+  #hasUncomparedData(reader: KeyValueReader): boolean {
+    const { members, pruneAfterSeconds = Number.POSITIVE_INFINITY } = this.#parts;
+    const dueMs = Math.max(keptSinceMs(reader), members.clock.wallMs() - pruneAfterSeconds * 1_000);
+    return this.#hasToCompare(reader, dueMs) && !members.isAlone;
   }
 
   /** Whether a log is overtaken, or this node may have missed an erasure that was written at `untilMs` or before. */
@@ -173,8 +202,8 @@ export class Comparison {
 
   #holesReport(): HolesReport | null {
     const { flushed } = this.#parts.store;
-    const mayHaveErred = hadOtherRules(flushed, this.#rules) || !(this.#isNew || isListed(flushed));
-    if (!mayHaveErred && !hasNotedHoles(flushed) && this.#holes.isEmpty) return null;
+    const mayHaveErred = hadOtherRules(flushed, this.#rules) || !(this.#isNew || uncheckedHoles.isListed(flushed));
+    if (!mayHaveErred && !uncheckedHoles.hasStretches(flushed) && this.#holes.isEmpty) return null;
     const { messages, pruned, differing, awaited } = this.#holes;
     return { messages, pruned, keptAt: [...differing], waitsFor: [...awaited] };
   }

@@ -1,13 +1,13 @@
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { decodeReceived, isGap, type Segment } from '../../replication/wire/segment.ts';
-import { endCheck, hasNewHoles, takeHoles, takenHoles } from '../erasure-notes/unchecked-holes.ts';
+import { decodeReceived, type Segment } from '../../replication/wire/segment.ts';
+import { uncheckedHoles } from '../erasure-notes/unchecked-holes.ts';
 import type { Members } from '../members/members.ts';
 import type { RollCall } from '../members/roll-call.ts';
 import { isWitness, verdictOnHole, withCopy } from '../members/verdicts.ts';
 import type { LogStore } from '../store/log-store.ts';
-import { contains } from '../store/quarantine.ts';
 import { type FillParts, fillHoles } from './fill-holes.ts';
+import { hasHoles, holesIn } from './holes-in.ts';
 import type { Tally } from './tally.ts';
 import { type PolledPart, type Search, type WalkParts, walkStretch } from './walk-stretch.ts';
 
@@ -44,20 +44,20 @@ export class HoleSearch {
       for (const { name } of absent) tally.awaited.add(name);
       return;
     }
-    if (hasNewHoles(store.flushed)) {
-      await store.maintain(takeHoles);
+    if (uncheckedHoles.hasNew(store.flushed)) {
+      await store.maintain((batch) => uncheckedHoles.take(batch));
       // Witnesses must have the erasures that this node has received with the holes.
       this.#rollCall = members.newRollCall();
     }
     this.#rounds += 1;
     const search: Search = {
       rollCall: this.#rollCall,
-      isRelevant: (segment) => isGap(segment) || segment.records.some(({ kind }) => kind === 'erased'),
+      isRelevant: hasHoles,
       decide: (part) => this.#decide(part, tally),
     };
-    for (const stretch of takenHoles(store.flushed)) {
+    for (const stretch of uncheckedHoles.taken(store.flushed)) {
       const rest = await walkStretch(this.#parts, search, stretch, stop);
-      await store.maintain((batch) => endCheck(batch, stretch.origin, rest));
+      await store.maintain((batch) => uncheckedHoles.endCheck(batch, stretch.origin, rest));
     }
   }
 
@@ -106,19 +106,4 @@ export class HoleSearch {
       throw error;
     }
   }
-}
-
-/**
- * The holes of a part, ascending. A gap can have billions, so only those count that a member keeps, and its two ends
- * for all others.
- */
-function holesIn(part: PolledPart): number[] {
-  const kept = part.poll.keptAnywhere();
-  const holes = part.segments.flatMap((segment) => {
-    const { firstSeq, head, records } = segment;
-    if (!isGap(segment)) return records.flatMap(({ kind }, i) => (kind === 'erased' ? firstSeq + i : []));
-    const [first, last] = [Math.max(firstSeq, part.firstSeq), Math.min(head.size, part.endSeq) - 1];
-    return first > last ? [] : [first, ...kept.filter((seq) => seq > first && seq < last), last];
-  });
-  return holes.filter((seq) => contains(part, seq));
 }

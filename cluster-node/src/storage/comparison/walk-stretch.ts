@@ -1,5 +1,5 @@
 import type { Segment } from '../../replication/wire/segment.ts';
-import { spanning } from '../erasure-notes/unchecked-holes.ts';
+import { spanning } from '../erasure-notes/hole-notes.ts';
 import type { Poll } from '../members/poll.ts';
 import type { RollCall } from '../members/roll-call.ts';
 import type { LogStore } from '../store/log-store.ts';

@@ -6,7 +6,9 @@
  * "pruning missed", "pruning comparing"                 see missed-entries.ts
  * "pruning kept since"                                  see kept-since.ts
  * "pruning member …"                                    see members/roster.ts
- * "pruning holes …"                                     see unchecked-holes.ts
+ * "pruning holes …"                                     see hole-notes.ts
+ * "pruning doubts …"                                    see hole-notes.ts
+ * "pruning shared rules"                                see shared-rules.ts
  * "pruning requested …"                                 see erased-on-request.ts
  * "pruning dead"                                        see dead-records.ts
  * ```

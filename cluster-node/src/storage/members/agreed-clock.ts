@@ -1,7 +1,7 @@
 import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
 
 /** Clocks that differ by more count as wrong, in milliseconds. Servers then reject each other's requests. */
-const maxDifferenceMs = 30_000;
+export const maxDifferenceMs = 30_000;
 
 /** A clock that differs from those of most members. */
 export interface WrongClock {
@@ -61,6 +61,12 @@ export class AgreedClock implements Clock {
   note(name: string, wallMs: number): void {
     this.#offsets.set(name, wallMs - this.monotonicMs());
     this.#sort();
+  }
+
+  /** By how much this machine's clock is ahead of a member's; undefined if the member has not told its time. */
+  aheadOf(name: string): number | undefined {
+    const offsetMs = this.#offsets.get(name);
+    return offsetMs === undefined ? undefined : this.#own.wallMs() - this.monotonicMs() - offsetMs;
   }
 
   /** Forgets the times of all other members. */

@@ -3,14 +3,14 @@ import { test } from 'node:test';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
-import { hasNewHoles, takeHoles } from '../erasure-notes/unchecked-holes.ts';
+import { uncheckedHoles } from '../erasure-notes/unchecked-holes.ts';
 import { RetentionRules } from '../retention/rules.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { Members } from './members.ts';
 
 test('holes are checked when the time goes back, even if a member is listed before it tells its time', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
-  await log.maintain(takeHoles);
+  await log.maintain((batch) => uncheckedHoles.take(batch));
   const clock = new ManualClock();
   const [self, other] = ['self', 'other'].map((name) => ({ name, origin: new OriginLog(name).id }));
   const others = [];
@@ -28,8 +28,8 @@ test('holes are checked when the time goes back, even if a member is listed befo
   await members.watch();
   others.push(other);
   await members.watch();
-  assert.deepEqual([members.clock.wallMs(), hasNewHoles(log.flushed)], [0, false]);
+  assert.deepEqual([members.clock.wallMs(), uncheckedHoles.hasNew(log.flushed)], [0, false]);
   peer = { rollCall: async () => ({ wallMs: clock.wallMs() - 3_600_000, state: 'refused' }) };
   await members.watch();
-  assert.equal(hasNewHoles(log.flushed), true);
+  assert.equal(uncheckedHoles.hasNew(log.flushed), true);
 });

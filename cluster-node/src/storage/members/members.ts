@@ -1,19 +1,28 @@
 import type { MemberDifferences } from '@grapevine/shared/contracts/cluster/agreement.ts';
-import { toHex } from '@grapevine/shared/encoding/bytes.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
+import { listForks } from '../../integrity/forks/fork-log.ts';
 import type { Replica } from '../../replication/core/replica.ts';
+import { noteSharedRules, sharedRules } from '../erasure-notes/shared-rules.ts';
 import { uncheckAllHoles } from '../erasure-notes/unchecked-holes.ts';
+import { endOtherRules } from '../retention/progress.ts';
 import type { RetentionRules } from '../retention/rules.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { AgreedClock } from './agreed-clock.ts';
+import { FirstResponses } from './first-responses.ts';
+import { OwnClock } from './own-clock.ts';
 import { RollCall, type RollCallParts, type Standing } from './roll-call.ts';
 import { Roster } from './roster.ts';
+import { otherVotersAmong, sharedRulesAmong } from './settings.ts';
 import { isErasedEverywhere } from './verdicts.ts';
 
 export interface MembersParts extends Pick<RollCallParts, 'peerNamed' | 'views'> {
   readonly rules: RetentionRules;
   /** Undefined if this node does not prune. */
   readonly pruneAfterSeconds: number | undefined;
+  readonly voters: readonly string[];
   readonly forgetAfterMs: number;
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly replica: Pick<Replica, 'membership' | 'hasJoined'>;
@@ -26,20 +35,33 @@ export interface MembersParts extends Pick<RollCallParts, 'peerNamed' | 'views'>
  * and operators learn of a wrong clock this much later.
  */
 const rollCallMs = 10_000;
+/** While a member gossips but does not respond, as in its first moments, roll calls come sooner. */
+const retryMs = { firstMs: 100, maxMs: rollCallMs };
 /** If the agreed time goes back by more, it was wrong before, in milliseconds. Members tell it in whole seconds. */
 const maxStepBackMs = 30_000;
 
 /**
- * What this node knows about the other members before it destroys anything: who they are, their time and their rules.
- * It has no timers: its user calls `watch` about once a second.
+ * What this node knows about the other members before it destroys or decides anything: who they are, their time and
+ * their settings. It has no timers: its user calls `watch` about once a second, and when members change.
  */
 export class Members {
   readonly roster: Roster;
   readonly clock: AgreedClock;
   /** This node's `PruningState.rules`. */
   readonly rulesDigest: string;
+  readonly voters: readonly string[];
   readonly peerNamed: RollCallParts['peerNamed'];
   readonly #parts: MembersParts;
+  readonly #ownClock: OwnClock;
+  /** The digest of this node's retention rules, in hex. */
+  readonly #retention: string;
+  /** The digest of the shared rules, in hex. */
+  #shared: string | undefined;
+  readonly #first = new FirstResponses();
+  /** Whether this node has joined, and has heard from the members that were reachable then or given up on them. */
+  #hasAsked = false;
+  /** Roll calls in a row at which a reachable member has not responded. */
+  #retries = 0;
   readonly #rollCall: RollCall;
   #nextRollCallMs = Number.NEGATIVE_INFINITY;
   /** The processes that were reachable at the last roll call. Rules change only with a restart. */
@@ -55,7 +77,11 @@ export class Members {
     const { rules, pruneAfterSeconds, replica, clock } = parts;
     this.#parts = parts;
     this.peerNamed = parts.peerNamed;
-    this.rulesDigest = `${toHex(rules.digest())}/${pruneAfterSeconds ?? 'never'}`;
+    this.voters = parts.voters;
+    this.#ownClock = new OwnClock(clock);
+    this.#retention = toHex(rules.digest());
+    this.#shared = sharedRules(parts.store.flushed);
+    this.rulesDigest = `${this.#retention}/${pruneAfterSeconds ?? 'never'}`;
     this.roster = new Roster({ ...parts, membership: replica.membership });
     this.clock = new AgreedClock(clock, () => this.#hasStoppedWaiting || (replica.hasJoined && this.isAlone));
     this.#stopWaitingMs = clock.monotonicMs() + parts.forgetAfterMs;
@@ -64,6 +90,42 @@ export class Members {
 
   get isAlone(): boolean {
     return this.roster.names.length === 0;
+  }
+
+  /** Whether this node's clock has yet to be compared with those of the reachable members. */
+  get isComparingClock(): boolean {
+    this.#hasAsked ||= this.#parts.replica.hasJoined && !this.#awaitsResponse();
+    return !this.#hasAsked || (this.#ownClock.hasJumped && this.#reachable().length > 0);
+  }
+
+  get clockWrongByMs(): number | undefined {
+    return this.#ownClock.wrongByMs;
+  }
+
+  /** Whether this node knows nothing of the other members yet, but is about to. */
+  get isAsking(): boolean {
+    const hasTakenRoll = this.#shared !== undefined || this.#standings.length > 0;
+    return !this.#first.hasAny && (this.#awaitsResponse() || (!hasTakenRoll && !this.isAlone));
+  }
+
+  get hasSharedRules(): boolean {
+    return this.#shared === this.#retention || this.isAlone;
+  }
+
+  /** See `otherVotersAmong`. */
+  get otherVoters(): string[] {
+    return otherVotersAmong(this.voters, this.#standings);
+  }
+
+  /** The reachable members that had entries at their first response which this node still lacks. */
+  get ahead(): string[] {
+    const ahead = this.#first.aheadOf(() => this.#ownVector());
+    return ahead.length === 0 ? [] : this.#reachable().filter((name) => ahead.includes(name));
+  }
+
+  /** Time until the next roll call is due, in milliseconds. */
+  get nextRollCallInMs(): number {
+    return this.#nextRollCallMs - this.clock.monotonicMs();
   }
 
   /** Its members count as current only once they have what this node has at the first call. */
@@ -77,11 +139,17 @@ export class Members {
     const { replica, store } = this.#parts;
     const { clock } = this;
     const processes = String(replica.membership.reachable().map(({ name, bootEpoch }) => `${name} ${bootEpoch}`));
-    if (processes !== this.#processes || !clock.hasHeardOthers || clock.monotonicMs() >= this.#nextRollCallMs) {
-      this.#standings = await this.#rollCall.take();
+    const isInDoubt =
+      !clock.hasHeardOthers ||
+      this.#shared === undefined ||
+      this.#ownClock.hasJumped ||
+      this.clockWrongByMs !== undefined;
+    if (processes !== this.#processes) this.#retries = 0;
+    if (processes !== this.#processes || isInDoubt || this.nextRollCallInMs <= 0) {
+      await this.#takeRoll();
       this.#processes = processes;
-      this.#nextRollCallMs = clock.monotonicMs() + rollCallMs;
     }
+    await this.#saveSharedRules();
     await this.roster.save();
     // Retention must not rest for ever on a node that stays cut off. It may erase too early then, and so it may have if
     // the time goes back.
@@ -116,5 +184,49 @@ export class Members {
       rest = rest.filter((seq) => seq >= poll.endSeq);
     }
     return erased;
+  }
+
+  async #takeRoll(): Promise<void> {
+    const { clock } = this;
+    const [reachable, askedMs] = [this.#reachable(), clock.monotonicMs()];
+    const { hasJoined } = this.#parts.replica;
+    const standings = await this.#rollCall.take();
+    this.#standings = standings;
+    this.#first.note(standings, reachable, askedMs, clock.monotonicMs());
+    this.#ownClock.compare(
+      standings.flatMap(({ name, hasToldTime }) => (hasToldTime ? (clock.aheadOf(name) ?? []) : [])),
+    );
+    // Before it has joined, a node may not know that it has peers.
+    if (hasJoined || standings.length > 0) this.#shared = sharedRulesAmong(this.#retention, standings, this.#shared);
+    const isMissing = standings.some(({ name, hasToldTime }) => !hasToldTime && reachable.includes(name));
+    this.#nextRollCallMs = clock.monotonicMs() + (isMissing ? backoffMs(retryMs, this.#retries) : rollCallMs);
+    this.#retries = isMissing ? this.#retries + 1 : 0;
+  }
+
+  async #saveSharedRules(): Promise<void> {
+    const { store, rules } = this.#parts;
+    const shared = this.#shared;
+    if (shared === undefined || shared === sharedRules(store.flushed)) return;
+    await store.maintain((batch) => {
+      // This compares the node's earlier rules with the shared ones of that time.
+      endOtherRules(batch, rules.digest(), this.clock.wallMs());
+      noteSharedRules(batch, fromHex(shared));
+    });
+  }
+
+  #awaitsResponse(): boolean {
+    return this.#reachable().some((name) => this.#first.isAwaited(name));
+  }
+
+  #reachable(): string[] {
+    return this.#parts.replica.membership.reachable().map(({ name }) => name);
+  }
+
+  /** A forked log counts as complete, because this node cannot copy the other branch. */
+  #ownVector(): Vector {
+    const { views, store } = this.#parts;
+    const forked = listForks(store.flushed).filter(({ endedMs }) => endedMs === null);
+    const complete = forked.map(({ origin }) => [origin, Number.POSITIVE_INFINITY] as const);
+    return new Map([...views.expand(views.vector()), ...complete]);
   }
 }

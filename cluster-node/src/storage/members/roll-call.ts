@@ -31,6 +31,12 @@ export interface RollCallParts {
 export interface Standing {
   readonly name: string;
   readonly response: 'same-rules' | 'other-rules' | 'earlier-release' | 'unreachable';
+  /** A member tells its time even if it refuses the rest. */
+  readonly hasToldTime: boolean;
+  /** These three are absent if it has not responded. `rules` and `voters` are those of `PruningState`. */
+  readonly rules?: string;
+  readonly voters?: readonly string[] | undefined;
+  readonly vector?: Vector;
   readonly isReconciled: boolean;
   /** Whether it is reconciled, or waits only for votes on some of its messages. */
   readonly hasCompared: boolean;
@@ -103,19 +109,21 @@ export class RollCall {
   async #ask(name: string, mentioned: Set<string>): Promise<Standing> {
     const { views, rulesDigest, clock } = this.#parts;
     const exchange = this.#exchanges.getOrInsert(name, { ours: this.#own(), theirs: undefined, common: undefined });
-    const standing = await this.#call(name, async (peer): Promise<Standing | undefined> => {
+    const standing = await this.#call(name, async (peer): Promise<Standing> => {
       const { wallMs, state } = await peer.rollCall();
       if (wallMs !== undefined) clock.note(name, wallMs);
-      if (state === 'refused') return undefined;
-      if (state === 'earlier-release') return { ...unreachable(name), response: state, keptSinceMs: 0 };
+      const hasToldTime = wallMs !== undefined;
+      if (state === 'refused') return { ...unreachable(name), hasToldTime };
+      if (state === 'earlier-release') return { ...unreachable(name), hasToldTime, response: state, keptSinceMs: 0 };
       for (const member of state.members) mentioned.add(member);
       const reported = views.expand(decodeToken(state.token));
       const isBehind = !covers(reported, exchange.ours);
       advance(exchange, this.#own(), reported, (vector) => views.expand(vector));
       const response = state.rules === rulesDigest ? 'same-rules' : 'other-rules';
-      const { isReconciled, keptSinceMs } = state;
+      const { isReconciled, keptSinceMs, rules, voters } = state;
       const hasCompared = isReconciled || state.hasCompared;
-      return { name, response, isReconciled, hasCompared, keptSinceMs, common: exchange.common, isBehind };
+      const told = { hasToldTime, rules, voters, vector: reported };
+      return { ...told, name, response, isReconciled, hasCompared, keptSinceMs, common: exchange.common, isBehind };
     });
     return standing ?? unreachable(name);
   }
@@ -139,7 +147,7 @@ export class RollCall {
 
 function unreachable(name: string): Standing {
   const unknown = { isReconciled: false, hasCompared: false, keptSinceMs: Number.POSITIVE_INFINITY };
-  return { ...unknown, name, response: 'unreachable', common: undefined, isBehind: false };
+  return { ...unknown, name, response: 'unreachable', hasToldTime: false, common: undefined, isBehind: false };
 }
 
 async function askEach<Member, Result>(members: readonly Member[], ask: (member: Member) => Promise<Result>) {

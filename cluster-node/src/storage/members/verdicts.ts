@@ -66,6 +66,14 @@ export function verdictOnHole(votes: readonly Vote[]): 'fetch' | 'leave' | 'unde
   return kept.length === 0 && votes.every(({ hasSameRules }) => hasSameRules) ? 'leave' : 'undecided';
 }
 
+/**
+ * Whether a node may take a hole for an absent message when it decides for the others: a member that could do so
+ * itself has the same hole, or no member has the message.
+ */
+export function isVouchedFor(votes: readonly Vote[]): boolean {
+  return withCopy(votes, 'erased').length > 0 || votes.every(({ copy }) => copy !== 'kept' && copy !== 'unknown');
+}
+
 /** Whether no other member can need the archive's copy of a message. */
 export function isErasedEverywhere(votes: readonly Vote[]): boolean {
   return votes.every(({ copy }) => copy === 'erased' || copy === 'hole');

@@ -13,7 +13,8 @@
  */
 import { ByteReader, ByteWriter, equalBytes, fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
-import { uncheckAllHoles } from '../erasure-notes/unchecked-holes.ts';
+import { sharedRules } from '../erasure-notes/shared-rules.ts';
+import { doubtedHoles, uncheckedHoles } from '../erasure-notes/unchecked-holes.ts';
 import type { Batch } from '../store/batch.ts';
 import { readStored, unlessDamaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
@@ -35,10 +36,19 @@ export function hadOtherRules(reader: KeyValueReader, rules: Uint8Array): boolea
  * these keep.
  */
 export function resumeProgress(batch: Batch, rules: Uint8Array, nowMs: number): void {
-  if (hadOtherRules(batch, rules)) uncheckAllHoles(batch);
-  else if (batch.get('retention', rulesKey) !== undefined) return;
+  const stored = batch.get('retention', rulesKey);
+  if (stored !== undefined) {
+    if (!hadOtherRules(batch, rules)) return;
+    uncheckedHoles.addAll(batch);
+    if (toHex(stored.subarray(0, rules.length)) !== sharedRules(batch)) doubtedHoles.addAll(batch);
+  }
   for (const [key] of [...batch.range('retention', everything)]) batch.delete('retention', key);
   batch.put('retention', rulesKey, Uint8Array.of(...rules, ...encodeNumber(nowMs)));
+}
+
+/** Like `resumeProgress`, also for a node whose new rules are empty, so that retention does not run. */
+export function endOtherRules(batch: Batch, rules: Uint8Array, nowMs: number): void {
+  if (hadOtherRules(batch, rules)) resumeProgress(batch, rules, nowMs);
 }
 
 /** A damaged cursor is 0, so that the log is checked again. */

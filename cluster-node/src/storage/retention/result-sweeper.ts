@@ -1,5 +1,5 @@
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
-import { noteHoles } from '../erasure-notes/unchecked-holes.ts';
+import { uncheckedHoles } from '../erasure-notes/unchecked-holes.ts';
 import { entryIn } from '../store/stored-log.ts';
 import { type TopicPlace, walkForward } from '../views/postings.ts';
 import { DueEntries } from './due-entries.ts';
@@ -34,7 +34,7 @@ function eraseResults(
       const job = slice.stateOf(id);
       const isPruned = job === 'unknown' && !slice.hasQuarantine && missing?.isPruned(id, result, nowMs) === true;
       // If the job comes back, its result has to be fetched too. Waiting for the check could fill the disk.
-      if (job === 'unchecked') noteHoles(slice.batch, segment);
+      if (job === 'unchecked') uncheckedHoles.add(slice.batch, segment);
       if (job === 'erased' || job === 'unchecked' || isPruned) due.add(result);
     });
     if (!slice.isFull) continue;

@@ -1,7 +1,7 @@
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
-import { isUnchecked } from '../erasure-notes/unchecked-holes.ts';
+import { uncheckedHoles } from '../erasure-notes/unchecked-holes.ts';
 import { Batch } from '../store/batch.ts';
 import { DataDamage } from '../store/damage.ts';
 import type { Indexes } from '../store/indexes/indexes.ts';
@@ -96,7 +96,7 @@ export class Slice {
     const place = locate(this.batch, this.#indexes, id);
     if (place === undefined) return 'unknown';
     if (this.entryAt(place) !== undefined) return 'stored';
-    return isUnchecked(this.batch, place.origin, place.seq) ? 'unchecked' : 'erased';
+    return uncheckedHoles.has(this.batch, place.origin, place.seq) ? 'unchecked' : 'erased';
   }
 
   /** Returns undefined if the entry is erased. Throws `DataDamage`. */

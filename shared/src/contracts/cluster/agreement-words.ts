@@ -184,7 +184,7 @@ function outlook(waitsFor: readonly string[], { otherRules }: Agreement): string
 
 const secondsPerUnit = { day: 86_400, hour: 3_600, minute: 60 };
 
-function roughly(seconds: number): string {
+export function roughly(seconds: number): string {
   const [unit, size] = Object.entries(secondsPerUnit).find(([, size]) => seconds >= 2 * size) ?? ['second', 1];
   return counted(Math.round(seconds / size), unit);
 }
@@ -197,7 +197,7 @@ function subject(names: readonly string[], singular: string, plural: string): st
   return `${named(names)} ${names.length === 1 ? singular : plural}`;
 }
 
-function named(names: Iterable<string>): string {
+export function named(names: Iterable<string>): string {
   return listed([...names].sort(new Intl.Collator('en', { numeric: true }).compare));
 }
 

@@ -21,6 +21,8 @@ export const pruningStateSchema = z.object({
   keptSinceMs: z.int().min(0),
   /** The other members that it has not forgotten. Release 0.4.0 does not name them. */
   members: z.array(z.string()).default([]),
+  /** Its `node.queues.voters`. Release 0.5.0 does not name them. */
+  voters: z.array(z.string()).readonly().optional(),
 });
 export type PruningState = z.infer<typeof pruningStateSchema>;
 

@@ -253,8 +253,10 @@ export const voteResponseSchema = z.object({
   agreed: z.array(count),
   vector: z.string(),
   isRecovering: z.boolean(),
-  /** The voters that this one considers unfit to own groups. */
+  /** The voters that this one considers unable to take part. With `rank`, it names itself although it takes part. */
   doubts: z.array(z.string()),
+  /** Set if the voter is not fit to own slots. */
+  rank: z.enum(['last-resort', 'unfit']).optional(),
   /** The names in the voter's `addedSettings`. */
   knownSettings: z.array(z.string()),
 });

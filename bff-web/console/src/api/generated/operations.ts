@@ -128,6 +128,12 @@ export type ClusterChangedOperation = {
         readonly bytesPerSecond: number;
       } | null;
       readonly damage: { readonly records: number; readonly lastFoundAt: string | null } | null;
+      readonly unfitness: {
+        readonly reason: string;
+        readonly found: string;
+        readonly remedy: string | null;
+        readonly isLastResort: boolean;
+      } | null;
       readonly agreement: {
         readonly otherRules: ReadonlyArray<string>;
         readonly wrongClocks: ReadonlyArray<{ readonly node: string; readonly aheadSeconds: number }>;

@@ -94,8 +94,12 @@ export class Ownership {
    * crash.
    */
   readonly #yieldedUntilMs = new Map<number, number>();
-  /** The voters that can own slots. */
+  /** While false, this node claims nothing, and neither starts nor delivers. It still votes, and releases its slots. */
+  mayDecide = true;
+  /** The voters that take part. */
   #available: readonly string[] = [];
+  /** Those of them that should own slots. */
+  #owners: readonly string[] = [];
   readonly #lag: VoterLag;
   /**
    * Whether this node lacks much of what a majority has. A claim would then stop the owner long before this node could
@@ -126,20 +130,22 @@ export class Ownership {
     this.#lag = new VoterLag(ports.applied);
   }
 
-  /** The nodes that can own slots. Without a majority of the voters among them, claims would be useless. */
-  useNodes(available: readonly string[]): void {
+  /** Without a majority of the voters among the `available` nodes, claims would be useless. */
+  useNodes(available: readonly string[], owners = available): void {
     const { name, voters } = this.#options;
     const votes = voters.filter((voter) => available.includes(voter));
-    if (votes.join() !== this.#available.join()) this.#yieldedUntilMs.clear();
+    if (owners.join() !== this.#owners.join()) this.#yieldedUntilMs.clear();
+    this.#owners = owners;
     this.#available = votes;
     this.#hasQuorum = votes.length >= majorityOf(voters.length) && available.includes(name);
-    this.#preferred = this.#hasQuorum ? preferredSlots(name, available) : [];
+    this.#preferred = this.#hasQuorum ? preferredSlots(name, owners) : [];
   }
 
   /** Whether this node can deliver messages of a slot at this moment. */
   mayDeliver(slot: number, nowMs: number): boolean {
     const tenure = this.#tenures.get(slot);
-    return tenure?.state === 'active' && nowMs < tenure.rightUntilMs && this.#ports.board.isHighest(tenure.claim);
+    const hasRight = tenure?.state === 'active' && nowMs < tenure.rightUntilMs;
+    return hasRight && this.mayDecide && this.#ports.board.isHighest(tenure.claim);
   }
 
   /** Whether no later owner can have started yet. Only then can this node confirm a settlement. */
@@ -213,6 +219,7 @@ export class Ownership {
 
   /** Slots that this node should claim. */
   #wanted(): number[] {
+    if (!this.mayDecide) return [];
     const preferred = this.#isBehind ? [] : this.#preferred;
     const used = preferred.filter((slot) => this.#ports.board.highest(slot) !== undefined);
     return [...used, ...this.#requested].filter((slot) => !this.#tenures.has(slot));
@@ -270,7 +277,7 @@ export class Ownership {
       tenure.state = 'sampling';
       tenure.samplingMs = nowMs;
       this.#askNow(nowMs);
-    } else if (state === 'sampling' && this.#hasMajorityOfData(tenure)) {
+    } else if (state === 'sampling' && this.mayDecide && this.#hasMajorityOfData(tenure)) {
       tenure.state = 'active';
       this.#vainClaims.delete(claim.slot);
       this.#effects.push({ type: 'start', claim });

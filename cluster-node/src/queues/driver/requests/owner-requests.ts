@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
 import type { Refusal } from '../../core/events.ts';
-import { preferredOwner, slotOf } from '../../core/ownership/slots.ts';
+import { slotOf } from '../../core/ownership/slots.ts';
 import type { QueueDriver, QueueNode, QueueRequest, QueueResponse } from '../queue-driver.ts';
 
 interface OwnerRequestsParts {
@@ -102,9 +102,9 @@ export class OwnerRequests {
    * owner immediately, and its workers would wait for two seconds.
    */
   #requireFirstOwner(group: string): void {
-    const { available, nodeName, queues } = this.#parts.driver;
-    const owner = queues.ownerOf(group) === undefined ? preferredOwner(slotOf(group), available) : undefined;
-    if (owner !== undefined && owner !== nodeName) throw notOwner(group, owner);
+    const { driver } = this.#parts;
+    const owner = driver.queues.ownerOf(group) === undefined ? driver.firstOwnerOf(slotOf(group)) : undefined;
+    if (owner !== undefined && owner !== driver.nodeName) throw notOwner(group, owner);
   }
 
   #errorOf(group: string, why: Exclude<Refusal, 'abandoned'>, origin: string | undefined): GrapevineError {
@@ -140,6 +140,7 @@ export class OwnerRequests {
       case 'not-owner':
       case 'no-owner': {
         if (!driver.hasQuorum) return noQuorum(driver);
+        if (!driver.hasOwners) return noFitVoter(group);
         const owner = this.#otherOwner(origin);
         return owner === undefined ? noOwner(group) : notOwner(group, owner);
       }
@@ -163,6 +164,11 @@ function noOwner(group: string): GrapevineError {
   return new GrapevineError('UNAVAILABLE', `No node is the owner of ${group} yet; one is about to take over.`, {
     retryAfterSeconds: 1,
   });
+}
+
+function noFitVoter(group: string): GrapevineError {
+  const detail = `No voter is fit to own ${group} at present. \`grapevine status\` names the reason and the remedy.`;
+  return new GrapevineError('UNAVAILABLE', detail, { retryAfterSeconds: 1 });
 }
 
 function notConfirmed(): GrapevineError {

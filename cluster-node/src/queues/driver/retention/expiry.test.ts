@@ -32,7 +32,14 @@ async function ownerOfRetriedJob(t) {
     return segments[0].segment.head.size;
   };
   const flushed = () => new Map(log.heads().map((head) => [head.origin, head.size]));
-  const node = { hasJoined: () => true, canWrite: () => true, flushed, members: () => [], append };
+  const node = {
+    hasJoined: () => true,
+    canWrite: () => true,
+    unfitness: () => undefined,
+    flushed,
+    members: () => [],
+    append,
+  };
   const recent = new RecentMessages(() => false);
   const driver = new QueueDriver({
     options: { name: 'node-1', origin: own.id, boot: 1, voters: ['node-1'], leaseMs: 30_000, hasLostVotes: false },

@@ -1,6 +1,7 @@
 import type { Agreement } from '../../../contracts/cluster/agreement.ts';
 import { compareHeads, type RootAt } from '../../../contracts/cluster/compare-heads.ts';
 import type { DiskUsage, PruningReport } from '../../../contracts/cluster/node-space.ts';
+import type { Unfitness } from '../../../contracts/cluster/unfitness.ts';
 import { limits } from '../../../contracts/limits.ts';
 import type {
   CatchUp,
@@ -54,6 +55,8 @@ export interface NodeReport {
   readonly damage: DamageHistory | null;
   /** The node's list of voters; `null` if it did not respond or does not report it. */
   readonly voters: readonly string[] | null;
+  /** Why the node should not own slots; `null` if it is fit, did not respond or does not report it. */
+  readonly unfitness: Unfitness | null;
   /** Open forks between the node's logs and those of others; `null` if it did not respond. */
   readonly forks: number | null;
   /** The first few objects of the archive that the node has found broken; `null` if it did not respond. */
@@ -218,6 +221,7 @@ function nodeReport(
     pruning: own?.pruning ?? null,
     agreement: own?.agreement ?? null,
     voters: own?.voters ?? null,
+    unfitness: own?.unfitness ?? null,
   };
 }
 

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VoterFitness } from './voter-fitness.ts';
+import { VoterDoubts } from './voter-doubts.ts';
 
 const names = ['a', 'b', 'c'];
 
 /**
  * Lets three voters ask each other for `ms`. `cuts` has requests that fail, such as `ab` from a to b. Returns whom each
- * considers fit.
+ * lets take part.
  */
-function votersAfter(ms, { cuts = [], full = [] }, voters = names.map((name) => new VoterFitness(name, names))) {
+function votersAfter(ms, { cuts = [], full = [] }, voters = names.map((name) => new VoterDoubts(name, names))) {
   const doubtsOf = (i, nowMs) => voters[i].ownDoubts(!full.includes(names[i]), nowMs);
   for (let nowMs = 0; nowMs <= ms; nowMs += 500) {
     for (const [from, asker] of names.entries()) {
@@ -18,7 +18,7 @@ function votersAfter(ms, { cuts = [], full = [] }, voters = names.map((name) => 
       }
     }
   }
-  return { voters, fit: voters.map((voter, i) => voter.fitAmong(names, doubtsOf(i, ms)).join('')) };
+  return { voters, fit: voters.map((voter, i) => voter.undoubted(names, doubtsOf(i, ms)).join('')) };
 }
 
 const cases = [
@@ -28,14 +28,14 @@ const cases = [
   ['requests fail in both directions', { cuts: ['ab', 'cb', 'ba', 'bc'] }, ['ac', '', 'ac']],
 ];
 for (const [when, faults, expected] of cases) {
-  test(`a voter is unfit while ${when}`, () => {
+  test(`a voter takes no part while ${when}`, () => {
     const { voters, fit } = votersAfter(3_000, faults);
     assert.deepEqual(fit, expected);
     assert.deepEqual(votersAfter(500, {}, voters).fit, ['abc', 'abc', 'abc']);
   });
 }
 
-test('all voters stay fit if only two cannot reach each other, or requests fail briefly', () => {
+test('all voters take part if only two cannot reach each other, or requests fail briefly', () => {
   assert.deepEqual(votersAfter(3_000, { cuts: ['ab', 'ba'] }).fit, ['abc', 'abc', 'abc']);
   assert.deepEqual(votersAfter(1_500, { cuts: ['ab', 'cb'] }).fit, ['abc', 'abc', 'abc']);
 });

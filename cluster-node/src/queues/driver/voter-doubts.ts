@@ -4,17 +4,17 @@ import { majorityOf } from '../core/ownership/voter.ts';
 const patienceMs = 2_000;
 
 /**
- * The voters that one voter considers unfit to own groups. It names itself if it cannot write, or reaches too few of
+ * The voters that one voter considers unable to take part. It names itself if it cannot write, or reaches too few of
  * the others.
  */
 export type Doubts = readonly string[];
 
 /**
- * Decides which voters are fit to own groups, although all of them gossip: one may have a full disk, or a firewall in
+ * Decides which voters can take part, although all of them gossip: one may have a full disk, or a firewall in
  * front of its HTTP port. Voters exchange their doubts, so that they come to the same result. If they did not, they
  * would take groups from each other without end.
  */
-export class VoterFitness {
+export class VoterDoubts {
   readonly #name: string;
   readonly #voters: readonly string[];
   /** Since when all requests to a voter have failed. */
@@ -42,7 +42,7 @@ export class VoterFitness {
     return this.#failingSinceMs.has(voter) || doubts.includes(voter) || doubts.includes(this.#name);
   }
 
-  /** Whether a voter has said that it is unfit. */
+  /** Whether a voter has said that it cannot take part. */
   doubtsItself(voter: string): boolean {
     return !this.#failingSinceMs.has(voter) && this.#doubts.get(voter)?.includes(voter) === true;
   }
@@ -60,7 +60,7 @@ export class VoterFitness {
    * Returns those of the running voters that neither doubt themselves nor are doubted by all others. `own`: the doubts
    * of this node.
    */
-  fitAmong(running: readonly string[], own: Doubts): string[] {
+  undoubted(running: readonly string[], own: Doubts): string[] {
     const heard = running.filter((voter) => voter !== this.#name && !own.includes(voter));
     const all = new Map([[this.#name, own], ...heard.map((voter) => [voter, this.#doubts.get(voter) ?? []] as const)]);
     return running.filter((voter) => {

@@ -1,0 +1,106 @@
+/** Whether a node is fit to accept messages and to own slots, and why not. Decision 76 explains the rules. */
+import { named, roughly } from '@grapevine/shared/contracts/cluster/agreement-words.ts';
+import type { Unfitness, UnfitReason } from '@grapevine/shared/contracts/cluster/unfitness.ts';
+
+/** What a node has found by asking the other members. */
+export interface MemberFacts {
+  /** Whether it is about to compare its clock with theirs, after its start or a jump of the clock. */
+  readonly isComparingClock: boolean;
+  /** By how much its clock is ahead, in milliseconds; negative if it is behind. Undefined unless they contradict it. */
+  readonly clockWrongByMs: number | undefined;
+  /** Whether it waits for their first responses. */
+  readonly isAsking: boolean;
+  /** Whether its retention rules are those that most members have, or last had. */
+  readonly hasSharedRules: boolean;
+  /** Members whose voters could form a majority apart from its own. Empty if more members agree with it. */
+  readonly otherVoters: readonly string[];
+  /** Reachable members that have had entries since their first response, which it still lacks. */
+  readonly ahead: readonly string[];
+}
+
+/** What a node has yet to compare with the other members. */
+export interface ComparisonFacts {
+  readonly hasDoubtedHoles: boolean;
+  /** Whether it may keep messages whose erasure it has missed. */
+  readonly hasUncomparedData: boolean;
+}
+
+/** Facts are read only as far as they are needed, so getters keep the cost for a publish small. */
+export interface FitnessFacts {
+  /** Why it does not write to its log at all, such as that it is stopping. */
+  readonly outOfService: string | undefined;
+  readonly diskTrouble: string | undefined;
+  /** These two are undefined if nodes do not call each other. */
+  readonly members: MemberFacts | undefined;
+  readonly comparison: ComparisonFacts | undefined;
+  readonly isAtReserve: boolean;
+  /** By how much its next entry would be dated later than other nodes follow, in milliseconds. */
+  readonly datesAheadMs: number;
+}
+
+const ifAbsent = 'start the members that are down, or remove them with `grapevine forget`';
+
+/** Returns why a node is not fit for a duty; undefined if it is. A node that may not accept may not own either. */
+export function whyUnfit(duty: 'accept' | 'own', facts: FitnessFacts): Unfitness | undefined {
+  const untrusted = serviceFault(facts) ?? clockFault(facts.members);
+  if (duty === 'accept') return untrusted ?? diskFault(facts);
+  return (
+    untrusted ?? memberFault(facts.members) ?? dataFault(facts.comparison) ?? diskFault(facts) ?? writingFault(facts)
+  );
+}
+
+function serviceFault({ outOfService }: FitnessFacts): Unfitness | undefined {
+  return outOfService === undefined ? undefined : unfit('out-of-service', outOfService);
+}
+
+function clockFault(facts: MemberFacts | undefined): Unfitness | undefined {
+  if (facts?.isComparingClock) return unfit('asking', 'This node is comparing its clock with those of the others.');
+  const ms = facts?.clockWrongByMs;
+  if (ms === undefined) return undefined;
+  const difference = `${roughly(Math.abs(ms) / 1_000)} ${ms > 0 ? 'ahead of' : 'behind'}`;
+  return unfit('wrong-clock', `The clock of this node is ${difference} the others.`, 'correct the clock that is wrong');
+}
+
+function memberFault(facts: MemberFacts | undefined): Unfitness | undefined {
+  if (facts === undefined) return undefined;
+  if (facts.isAsking) return unfit('asking', 'This node is asking the others what they have.');
+  if (!facts.hasSharedRules) {
+    const remedy = `give all nodes the same node.retention; ${ifAbsent}`;
+    return unfit('other-rules', 'Most members do not have the retention rules of this node.', remedy);
+  }
+  const { otherVoters } = facts;
+  if (otherVoters.length > 0) {
+    const found = `The voters of this node could decide apart from those of ${named(otherVoters)}.`;
+    return unfit('other-voters', found, 'give all nodes the same node.queues.voters');
+  }
+  const { ahead } = facts;
+  if (ahead.length === 0) return undefined;
+  return unfit('behind', `This node still lacks messages of ${named(ahead)}.`, 'wait until it has copied them');
+}
+
+function dataFault(facts: ComparisonFacts | undefined): Unfitness | undefined {
+  const remedy = `wait until it has compared its messages with those of the others; ${ifAbsent}`;
+  if (facts?.hasDoubtedHoles) return unfit('unchecked-holes', 'This node may lack messages that others keep.', remedy);
+  return facts?.hasUncomparedData ? unfit('old-data', 'This node may keep erased messages.', remedy) : undefined;
+}
+
+function diskFault({ diskTrouble }: FitnessFacts): Unfitness | undefined {
+  if (diskTrouble === undefined) return undefined;
+  return lastResort('disk-trouble', `This node cannot write to its disk: ${diskTrouble}`);
+}
+
+function writingFault({ isAtReserve, datesAheadMs }: FitnessFacts): Unfitness | undefined {
+  if (isAtReserve) return lastResort('disk-reserve', 'The disk of this node is full up to its reserve.', 'free space');
+  if (datesAheadMs <= 0) return undefined;
+  const found = 'This node dates its entries in the future, because its clock was ahead.';
+  return lastResort('dates-ahead', found, `wait for ${roughly(datesAheadMs / 1_000)}, until its clock has caught up`);
+}
+
+function unfit(reason: UnfitReason, found: string, remedy: string | null = null): Unfitness {
+  return { reason, found, remedy, isLastResort: false };
+}
+
+/** Such a node decides nothing wrongly. Without another owner, it lets workers finish their jobs, which frees space. */
+function lastResort(reason: UnfitReason, found: string, remedy: string | null = null): Unfitness {
+  return { reason, found, remedy, isLastResort: true };
+}

@@ -1,0 +1,50 @@
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { maxDifferenceMs } from './agreed-clock.ts';
+import { isMajority } from './verdicts.ts';
+
+/**
+ * Says whether the other members contradict this machine's clock. If as many do as agree, as with two nodes, its
+ * history decides: a clock that was confirmed stays right, and one that has jumped is wrong. Without a history, the
+ * clock that is behind counts as wrong, because only its messages would expire early.
+ */
+export class OwnClock {
+  /** By how much this clock is ahead, in milliseconds; negative if it is behind. Undefined unless it is wrong. */
+  wrongByMs: number | undefined;
+  readonly #clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
+  #history: 'none' | 'confirmed' | 'suspect' = 'none';
+  #isOutvoted = false;
+  /** The wall clock minus the monotonic clock, at the last `compare`. */
+  #offsetMs: number;
+
+  constructor(clock: Pick<Clock, 'wallMs' | 'monotonicMs'>) {
+    this.#clock = clock;
+    this.#offsetMs = this.#currentOffsetMs();
+  }
+
+  /** Whether the clock was set, or the machine suspended, since the last `compare`. */
+  get hasJumped(): boolean {
+    return Math.abs(this.#currentOffsetMs() - this.#offsetMs) > maxDifferenceMs;
+  }
+
+  /** `aheadMs`: by how much this clock is ahead of that of each member that has just told its time. */
+  compare(aheadMs: readonly number[]): void {
+    const { hasJumped } = this;
+    this.#offsetMs = this.#currentOffsetMs();
+    // Being cut off does not make a wrong clock right.
+    if (aheadMs.length === 0 && this.#isOutvoted && !hasJumped) return;
+    const ahead = aheadMs.filter((ms) => ms > maxDifferenceMs);
+    const behind = aheadMs.filter((ms) => ms < -maxDifferenceMs);
+    const against = behind.length >= ahead.length ? behind : ahead;
+    const clocks = aheadMs.length + 1;
+    const isTie = 2 * against.length === clocks;
+    this.#isOutvoted = isMajority(against.length, clocks);
+    if (hasJumped || this.#isOutvoted) this.#history = 'suspect';
+    if (aheadMs.length > 0 && !isTie && !this.#isOutvoted) this.#history = 'confirmed';
+    const losesTie = this.#history === 'suspect' || (this.#history === 'none' && against === behind);
+    this.wrongByMs = this.#isOutvoted || (isTie && losesTie) ? against[0] : undefined;
+  }
+
+  #currentOffsetMs(): number {
+    return this.#clock.wallMs() - this.#clock.monotonicMs();
+  }
+}

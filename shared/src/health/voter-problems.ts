@@ -1,0 +1,50 @@
+/** Voters that run, but cannot decide about jobs and conditional publishes as they should. */
+import { named } from '../contracts/cluster/agreement-words.ts';
+import type { Unfitness } from '../contracts/cluster/unfitness.ts';
+import type { VoterFacts } from './lost-nodes.ts';
+import type { Problem } from './problem.ts';
+
+export interface OwnerFacts extends VoterFacts {
+  /** Null if the node is fit, or does not report it. */
+  readonly unfitness: Unfitness | null;
+}
+
+export function voterProblems(nodes: readonly OwnerFacts[]): Problem[] {
+  return [...differentLists(nodes), ...unfitVoters(nodes)];
+}
+
+function differentLists(nodes: readonly OwnerFacts[]): Problem[] {
+  const reporting = nodes.filter(({ voters }) => voters !== null);
+  const byList = Map.groupBy(reporting, ({ voters }) => named(voters ?? []) || 'none');
+  if (byList.size < 2) return [];
+  return [
+    {
+      sentence: 'the nodes have different lists of voters',
+      details: [
+        ...Array.from(byList, ([list, having]) => `  ${list} (at ${named(having.map(({ name }) => name))})`),
+        'give all nodes the same node.queues.voters',
+      ],
+      place: { page: 'overview' },
+      runbook: 'docs/reference/runbooks.md#a-voter-is-unfit',
+    },
+  ];
+}
+
+function unfitVoters(nodes: readonly OwnerFacts[]): Problem[] {
+  const voters = nodes.filter(({ name, voters }) => voters?.includes(name));
+  const hasFit = voters.some(({ unfitness }) => unfitness === null);
+  const hasLastResort = voters.some(({ unfitness }) => unfitness?.isLastResort);
+  const effect = hasFit
+    ? 'so other voters take its jobs and conditional publishes'
+    : `and no other voter is, so ${hasLastResort ? 'conditional publishes can' : 'jobs wait and conditional publishes'} fail`;
+  return voters.flatMap(({ name, unfitness }): Problem | [] =>
+    unfitness?.remedy == null
+      ? []
+      : {
+          sentence: `${name} is not fit to decide, ${effect}: ${unfitness.found.replace(/\.$/, '')}`,
+          details: [unfitness.remedy],
+          place: { page: 'node', name },
+          runbook: 'docs/reference/runbooks.md#a-voter-is-unfit',
+        },
+  );
+}
