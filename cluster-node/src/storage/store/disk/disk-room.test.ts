@@ -15,12 +15,10 @@ function reportSpace(space) {
   syncBuiltinESMExports();
 }
 
-test('a user without an entry in the list of users, as in many containers, is not root', async () => {
-  mock.method(os, 'userInfo', () => {
-    throw new Error('uv_os_get_passwd returned ENOENT');
-  });
+test('blocks that are reserved for root are not free, because the root of a container may not use them', async () => {
+  mock.method(os, 'userInfo', () => ({ uid: 0 }));
   reportSpace({ bavail: 5 });
-  const loadedAgain = await import('./disk-room.ts?unlisted');
+  const loadedAgain = await import('./disk-room.ts?as-root');
   assert.equal((await loadedAgain.diskSpace('.')).freeBytes, 5 * 4096);
 });
 

@@ -1,6 +1,5 @@
 /** How much space writes need on a disk, and whether it has that. The store and the reserve both count this way. */
 import { statfs } from 'node:fs/promises';
-import { userInfo } from 'node:os';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { changeLength } from '../journal/changes.ts';
 import type { Change } from '../key-value.ts';
@@ -15,18 +14,6 @@ export const marginBytes = overheadBytes / 2;
 /** A page of the database on most systems. */
 const pageBytes = 4096;
 
-/** Determined once, because it reads the system's list of users. */
-const isRoot = runsAsRoot();
-
-function runsAsRoot(): boolean {
-  try {
-    return userInfo().uid === 0;
-  } catch {
-    // The list lacks this user, as in a container that runs under an arbitrary id.
-    return false;
-  }
-}
-
 export interface DiskSpace {
   readonly freeBytes: number;
   readonly totalBytes: number;
@@ -38,11 +25,10 @@ export interface DiskSpace {
 export async function diskSpace(folder: string): Promise<DiskSpace | undefined> {
   const found = await statfs(folder).catch(() => undefined);
   if (found === undefined || found.blocks === 0) return undefined;
-  // Some file systems reserve a part for root.
-  const freeBlocks = isRoot ? found.bfree : found.bavail;
   // `bsize` is only the preferred size of a transfer, which can be far larger. Older Node versions lack `frsize`.
   const blockBytes = found.frsize || found.bsize;
-  return { freeBytes: freeBlocks * blockBytes, totalBytes: found.blocks * blockBytes };
+  // `bfree` includes the blocks that are reserved for root. The root of a container may be unable to use them.
+  return { freeBytes: found.bavail * blockBytes, totalBytes: found.blocks * blockBytes };
 }
 
 /** The space for a value of `length` bytes. Short ones share pages that may be half empty; long ones have their own. */
