@@ -26,3 +26,27 @@ test('locks of ended processes, of processes with a reused id, and invalid locks
     await (await lockDataDir(folder.path, holder))();
   }
 });
+
+test('of several processes that find an abandoned lock at the same time, one gets it', async () => {
+  await using folder = await temporaryFolder();
+  const isAlive = (pid) => pid !== 999999999;
+  for (let round = 0; round < 30; round++) {
+    await writeFile(`${folder.path}/up.lock`, '999999999 1');
+    // Each starts some steps of the file system later than the one before.
+    const lock = async (_, i) => {
+      for (let step = 0; step < i * (round % 3); step++) await readdir(folder.path);
+      return lockDataDir(folder.path, { pid: 999999990 + i, isAlive });
+    };
+    const results = await Promise.allSettled(Array.from({ length: 6 }, lock));
+    const codes = results.map(({ reason }) => reason?.code ?? 'held');
+    assert.deepEqual(codes.toSorted(), [...new Array(5).fill('DATA_DIR_IN_USE'), 'held']);
+    assert.deepEqual(await readdir(folder.path), ['up.lock']);
+  }
+});
+
+test('a process that ended while it removed an abandoned lock blocks nobody', async () => {
+  await using folder = await temporaryFolder();
+  for (const name of ['up.lock', 'up.lock.removal']) await writeFile(`${folder.path}/${name}`, '999999999 1');
+  await (await lockDataDir(folder.path, holder))();
+  assert.deepEqual(await readdir(folder.path), []);
+});

@@ -10,6 +10,15 @@ export interface LockHolder {
 
 /** Far longer than writing a few bytes takes, in milliseconds. */
 const writingMs = 200;
+/** Attempts to create a lock. A third one is needed only if other processes take and leave it meanwhile. */
+const maxAttempts = 8;
+
+interface Claim {
+  readonly dataDir: string;
+  readonly holder: LockHolder;
+  /** A file with the content for the lock. */
+  readonly unfinished: string;
+}
 
 /**
  * Locks `dataDir` for `holder` and returns the function that unlocks it. Throws `DATA_DIR_IN_USE` with the id of the
@@ -20,15 +29,32 @@ export async function lockDataDir(dataDir: string, holder: LockHolder): Promise<
   const unfinished = `${path}.${holder.pid}`;
   await writeFile(unfinished, `${holder.pid} ${startOf(holder.pid)}`, { mode: 0o600 });
   try {
-    if (!(await createExclusively(unfinished, path))) {
-      await requireAbandoned(path, dataDir, holder);
-      await rm(path, { force: true });
-      if (!(await createExclusively(unfinished, path))) await requireAbandoned(path, dataDir, holder);
-    }
+    await take(path, { dataDir, holder, unfinished });
   } finally {
     await rm(unfinished, { force: true });
   }
   return () => rm(path, { force: true });
+}
+
+/**
+ * Creates the lock `path`. Removing an abandoned one takes a lock of its own. Otherwise, of two processes that have both
+ * found it abandoned, the second would remove the new lock of the first.
+ */
+async function take(path: string, claim: Claim): Promise<void> {
+  for (let attempt = 0; attempt < maxAttempts; attempt++) {
+    if (await createExclusively(claim.unfinished, path)) return;
+    const found = await readLock(path);
+    if (found === undefined) continue;
+    requireAbandoned(found, claim);
+    const removal = `${path}.removal`;
+    await take(removal, claim);
+    try {
+      if ((await readLock(path)) === found) await rm(path, { force: true });
+    } finally {
+      await rm(removal, { force: true });
+    }
+  }
+  throw new GrapevineError('DATA_DIR_IN_USE', `Cannot take the lock ${path}; if no cluster runs there, remove it.`);
 }
 
 /**
@@ -47,16 +73,24 @@ async function createExclusively(from: string, to: string): Promise<boolean> {
     .catch(() => copyFile(from, to, constants.COPYFILE_EXCL).then(taken, unlessTaken));
 }
 
-/** Returns the lock's content. Waits once if it is empty, because another process may be writing it. */
-async function readLock(path: string): Promise<string> {
-  const text = await readFile(path, 'utf8');
+/**
+ * Returns the lock's content; undefined if it is gone. Waits once if it is empty, because another process may be
+ * writing it.
+ */
+async function readLock(path: string): Promise<string | undefined> {
+  const read = (): Promise<string | undefined> =>
+    readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
+      if (error.code === 'ENOENT') return undefined;
+      throw error;
+    });
+  const text = await read();
   if (text !== '') return text;
   await delay(writingMs);
-  return readFile(path, 'utf8');
+  return read();
 }
 
-async function requireAbandoned(path: string, dataDir: string, holder: LockHolder): Promise<void> {
-  const [pidText = '', start = ''] = (await readLock(path)).split(' ');
+function requireAbandoned(lock: string, { dataDir, holder }: Claim): void {
+  const [pidText = '', start = ''] = lock.split(' ');
   const pid = Number(pidText);
   if (!Number.isInteger(pid) || pid <= 0 || !holder.isAlive(pid) || startOf(pid) !== start) return;
   throw new GrapevineError(
