@@ -9,6 +9,7 @@ import type { ListPart } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { unlessDamaged } from '../../../storage/store/damage.ts';
 import { GroupState } from '../../core/groups/group-state.ts';
+import type { JobQuery } from '../../core/jobs/job-states.ts';
 import type { QueueDriver } from '../queue-driver.ts';
 import type { Diagnosis, JobFilter } from '../queue-service.ts';
 import { findJob } from '../requests/job-statuses.ts';
@@ -33,14 +34,21 @@ export class DiagnosisRequests implements Diagnosis {
   }
 
   async failedAttempts(group: string, id: string, isVisible: JobFilter): Promise<FailedAttempt[]> {
-    if (!this.#isJob(await this.#stateOf(group), id, isVisible)) return [];
-    return stacksOf(this.#parts, group, id).map(({ group: _group, token: _token, ...attempt }) => attempt);
+    const job = this.#find(await this.#stateOf(group), id, isVisible);
+    if (job === undefined) return [];
+    // A repeated publish may have stored it twice, and either copy may have run.
+    const { original } = job;
+    const originalId = original && unlessDamaged(() => this.#parts.views.entry(original.origin, original.seq)?.id);
+    return [id, ...(originalId === undefined ? [] : [originalId])]
+      .flatMap((one) => stacksOf(this.#parts, group, one))
+      .sort((a, b) => b.failedMs - a.failedMs)
+      .map(({ group: _group, token: _token, ...attempt }) => attempt);
   }
 
   async finishedJobs(group: string, part: ListPart, isVisible: JobFilter): Promise<FinishedJobs> {
     const reads = this.#reads();
     const state = await this.#stateOf(group);
-    return finishedJobs(this.#parts, reads, { ...part, group }, (id) => this.#isJob(state, id, isVisible));
+    return finishedJobs(this.#parts, reads, { ...part, group }, (id) => this.#find(state, id, isVisible) !== undefined);
   }
 
   async summarizeLetters(group: string): Promise<LetterSummary> {
@@ -61,7 +69,8 @@ export class DiagnosisRequests implements Diagnosis {
   }
 
   /** A group that was removed and defined again may have results of topics that it does not read any more. */
-  #isJob({ group, rules }: GroupState, id: string, isVisible: JobFilter): boolean {
-    return typeof unlessDamaged(() => findJob(this.#parts, group, rules, id, isVisible)) === 'object';
+  #find({ group, rules }: GroupState, id: string, isVisible: JobFilter): JobQuery | undefined {
+    const job = unlessDamaged(() => findJob(this.#parts, group, rules, id, isVisible));
+    return typeof job === 'object' ? job : undefined;
   }
 }
