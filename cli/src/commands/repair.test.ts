@@ -135,20 +135,6 @@ Repeat any changes of schemas and groups among them. See docs/operate/forks.md.
   );
 });
 
-test('--adopt works with a BFF of release 0.4.0, and says that revocations and erasures may be missing', async () => {
-  const message = 'Cannot query field "rewritten" on type "SetAside".';
-  const setAside = { peer: 'node-2', folder: 'set-aside/x', firstSeq: 4, endSeq: 7, messages: [] };
-  const origins = [{ ...sound, state: 'adopted', fork, setAside }];
-  await using gateway = await fakeGateway(({ body }, response) =>
-    body.query.includes('rewritten')
-      ? sendJson(response, 400, { errors: [{ message, extensions: { code: 'INVALID_ARGUMENT' } }] })
-      : sendJson(response, 200, { data: { repair: { node: 'node-1', dryRun: false, complete: true, origins } } }),
-  );
-  const { code, stdout } = await runCommand(['repair', 'node-1', '--adopt', 'node-2', '--yes', ...gateway.target]);
-  assert.equal(code, 0);
-  assert.match(stdout, /earlier release: check the revocations and erasures among them/);
-});
-
 test('damage that remains is printed with the reason, and the exit code is 1', async () => {
   const left = { ...damaged, left: [{ ...range, endSeq: 4, why: 'Node node-2 does not have this segment.' }] };
   const { code, stdout } = await repair(damaged, left, ['--yes']);
@@ -157,4 +143,27 @@ test('damage that remains is printed with the reason, and the exit code is 1', a
     stdout,
     /0 of 1 damaged range repaired(?:.|\n)*entry 3: It is missing\. Node node-2 does not have this segment\./,
   );
+});
+
+test('a damaged index is planned and repaired although all logs are sound', async () => {
+  await using gateway = await fakeGateway(({ body }, response) => {
+    const report = { node: 'node-1', dryRun: body.variables.dryRun, complete: true, indexes: 1, origins: [sound] };
+    sendJson(response, 200, { data: { repair: report } });
+  });
+  const command = ['repair', 'node-1', ...gateway.target];
+  const { code, stdout, stderr } = await runCommand(command, { isTerminal: true, stdin: ['y', '\n'] });
+  assert.match(stderr, /node-1: 1 index would be repaired/);
+  assert.match(stdout, /node-1: 1 index repaired/);
+  assert.deepEqual([code, (await runCommand([...command, '--dry-run'])).code], [0, 1]);
+});
+
+test('works with a BFF of release 0.5.0, which reports no indexes', async () => {
+  const message = 'Cannot query field "indexes" on type "RepairReport".';
+  await using gateway = await fakeGateway(({ body }, response) =>
+    body.query.includes('indexes')
+      ? sendJson(response, 400, { errors: [{ message, extensions: { code: 'INVALID_ARGUMENT' } }] })
+      : sendJson(response, 200, { data: { repair: { node: 'node-1', dryRun: false, complete: true, origins: [] } } }),
+  );
+  const { code, stdout } = await runCommand(['repair', 'node-1', '--yes', ...gateway.target]);
+  assert.deepEqual([code, stdout], [0, 'node-1: no damage found\n']);
 });

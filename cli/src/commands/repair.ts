@@ -28,11 +28,11 @@ const mutationWith = (
   newerFields: string,
 ): string => `mutation ($node: ID!, $origin: ID, $from: ID, $adopt: ID, $dryRun: Boolean) {
   repair(node: $node, origin: $origin, from: $from, adopt: $adopt, dryRun: $dryRun) {
-    node dryRun complete
+    node dryRun complete ${newerFields}
     origins {
       origin state size checked damaged mended treeNodes
       left { firstSeq endSeq damage why } fork { seq own other peer }
-      setAside { peer folder firstSeq endSeq messages { seq id topic author } ${newerFields} }
+      setAside { peer folder firstSeq endSeq messages { seq id topic author } rewritten { revocations erasures } }
     }
   }
 }`;
@@ -51,8 +51,8 @@ export function addRepair(program: Command, context: Context, setExitCode: SetEx
     .addHelpText(
       'after',
       `
-Shows the planned repairs and asks for confirmation. The command checks logs and their trees; nodes check their topics and
-indexes themselves all the time.
+Shows the planned repairs and asks for confirmation. The command checks logs, their trees and the structure of the
+indexes; nodes check their topics and the entries of the indexes themselves all the time.
 A forked log has two histories, and an operator decides which one stays. --adopt replaces the history on <node> with
 that of the other node, and keeps the old one in a separate folder. Its revocations and erasures stay in force. See docs/operate/forks.md.
 Needs a token with the scope cluster:admin.
@@ -77,9 +77,9 @@ Examples:
       const responseSchema = z.object({ repair: repairReportSchema });
       const callWith = (newerFields: string) =>
         client.graphql(responseSchema, mutationWith(newerFields), { node, origin, from, adopt, dryRun: isDry });
-      const { repair } = await callWith('rewritten { revocations erasures }').catch((error: unknown) => {
-        // A BFF of release 0.4.0 names the field that it does not know, and runs nothing.
-        if (error instanceof Error && error.message.includes('"rewritten"')) return callWith('');
+      const { repair } = await callWith('indexes').catch((error: unknown) => {
+        // A BFF of release 0.5.0 names the field that it does not know, and runs nothing.
+        if (error instanceof Error && error.message.includes('"indexes"')) return callWith('');
         throw error;
       });
       return repair;
@@ -91,7 +91,8 @@ Examples:
     if (yes || dryRun) return print(await call(dryRun));
     const plan = await call(true);
     const toDo = adopt === undefined ? 'damaged' : 'forked';
-    if (isSound(plan) || (plan.complete && !plan.origins.some(({ state }) => state === toDo))) return print(plan);
+    const hasWork = plan.indexes > 0 || plan.origins.some(({ state }) => state === toDo);
+    if (isSound(plan) || (plan.complete && !hasWork)) return print(plan);
     context.stderr.write(`${describe(plan, adopt, context)}\n\n`);
     const question =
       adopt === undefined ? `Repair ${node} now?` : `Replace the forked history of ${node} by the one of ${adopt} now?`;
@@ -102,14 +103,14 @@ Examples:
 
 const soundStates: ReadonlySet<OriginRepair['state']> = new Set(['sound', 'mended', 'adopted']);
 
-function isSound({ origins, complete }: RepairReport): boolean {
-  return complete && origins.every(({ state }) => soundStates.has(state));
+function isSound({ origins, complete, dryRun, indexes }: RepairReport): boolean {
+  return complete && !(dryRun && indexes > 0) && origins.every(({ state }) => soundStates.has(state));
 }
 
 function describe(report: RepairReport, adopt: string | undefined, { stdout }: Context): string {
-  const { origins, complete } = report;
+  const { origins, complete, dryRun, indexes } = report;
   const { green, yellow, red } = painter(stdout);
-  const isDamaged = origins.some(({ state }) => state === 'damaged' || state === 'forked');
+  const isDamaged = (dryRun && indexes > 0) || origins.some(({ state }) => state === 'damaged' || state === 'forked');
   const colour = isDamaged ? red : complete ? green : yellow;
   const rows = origins
     .filter(({ state }) => state !== 'sound' && state !== 'adopted')
@@ -132,7 +133,7 @@ function describe(report: RepairReport, adopt: string | undefined, { stdout }: C
   ].join('\n');
 }
 
-function sentence({ node, dryRun, origins, complete }: RepairReport): string {
+function sentence({ node, dryRun, origins, complete, indexes }: RepairReport): string {
   const sum = (of: (origin: OriginRepair) => number): number => origins.reduce((total, one) => total + of(one), 0);
   const [damaged, mended, nodes] = [sum((one) => one.damaged), sum((one) => one.mended), sum((one) => one.treeNodes)];
   const inState = (wanted: OriginRepair['state']): number => origins.filter(({ state }) => state === wanted).length;
@@ -146,6 +147,9 @@ function sentence({ node, dryRun, origins, complete }: RepairReport): string {
       ? []
       : [dryRun ? `${ranges(damaged)} would be repaired` : `${mended} of ${ranges(damaged)} repaired`]),
     ...(nodes === 0 ? [] : [dryRun ? `${nodes} tree nodes would be repaired` : `${nodes} tree nodes repaired`]),
+    ...(indexes === 0
+      ? []
+      : [`${indexes === 1 ? '1 index' : `${indexes} indexes`} ${dryRun ? 'would be ' : ''}repaired`]),
   ];
   if (parts.length > 0) return `${node}: ${parts.join(', ')}`;
   return complete ? `${node}: no damage found` : `${node}: no damage found so far`;

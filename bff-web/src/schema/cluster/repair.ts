@@ -119,6 +119,9 @@ const RepairReportType = builder.objectRef<RepairReport>('RepairReport').impleme
       description:
         'Whether everything has been checked. If not, a repair continues in the background; a dry run stops.',
     }),
+    indexes: t.exposeInt('indexes', {
+      description: 'Damaged indexes that were repaired, or would be after a dry run.',
+    }),
     origins: t.expose('origins', {
       type: [OriginRepairType],
       description: 'All requested logs: forked ones first, then those with remaining damage.',

@@ -22,7 +22,7 @@ test('repairs what a store has lost, and reports it', async () => {
     const answer = await node.post('/v1/repair', { dryRun });
     assert.equal(answer.status, 200, answer.text);
     const { origins, ...report } = repairReportSchema.parse(answer.body);
-    assert.deepEqual(report, { node: 'node-1', dryRun, complete: true });
+    assert.deepEqual(report, { node: 'node-1', dryRun, complete: true, indexes: 0 });
     states.push(origins.map(({ state, damaged, mended }) => [state, damaged, mended]));
   }
   assert.deepEqual(states, [[['damaged', 1, 0]], [['mended', 1, 1]], [['sound', 0, 0]]]);

@@ -9,15 +9,15 @@ import type { Repairer } from './repairer.ts';
 const sliceChunks = 64;
 
 /**
- * Restores the sort order of the indexes' runs. Records lost by the damage or by this repair are added again when the
- * scrub checks the segments of their entries, so this must run first. Yields the number of pages read since the last
- * yield and returns whether anything was damaged.
+ * Restores the indexes' lists of runs, and the sort order of each run. Records lost by the damage or by this repair are
+ * added again when the scrub checks the segments of their entries, so this must run first. Yields the number of pages
+ * read since the last yield and returns whether anything was damaged.
  */
 export async function* scrubIndexes(
   store: Pick<LogStore, 'flushed' | 'maintain'>,
   repairer: Repairer,
 ): AsyncGenerator<number, boolean> {
-  let isDamaged = false;
+  let isDamaged = (await repairer.repairManifests()) > 0;
   for (const index of indexNumbers) {
     for (const { id } of unlessDamaged(() => readManifest(store.flushed, index))?.runs ?? []) {
       for (let from: number | undefined = 0; from !== undefined; ) {

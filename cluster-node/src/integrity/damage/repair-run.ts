@@ -2,6 +2,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { maxRangesListed, type OriginRepair, type RepairRequest } from '@grapevine/shared/contracts/cluster/repair.ts';
 import type { Fork } from '@grapevine/shared/contracts/node-api.ts';
 import { readHeads } from '../../storage/store/head-record.ts';
+import { indexNumbers } from '../../storage/store/indexes/indexes.ts';
+import { isManifestSound } from '../../storage/store/indexes/repair-manifest.ts';
 import type { LogStore } from '../../storage/store/log-store.ts';
 import { isQuarantined } from '../../storage/store/quarantine.ts';
 import type { LogChecks } from '../../storage/store/stored-log.ts';
@@ -43,6 +45,7 @@ interface Progress {
  */
 export class RepairRun implements RepairTask {
   complete = false;
+  indexes = 0;
   readonly #parts: RepairParts;
   readonly #request: RepairRequest;
   readonly #stop: AbortSignal;
@@ -62,13 +65,18 @@ export class RepairRun implements RepairTask {
   }
 
   async run(): Promise<void> {
+    const { store, repairer } = this.#parts;
+    // First, because the repair of a segment needs the indexes.
+    this.indexes = this.#request.dryRun
+      ? indexNumbers.filter((index) => !isManifestSound(store.flushed, index)).length
+      : await repairer.repairManifests();
     const logs = this.#logs.filter(({ fork }) => fork === undefined);
     for (const log of logs) await this.#repairQuarantined(log);
     for (const log of logs) {
       await this.#repair(log);
       if (!this.#request.dryRun) this.#forgetRepaired(log);
     }
-    this.#parts.repairer.count();
+    repairer.count();
     this.complete = !this.#stop.aborted;
   }
 

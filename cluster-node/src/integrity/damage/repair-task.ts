@@ -4,6 +4,8 @@ import type { OriginRepair, RepairRequest } from '@grapevine/shared/contracts/cl
 export interface RepairTask {
   /** Whether everything has been tried. */
   readonly complete: boolean;
+  /** Indexes whose lists of runs were damaged. */
+  readonly indexes?: number;
   /** Resolves when the repair has finished or was stopped. */
   run(): Promise<void>;
   /** The result for each log so far. */

@@ -124,6 +124,13 @@ export class Repairer {
     return repaired.some(({ kind }) => kind === 'index');
   }
 
+  /** Rebuilds the indexes' lists of runs if they are damaged. Returns how many were. */
+  async repairManifests(): Promise<number> {
+    const repaired = await this.#parts.store.maintain((batch, indexes) => indexes.repairManifests(batch));
+    if (repaired > 0) this.countRepairedViews(repaired, { of: 'lists of runs' });
+    return repaired;
+  }
+
   /** Counts and logs view records that were corrected. */
   countRepairedViews(records: number, where: object): void {
     this.counts.viewRecords += records;

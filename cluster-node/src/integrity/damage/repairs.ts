@@ -42,7 +42,7 @@ export class Repairs implements Stoppable {
     const responded = new AbortController();
     const stop = request.dryRun ? AbortSignal.any([this.#stopped.signal, responded.signal]) : this.#stopped.signal;
     const { adopt } = request;
-    const run =
+    const run: RepairTask =
       adopt === undefined ? new RepairRun(this.#parts, request, stop) : this.#parts.adopt({ ...request, adopt }, stop);
     logger.warn(request, 'an operator requested a repair');
     const running = run.run().finally(() => {
@@ -53,7 +53,7 @@ export class Repairs implements Stoppable {
     running.catch((error: unknown) => logger.error({ err: error }, 'a repair failed'));
     try {
       await Promise.race([running, pause(answerMs, undefined, { signal: responded.signal })]);
-      return { node, dryRun: request.dryRun, complete: run.complete, origins: run.report() };
+      return { node, dryRun: request.dryRun, complete: run.complete, indexes: run.indexes ?? 0, origins: run.report() };
     } finally {
       responded.abort();
     }

@@ -5,6 +5,8 @@ import type { Logger } from 'pino';
 import { maxSegmentRecords } from '../../replication/wire/segment.ts';
 import type { DamagedPlace, DataDamage } from '../../storage/store/damage.ts';
 import { readHeads } from '../../storage/store/head-record.ts';
+import { indexNumbers } from '../../storage/store/indexes/indexes.ts';
+import { isManifestReadable } from '../../storage/store/indexes/repair-manifest.ts';
 import { seqOfKey, seqsDownFrom } from '../../storage/store/keys.ts';
 import type { LogStore } from '../../storage/store/log-store.ts';
 import { isQuarantined } from '../../storage/store/quarantine.ts';
@@ -79,6 +81,7 @@ export class Scrubber implements Stoppable {
   /** Segments checked in this pass; determines which ones are looked up in the indexes. */
   #segmentsChecked = 0;
   #looksUpAll = false;
+  #hasUnreadableIndex = false;
   /** The pause that is owed, and for how many checks. */
   #owed = { ms: 0, checks: 0 };
   /** When the entries checked so far in this pass are due, and what is left of its entries and its time. */
@@ -108,6 +111,7 @@ export class Scrubber implements Stoppable {
 
   /** Reports damage that a reader found. It is checked next, unless it is already known. */
   suspect({ message, place }: DataDamage): void {
+    if (place === undefined) this.#suspectIndexes();
     if (place === undefined || this.#suspects.size >= maxSuspects) return;
     if (place.seq !== undefined && isQuarantined(this.#parts.store.flushed, place.origin, place.seq)) return;
     const key = `${place.origin}/${place.seq ?? ''}`;
@@ -130,6 +134,13 @@ export class Scrubber implements Stoppable {
 
   get #isStopped(): boolean {
     return this.#stopped.signal.aborted;
+  }
+
+  /** Without its list of runs, every search of an index fails, so that cannot wait for the next pass. */
+  #suspectIndexes(): void {
+    if (this.#hasUnreadableIndex) return;
+    this.#hasUnreadableIndex = !indexNumbers.every((index) => isManifestReadable(this.#parts.store.flushed, index));
+    if (this.#hasUnreadableIndex) this.#wake.resolve();
   }
 
   async #run(): Promise<void> {
@@ -248,6 +259,10 @@ export class Scrubber implements Stoppable {
   }
 
   async #doUrgent(): Promise<void> {
+    if (this.#hasUnreadableIndex) {
+      await this.#parts.repairer.repairManifests();
+      this.#hasUnreadableIndex = false;
+    }
     while (this.#suspects.size > 0 && !this.#isStopped) {
       const [[key, place] = []] = this.#suspects;
       if (key === undefined || place === undefined) break;
@@ -332,7 +347,7 @@ export class Scrubber implements Stoppable {
 
   /** Ends early if something is urgent or the scrub is stopped. */
   async #pause(ms: number): Promise<void> {
-    if (this.#suspects.size === 0) await this.#sleep(ms);
+    if (this.#suspects.size === 0 && !this.#hasUnreadableIndex) await this.#sleep(ms);
   }
 
   /** Ends early if new damage is reported or the scrub is stopped. */

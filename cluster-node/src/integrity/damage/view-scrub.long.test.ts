@@ -271,7 +271,7 @@ describe('the scrub of views', () => {
     assert.equal((await scrub(1)).counts.viewRecords, 0);
   });
 
-  it('checks everything else if an index cannot be read', async () => {
+  it('rebuilds an index that cannot be read, and checks everything else', async () => {
     const before = contents(store);
     const [key] = posting();
     await store.disk.write([
@@ -279,8 +279,9 @@ describe('the scrub of views', () => {
       { table: 'postings', key, value: undefined },
     ]);
     const { counts } = await scrub(1);
-    assert.equal(counts.viewRecords, 1);
+    assert.equal(counts.viewRecords, 2);
     assert.deepEqual(contents(store), before);
+    assert.deepEqual(fsck(store), []);
   });
 
   it('looks up all entries after it finds a lost record that left the run sorted', async () => {

@@ -52,6 +52,14 @@ export class Indexes {
     this.#recent = 0;
   }
 
+  /** Rebuilds the manifests that are damaged, and returns their number. */
+  repairManifests(batch: Batch): number {
+    const repaired = [this.ids, this.keys].filter((index) => index.repairManifest(batch)).length;
+    // The filters in memory follow the runs after each flush.
+    if (repaired > 0) this.flush(batch);
+    return repaired;
+  }
+
   /**
    * Copies what flushes wrote to `lost`, a batch that is given up, into `batch`. The records are no longer in memory.
    * Those of messages that are given up too do no harm.

@@ -2,6 +2,7 @@ import type { Batch } from '../batch.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { Memtable } from './memtable.ts';
 import { type Place, placeOf, prefixBytes } from './place-record.ts';
+import { isManifestReadable, isManifestSound, rebuildManifest } from './repair-manifest.ts';
 import { RunFilters } from './run-filters.ts';
 import { findInRuns } from './run-search.ts';
 import { addRun, mergeRuns } from './sorted-runs.ts';
@@ -46,10 +47,20 @@ export class PlaceIndex {
 
   /** Writes the records in memory to a run, and merges runs to keep up. The number `flush` must ascend. */
   flush(batch: Batch, flush: number): void {
+    // Otherwise no message could be committed until the scrub has found the damage.
+    if (!isManifestReadable(batch, this.#index)) this.repairManifest(batch);
     addRun(batch, this.#index, this.#recent.sorted());
     mergeRuns(batch, this.#index, this.#capacity);
     this.#flushing.push({ flush, memtable: this.#recent });
     this.#recent = new Memtable(this.#capacity);
+  }
+
+  /** Rebuilds the manifest if it is damaged, and returns whether it was. A flush has to follow then. */
+  repairManifest(batch: Batch): boolean {
+    if (isManifestSound(batch, this.#index)) return false;
+    rebuildManifest(batch, this.#index, this.#capacity);
+    this.#filters?.clear();
+    return true;
   }
 
   /** Drops the records of flushes up to `flush`, which are visible in `flushed` now. */

@@ -8,9 +8,10 @@ import { MemoryKeyValue } from '../memory-key-value.fixture.ts';
 import { Memtable } from './memtable.ts';
 import { type Place, placeOf, recordBytes } from './place-record.ts';
 import { repairIndexRun } from './repair-index-run.ts';
+import { isManifestSound, rebuildManifest } from './repair-manifest.ts';
 import { readManifest } from './run-manifest.ts';
 import { findInRuns } from './run-search.ts';
-import { addRun, mergeRuns } from './sorted-runs.ts';
+import { addRun, continueFullMerge, isInFullMerge, mergeRuns, startFullMerge } from './sorted-runs.ts';
 
 const index = 3;
 
@@ -124,6 +125,22 @@ describe('sorted runs', () => {
     for (let seq = 200; seq < 300; seq++) flush(seq);
     assert.ok(readManifest(batch, index).runs.length <= 12);
     for (let seq = 1; seq < 300; seq++) assert.equal(findInRuns(batch, index, hashOf(seq)).length, 1);
+  });
+
+  test('have a sound manifest at every step, and lose no record if it is rebuilt during a merge', () => {
+    const batch = new Batch(new MemoryKeyValue());
+    let seq = 0;
+    for (let flush = 1; flush <= 40; flush++) {
+      const places = Array.from({ length: 600 }, () => ({ hash: hashOf(seq), place: { ordinal: 1, seq: seq++ } }));
+      addRun(batch, index, runOf(places));
+      mergeRuns(batch, index, 254);
+      if (flush % 15 === 0) startFullMerge(batch, index);
+      assert.ok(isManifestSound(batch, index));
+      if (isInFullMerge(batch, index)) continueFullMerge(batch, index, 600, () => true);
+      assert.ok(isManifestSound(batch, index));
+      if (flush % 8 === 0) rebuildManifest(batch, index, 600);
+    }
+    for (let wanted = 0; wanted < seq; wanted += 7) assert.ok(findInRuns(batch, index, hashOf(wanted)).length > 0);
   });
 
   test('of different indexes are separate', async () => {

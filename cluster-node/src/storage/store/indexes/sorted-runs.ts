@@ -104,12 +104,15 @@ export function continueFullMerge(
   const { replaced } = mergeStep(batch, index, inputs, output, (inputs.length + 1) * recordsPerChunk, keeps);
   const runs = manifest.runs.flatMap((run) => replaced.get(run.id) ?? run);
   const isDone = runs.every(({ into }) => into !== output.id);
-  const finish = (run: SortedRun): SortedRun[] => {
-    const level = Math.floor(Math.log((run.end * recordsPerChunk) / newRunRecords) / Math.log(fanOut));
-    return run.end === 0 ? [] : [{ ...run, level: Math.max(0, level) }];
-  };
+  const finish = (run: SortedRun): SortedRun[] =>
+    run.end === 0 ? [] : [{ ...run, level: levelFor(run, newRunRecords) }];
   const next = runs.flatMap((run) => (isDone && run.id === output.id ? finish(run) : run));
   writeManifest(batch, index, { ...manifest, runs: next });
+}
+
+/** The level at which runs usually have this length. */
+export function levelFor({ first, end }: Pick<SortedRun, 'first' | 'end'>, newRunRecords: number): number {
+  return Math.max(0, Math.floor(Math.log(((end - first) * recordsPerChunk) / newRunRecords) / Math.log(fanOut)));
 }
 
 /**
