@@ -1,6 +1,7 @@
 import { systemClock as clock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom as random } from '@grapevine/shared/ports/random.ts';
 import { requireMember } from '../api/cluster/require-member.ts';
+import { TransferLimit } from '../background/transfer-limit.ts';
 import { RememberedHeads } from '../integrity/damage/remembered-heads.ts';
 import { Repairer } from '../integrity/damage/repairer.ts';
 import { Repairs } from '../integrity/damage/repairs.ts';
@@ -16,8 +17,8 @@ import { peerSegments } from '../replication/peers/peer-segments.ts';
 import type { Startup } from './startup.ts';
 
 /**
- * Time limit for comparing all logs with those of one peer, in milliseconds. A comparison that takes longer is retried
- * later.
+ * Time without a response after which the comparison of all logs with those of one peer ends, in milliseconds. It is
+ * retried later.
  */
 const comparisonMs = 30_000;
 
@@ -52,7 +53,7 @@ export function createIntegrity(
   const forks = new ForkWatch({
     ...common,
     node,
-    historyOf: (peer) => new PeerClient(peer, access, AbortSignal.any([stopping, AbortSignal.timeout(comparisonMs)])),
+    historyOf: (peer) => new PeerClient(peer, access, stopping, new TransferLimit(clock, comparisonMs)),
     intervalMs: scrub.compareMs,
     random,
     onFork: ({ origin, seq, endedMs }) => {

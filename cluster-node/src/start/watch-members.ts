@@ -1,9 +1,9 @@
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { BackgroundTask } from '../background/background-task.ts';
+import { TransferLimit } from '../background/transfer-limit.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
 import { httpUrl } from '../replication/membership-report.ts';
 import { PeerClient } from '../replication/peers/peer-client.ts';
-import { TransferLimit } from '../replication/peers/transfer-limit.ts';
 import { Members } from '../storage/members/members.ts';
 import { RetentionRules } from '../storage/retention/rules.ts';
 import type { NodeData } from './open-data.ts';

@@ -9,12 +9,15 @@ import { failureOf, NodeFailure } from './node-failure.ts';
  */
 const maxResponseBytes = 192 * 1024 * 1024;
 
+/** A node reports progress once a second at most, for two minutes. Later reports earn a faulty one no time. */
+const maxReports = 128;
+
 export interface ChannelRequest {
   readonly method: 'GET' | 'POST';
   readonly path: string;
   readonly body?: string | undefined;
   readonly headers: Readonly<Record<string, string>>;
-  /** Milliseconds until the complete response must have arrived. */
+  /** Milliseconds until the complete response must have arrived. They begin again if the node reports progress. */
   readonly timeoutMs: number;
   /** See `Call`. */
   readonly workGroup?: string | undefined;
@@ -36,6 +39,8 @@ export class JsonCall implements ResponseSink {
   readonly #outcome = Promise.withResolvers<ChannelResponse>();
   readonly #chunks: Buffer[] = [];
   readonly #outgoing: OutgoingRequest;
+  readonly #onProgress: (() => void) | undefined;
+  #reports = 0;
   #bytes = 0;
   #status = 0;
   #headers: ReceivedHeaders = {};
@@ -44,7 +49,9 @@ export class JsonCall implements ResponseSink {
     node: { readonly url: string; readonly host: HostWatch },
     client: HttpClient,
     request: HttpRequestOptions,
+    onProgress?: () => void,
   ) {
+    this.#onProgress = onProgress;
     this.#node = node;
     this.#outgoing = client.send(request, this);
   }
@@ -65,8 +72,12 @@ export class JsonCall implements ResponseSink {
     this.#outgoing.cancel();
   }
 
-  /** Nodes send no interim responses, and calls ask for no upgrade. */
-  interim(): void {}
+  /** A node sends 102 while it receives messages from a slow archive. */
+  interim(status: number): void {
+    if (status === 102 && this.#reports++ < maxReports) this.#onProgress?.();
+  }
+
+  /** Calls ask for no upgrade. */
   upgraded(): void {}
 
   started(status: number, headers: ReceivedHeaders): void {

@@ -19,15 +19,19 @@ import { awaitPlace, resumeVector } from '../consistency.ts';
 import { type Handlers, responded } from '../dispatcher.ts';
 import { messageProof, type ProvablePlace } from './message-proof.ts';
 import { countThatFits } from './response-size.ts';
+import { stillWorking } from './still-working.ts';
 
 export function messageHandlers(
   service: NodeFacade,
   treeHash: TreeHash,
 ): Handlers<'readMessages' | 'readMessage' | 'proveMessage' | 'sync'> {
   return {
-    async readMessages({ ids }, { identity }) {
+    async readMessages({ ids }, { identity, response }) {
       const views = viewsFor(identity, service);
-      const stored = await service.bodies.complete(ids.flatMap((id) => views.message(id) ?? []));
+      const stored = await service.bodies.complete(
+        ids.flatMap((id) => views.message(id) ?? []),
+        stillWorking(response),
+      );
       const found = new Map(stored.map((one) => [one.id, messageJson(one)]));
       const erased = ids.filter((id) => !found.has(id) && views.locate(id) !== undefined);
       const items = ids.map((id) => found.get(id) ?? null);
@@ -39,23 +43,23 @@ export function messageHandlers(
       const stored = requireMessage(viewsFor(identity, service), service.name, id);
       // The id is a hash of the content, so it is a strong entity tag.
       if (isUnchanged(request, response, `"${id}"`)) return responded;
-      const [message] = await service.bodies.complete([stored]);
+      const [message] = await service.bodies.complete([stored], stillWorking(response));
       if (message === undefined) throw erasedError(service.name, stored.entry, id);
       return messageJson(message);
     },
-    async proveMessage({ id }, { identity }) {
+    async proveMessage({ id }, { identity, response }) {
       const views = viewsFor(identity, service);
       const stored = views.message(id);
-      const [message] = stored === undefined ? [] : await service.bodies.complete([stored]);
+      const [message] = stored === undefined ? [] : await service.bodies.complete([stored], stillWorking(response));
       const { origin, seq } = message?.entry ?? requirePlace(views, service.name, id);
       const proof = messageProof(service, treeHash, { id, origin, seq, entry: message?.entry });
       const erasure = message === undefined ? visibleErasure(service.views, identity, id) : undefined;
-      const [record] = erasure === undefined ? [] : await service.bodies.complete([erasure]);
+      const [record] = erasure === undefined ? [] : await service.bodies.complete([erasure], stillWorking(response));
       if (record === undefined) return proof;
       const place = { id: record.id, origin: record.entry.origin, seq: record.entry.seq, entry: record.entry };
       return { ...proof, erasure: messageProof(service, treeHash, place) };
     },
-    async sync({ limit, erasures, newestPerKey, ...query }, { identity }) {
+    async sync({ limit, erasures, newestPerKey, ...query }, { identity, response }) {
       const since = (await resumeVector(service, query.since)) ?? new Map();
       const selection = parseSelection(query.topics ?? ['*'], query.filter);
       const topics = new Set(namedTopics(selection));
@@ -69,7 +73,7 @@ export function messageHandlers(
         const { items, vector, more } = newestPerKey
           ? views.stateSince(since, topics, most, undefined, isWanted)
           : views.since(since, topics, most, undefined, isWanted);
-        const messages = (await service.bodies.complete(items)).map(messageJson);
+        const messages = (await service.bodies.complete(items, stillWorking(response))).map(messageJson);
         const fitting = countThatFits(identity, messages);
         if (fitting < messages.length) {
           most = fitting;

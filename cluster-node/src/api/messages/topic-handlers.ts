@@ -17,6 +17,7 @@ import { resumeVector } from '../consistency.ts';
 import { type Exchange, type Handler, type Handlers, responded } from '../dispatcher.ts';
 import { boundsOf, cursorsOf, progressAt } from './page-cursors.ts';
 import { countThatFits } from './response-size.ts';
+import { stillWorking } from './still-working.ts';
 import { countUnreadMessages } from './unread-messages.ts';
 
 type PageQuery = Parameters<Handler<'readPage'>>[0];
@@ -70,7 +71,7 @@ function pageHandler(service: NodeFacade, newestPerKey: boolean) {
       const page = views.page({ topic: name, limit, ...bounds, filter: filterOf(query), newestPerKey });
       const { items, hasNext, hasPrevious, stop } = page;
       const { vector, clocks } = views.reach();
-      const messages = (await service.bodies.complete(items)).map(messageJson);
+      const messages = (await service.bodies.complete(items, stillWorking(response))).map(messageJson);
       // A backward page keeps its end.
       const fitting = countThatFits(identity, query.direction === 'backward' ? messages.toReversed() : messages);
       if (fitting < messages.length) {

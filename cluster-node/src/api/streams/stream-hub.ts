@@ -174,7 +174,8 @@ export class StreamHub {
    */
   #fetch(stream: EventStream, next: StoredEntry): void {
     this.#fetching.add(stream);
-    const fetched = this.#service.bodies.complete([next]).finally(() => this.#fetching.delete(stream));
+    // The reader has no timeout to extend, so the stream can wait for a slow archive.
+    const fetched = this.#service.bodies.complete([next], () => undefined).finally(() => this.#fetching.delete(stream));
     fetched.then(
       () => this.#wake([stream]),
       () => this.#end(stream),

@@ -14,10 +14,10 @@ import type { StreamedResponse } from '@grapevine/shared/http-client/streamed-ca
 import type { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
+import { stepBytes, type TransferLimit } from '../../background/transfer-limit.ts';
 import type { PeerTree } from '../../integrity/forks/find-fork.ts';
 import { maxOrigins } from '../../storage/store/indexes/ordinals.ts';
 import { FrameDecoder } from '../wire/segment-frames.ts';
-import type { TransferLimit } from './transfer-limit.ts';
 
 type VoteCall = Omit<RequestOf<'vote'>, 'claims'> & { readonly claims: Readonly<RequestOf<'vote'>['claims']> };
 type PeerVote = Omit<ResponseOf<'vote'>, 'vector'> & { readonly vector: Vector };
@@ -126,7 +126,7 @@ export class PeerClient {
     const frames = new FrameDecoder();
     try {
       for await (const bytes of response.body) {
-        this.#limit?.received(bytes.length);
+        this.#limit?.passed(bytes.length);
         yield frames.push(bytes);
       }
       frames.end();
@@ -170,6 +170,8 @@ export class PeerClient {
     const request = encodeRequest(name, input);
     const response = await this.#request(request, ['cluster:read']);
     const body = await this.#bodyOf(response);
+    // A comparison consists of many short responses, so each counts as progress.
+    this.#limit?.passed(stepBytes);
     if (response.status === 404) return undefined;
     const parsed = operations[name].response.safeParse(body);
     if (response.status === 200 && parsed.success) return parsed.data as ResponseOf<Name>;

@@ -2,9 +2,9 @@ import type { Member, MemberState } from '@grapevine/shared/contracts/node-api.t
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
+import { TransferLimit } from '../../background/transfer-limit.ts';
 import type { CopySource } from '../wire/segment-copies.ts';
 import { type PeerAccess, PeerClient } from './peer-client.ts';
-import { TransferLimit } from './transfer-limit.ts';
 
 /** Time in milliseconds after which a peer that sends hardly anything of a segment is given up. */
 const stallMs = 10_000;

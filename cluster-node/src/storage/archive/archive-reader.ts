@@ -2,6 +2,7 @@ import { decodeEntry } from '@grapevine/shared/log/entry.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Logger } from 'pino';
+import { TransferLimit } from '../../background/transfer-limit.ts';
 import { type ArchivedRecord, isRecordOf } from '../../replication/wire/archived-record.ts';
 import { encodeBodiless, entryLength, type Segment } from '../../replication/wire/segment.ts';
 import { objectNamed, objectNameOf } from '../store/archive-blocks.ts';
@@ -11,11 +12,11 @@ import type { KeyValueReader } from '../store/key-value.ts';
 import { segmentAt } from '../store/stored-log.ts';
 import { overheadBytes } from '../views/reading/segment-cache.ts';
 import { type CompleteEntry, isComplete, type StoredEntry } from '../views/stored-entry.ts';
-import type { Archive } from './archive.ts';
+import type { Archive, OnProgress } from './archive.ts';
 import { archiveFailure, isArchiveFailure } from './archive-failure.ts';
 import type { Bodies } from './bodies.ts';
 import type { BrokenObjects } from './broken-objects.ts';
-import { callMs } from './call-archive.ts';
+import { callMs, maxCallBytes } from './call-archive.ts';
 import { decodeObject, recordIn, type Segments } from './objects.ts';
 
 /** Objects that are fetched at the same time. Each may take 16 MiB of memory. */
@@ -31,6 +32,8 @@ const maxWaiting = 4_096;
  */
 const maxStalledReads = 16;
 const stalledMs = 1_000;
+/** Time after which progress no longer extends the wait of a read, in milliseconds: the longest timeout of a BFF. */
+const maxWaitMs = 120_000;
 /** Size of the cache in bytes. Readers of a topic need the same objects for several pages. */
 const maxCachedBytes = 32 * 1024 * 1024;
 /** Milliseconds between two log lines about failed reads. During an outage, every read of an old message fails. */
@@ -73,6 +76,8 @@ export class ArchiveReader implements Bodies {
   #running = 0;
   /** Reads that wait for objects. */
   #reads = 0;
+  /** Those that wait for as long as any fetch makes progress. */
+  readonly #patient = new Set<OnProgress>();
   /** Since when the archive owes a response; undefined if it has responded to all fetches. */
   #owesSinceMs: number | undefined;
   #failedAtMs = Number.NEGATIVE_INFINITY;
@@ -82,7 +87,7 @@ export class ArchiveReader implements Bodies {
     this.#parts = parts;
   }
 
-  async complete(items: readonly StoredEntry[]): Promise<CompleteEntry[]> {
+  async complete(items: readonly StoredEntry[], onProgress?: () => void): Promise<CompleteEntry[]> {
     const groups = new Map<Segment, StoredEntry[]>();
     const newest = new Map<string, Segment>();
     for (const item of items) {
@@ -100,7 +105,7 @@ export class ArchiveReader implements Bodies {
     const fetchAll = (): Promise<CompleteEntry[][]> =>
       Promise.all(Array.from(groups, ([local, group]) => this.#fetchEntries(local, group)));
     const isCached = groups.keys().every((local) => this.#cached.has(this.#nameOf(local)));
-    const fetched = await (isCached ? fetchAll() : this.#waitFor(fetchAll));
+    const fetched = await (isCached ? fetchAll() : this.#waitFor(fetchAll, onProgress));
     const found = new Map(fetched.flat().map((item) => [item.id, item]));
     return items.flatMap((item) => (isComplete(item) ? item : (found.get(item.id) ?? [])));
   }
@@ -146,17 +151,26 @@ export class ArchiveReader implements Bodies {
   }
 
   /** Runs a read that needs the archive. Its time limit includes the wait for its turn. */
-  async #waitFor<Result>(read: () => Promise<Result>): Promise<Result> {
-    const owedMs = this.#parts.clock.monotonicMs() - (this.#owesSinceMs ?? Number.POSITIVE_INFINITY);
+  async #waitFor<Result>(read: () => Promise<Result>, onProgress: (() => void) | undefined): Promise<Result> {
+    const { clock } = this.#parts;
+    const owedMs = clock.monotonicMs() - (this.#owesSinceMs ?? Number.POSITIVE_INFINITY);
     if (this.#reads >= maxStalledReads && owedMs >= stalledMs) throw archiveFailure('it does not respond');
     const { promise: late, reject } = Promise.withResolvers<never>();
-    const timer = setTimeout(() => reject(archiveFailure(`no response within ${callMs / 1_000} s`)), callMs);
+    using limit = new TransferLimit(clock, callMs, maxCallBytes);
+    limit.signal.addEventListener('abort', () => reject(archiveFailure(`no response within ${callMs / 1_000} s`)));
+    const untilMs = clock.monotonicMs() + maxWaitMs;
+    const extend: OnProgress = (bytes) => {
+      if (clock.monotonicMs() >= untilMs) return;
+      limit.passed(bytes);
+      onProgress?.();
+    };
+    if (onProgress !== undefined) this.#patient.add(extend);
     this.#reads += 1;
     try {
       return await Promise.race([late, read()]);
     } finally {
       this.#reads -= 1;
-      clearTimeout(timer);
+      this.#patient.delete(extend);
     }
   }
 
@@ -297,7 +311,10 @@ export class ArchiveReader implements Bodies {
     // After a pause in the reads, an earlier failure says nothing about the archive.
     if (this.#running === 1 && clock.monotonicMs() - this.#failedAtMs >= callMs) this.#owesSinceMs = undefined;
     this.#owesSinceMs ??= clock.monotonicMs();
-    const found = await archive.get(name).catch((error: unknown) => {
+    const onProgress: OnProgress = (bytes) => {
+      for (const extend of this.#patient) extend(bytes);
+    };
+    const found = await archive.get(name, onProgress).catch((error: unknown) => {
       this.#failedAtMs = clock.monotonicMs();
       broken.suspect(name, false);
       throw error;

@@ -1,6 +1,6 @@
 /**
  * Stores objects outside the cluster. Nodes verify everything that they read from it, so it needs no trust. Every
- * method rejects with `ARCHIVE_UNAVAILABLE` if the archive does not respond in time or refuses the request; the same
+ * method rejects with `ARCHIVE_UNAVAILABLE` if the archive makes no progress in time or refuses the request; the same
  * call can succeed later. A write that rejects may have succeeded, or may still succeed.
  */
 export interface Archive {
@@ -15,7 +15,7 @@ export interface Archive {
    */
   put(name: string, bytes: Uint8Array, replaces: StoredObject | undefined): Promise<void>;
   /** Returns an object; undefined if there is none. One whose content is lost has no bytes, and can be replaced. */
-  get(name: string): Promise<StoredObject | undefined>;
+  get(name: string, onProgress?: OnProgress): Promise<StoredObject | undefined>;
   /** Returns the names of all objects. It may include deleted ones. */
   names(): Promise<string[]>;
   /** Deletes the object that the caller has read. Rejects if another caller has changed it since. */
@@ -29,6 +29,9 @@ export interface Archive {
   orphans(stop: AbortSignal): AsyncIterable<Orphan>;
   close(): Promise<void>;
 }
+
+/** Is called while a transfer continues, with the bytes since the last call. */
+export type OnProgress = (bytes: number) => void;
 
 export interface StoredObject {
   readonly bytes: Uint8Array;

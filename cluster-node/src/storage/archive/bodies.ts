@@ -5,9 +5,10 @@ import { archiveFailure } from './archive-failure.ts';
 export interface Bodies {
   /**
    * Returns the messages with their bodies, in the same order. Leaves out messages that were erased meanwhile. Throws
-   * `ARCHIVE_UNAVAILABLE`, and `DataDamage` if their places in the log cannot be read.
+   * `ARCHIVE_UNAVAILABLE`, and `DataDamage` if their places in the log cannot be read. Without `onProgress`, it waits
+   * for a slow archive no longer than for a silent one; the fetch continues, so that a later call can succeed.
    */
-  complete(items: readonly StoredEntry[]): Promise<CompleteEntry[]>;
+  complete(items: readonly StoredEntry[], onProgress?: () => void): Promise<CompleteEntry[]>;
   /**
    * Returns a message if its body is in memory or on disk. Otherwise starts to fetch it, so that a later call can
    * succeed.

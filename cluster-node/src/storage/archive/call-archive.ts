@@ -1,21 +1,27 @@
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { TransferLimit } from '../../background/transfer-limit.ts';
+import { maxObjectBytes, type OnProgress } from './archive.ts';
 import { archiveFailure } from './archive-failure.ts';
 
 /**
- * Time limit of one call in milliseconds, less than BFFs wait for a node. Transferring an object of maximum size takes
- * less than a second in a data centre, and electing a new leader after a server has failed takes a few.
+ * Time that a call may take without progress, in milliseconds: less than BFFs wait for a node. Electing a new leader
+ * after a server has failed takes a few seconds.
  */
 export const callMs = 8_000;
+/** Bytes that earn a call more time: those of the largest object, of its retries, and of others that it waits for. */
+export const maxCallBytes = 4 * maxObjectBytes;
 
 /**
- * Runs the requests of one call to the archive. Rejects with `ARCHIVE_UNAVAILABLE` if they fail, at the time limit, and
- * when `closed` is aborted, even if `run` ignores its signal.
+ * Runs the requests of one call to the archive. Rejects with `ARCHIVE_UNAVAILABLE` if they fail, after `limitMs` without
+ * progress, and when `closed` is aborted, even if `run` ignores its signal.
  */
 export async function callArchive<Result>(
   closed: AbortSignal,
-  run: (signal: AbortSignal) => Promise<Result>,
+  run: (signal: AbortSignal, onProgress: OnProgress) => Promise<Result>,
   limitMs = callMs,
 ): Promise<Result> {
-  const signal = AbortSignal.any([AbortSignal.timeout(limitMs), closed]);
+  using limit = new TransferLimit(systemClock, limitMs, maxCallBytes);
+  const signal = AbortSignal.any([limit.signal, closed]);
   const { promise: late, reject } = Promise.withResolvers<never>();
   const onAbort = (): void => {
     reject(new Error(closed.aborted ? 'this node is stopping' : `no response within ${limitMs / 1_000} s`));
@@ -23,7 +29,7 @@ export async function callArchive<Result>(
   if (signal.aborted) onAbort();
   signal.addEventListener('abort', onAbort, { once: true });
   try {
-    return await Promise.race([late, run(signal)]);
+    return await Promise.race([late, run(signal, (bytes) => limit.passed(bytes))]);
   } catch (error) {
     throw archiveFailure(error instanceof Error ? error.message.replace(/\.$/, '') : String(error), error);
   } finally {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
+import { Relay } from '@grapevine/test/fixtures/relay.ts';
 import { NatsServer } from '@grapevine/test/fixtures/servers/nats-server.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { Objm } from '@nats-io/obj';
@@ -33,6 +34,18 @@ describe('Archive in NATS', () => {
     assert.deepEqual(theirs.bytes, large);
     await archive.put('theirs', Uint8Array.of(1), theirs);
     assert.deepEqual(new Uint8Array(await store.getBlob('theirs')), Uint8Array.of(1));
+  });
+
+  test('reads and writes objects that take longer than its time limit on a slow network', async (t) => {
+    await using relay = await Relay.start(server.address);
+    const archive = natsArchive({ servers: [relay.address] });
+    const direct = natsArchive();
+    t.after(() => Promise.all([archive.close(), direct.close()]));
+    const large = new Uint8Array(9_000_000).map((_, i) => i % 251);
+    await direct.put('slow/read', large, undefined);
+    relay.bytesPerSecond = 1_000_000;
+    const [read] = await Promise.all([archive.get('slow/read'), archive.put('slow/written', large, undefined)]);
+    for (const { bytes } of [read, await direct.get('slow/written')]) assert.equal(Buffer.compare(bytes, large), 0);
   });
 
   test('stores objects on servers that accept only short messages', async (t) => {

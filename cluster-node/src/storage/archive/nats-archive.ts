@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { ArchiveConfig } from '@grapevine/shared/config/schema.ts';
 import { definedOnly } from '@grapevine/shared/contracts/input/defined-only.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { JetStreamApiCodes, JetStreamApiError, jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { Objm, StorageType } from '@nats-io/obj';
 import {
@@ -10,8 +11,9 @@ import {
   type NatsConnection,
   usernamePasswordAuthenticator,
 } from '@nats-io/transport-node';
-import type { Archive, Orphan, StoredObject } from './archive.ts';
+import type { Archive, OnProgress, Orphan, StoredObject } from './archive.ts';
 import { callArchive, callMs } from './call-archive.ts';
+import { type ChunkCall, ChunkWindow } from './chunk-window.ts';
 import type { NatsBucket } from './nats-bucket.ts';
 import {
   deleteNatsObject,
@@ -46,10 +48,10 @@ const pingMs = 2_500;
 
 interface Opened {
   readonly connection: NatsConnection;
-  readonly bucket: NatsBucket;
+  readonly bucket: Omit<NatsBucket, 'call'>;
 }
 
-type Call<Result> = (opened: Opened, signal: AbortSignal) => Promise<Result>;
+type Call<Result> = (opened: Opened & { readonly bucket: NatsBucket }) => Promise<Result>;
 
 /** An archive in the object store of NATS JetStream. Connects with the first call, and again after a failure. */
 export class NatsArchive implements Archive {
@@ -68,8 +70,8 @@ export class NatsArchive implements Archive {
     await this.#call(({ bucket }) => writeNatsObject(bucket, name, bytes, replaces?.version, callMs));
   }
 
-  get(name: string): Promise<NatsObject | undefined> {
-    return this.#callRepeatedly(({ bucket }) => readNatsObject(bucket, name));
+  get(name: string, onProgress?: OnProgress): Promise<NatsObject | undefined> {
+    return this.#callRepeatedly(({ bucket }) => readNatsObject(bucket, name), onProgress);
   }
 
   delete(name: string, read: StoredObject): Promise<void> {
@@ -107,32 +109,38 @@ export class NatsArchive implements Archive {
   /**
    * Like `#call`, but repeats what fails until the time is over: another server takes over from one that has failed.
    */
-  #callRepeatedly<Result>(run: Call<Result>): Promise<Result> {
-    return this.#call(async (opened, signal) => {
+  #callRepeatedly<Result>(run: Call<Result>, onProgress?: OnProgress): Promise<Result> {
+    return this.#call(async (opened) => {
       for (;;) {
         try {
-          return await run(opened, signal);
+          return await run(opened);
         } catch (error) {
-          if (signal.aborted || isUnusable(opened, error)) throw error;
+          if (opened.bucket.call.signal.aborted || isUnusable(opened, error)) throw error;
           await pause(retryMs);
         }
       }
-    });
+    }, onProgress);
   }
 
-  #call<Result>(run: Call<Result>): Promise<Result> {
-    return callArchive(this.#closed.signal, (signal) => this.#run(run, signal));
+  #call<Result>(run: Call<Result>, listener?: OnProgress): Promise<Result> {
+    return callArchive(this.#closed.signal, (signal, extend) => {
+      const onProgress: OnProgress = (bytes) => {
+        extend(bytes);
+        listener?.(bytes);
+      };
+      return this.#run(run, { signal, onProgress });
+    });
   }
 
   /**
    * Calls `run` with the connection. If an error shows that the connection is unusable, the next call connects again.
    */
-  async #run<Result>(run: Call<Result>, signal: AbortSignal): Promise<Result> {
-    signal.throwIfAborted();
+  async #run<Result>(run: Call<Result>, call: ChunkCall): Promise<Result> {
+    call.signal.throwIfAborted();
     const opening = this.#open();
     const opened = await opening;
     try {
-      return await run(opened, signal);
+      return await run({ ...opened, bucket: { ...opened.bucket, call } });
     } catch (error) {
       if (this.#opened === opening && isUnusable(opened, error)) {
         this.#opened = undefined;
@@ -172,7 +180,8 @@ export class NatsArchive implements Archive {
       const client = jetstream(connection, { timeout: requestMs });
       await new Objm(client).create(bucket, { replicas, storage: StorageType.File });
       const maxMessageBytes = connection.info?.max_payload ?? Number.POSITIVE_INFINITY;
-      return { connection, bucket: { name: bucket, client, manager, maxMessageBytes } };
+      const windows = { downloads: new ChunkWindow(systemClock), uploads: new ChunkWindow(systemClock) };
+      return { connection, bucket: { name: bucket, client, manager, maxMessageBytes, ...windows } };
     } catch (error) {
       await connection.close();
       throw error;

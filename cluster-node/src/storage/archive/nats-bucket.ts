@@ -6,14 +6,18 @@ import { createHash } from 'node:crypto';
 import { type JetStreamClient, type JetStreamManager, JsHeaders, type StoredMsg } from '@nats-io/jetstream';
 import { headers, nuid as nextId } from '@nats-io/transport-node';
 import { z } from 'zod';
+import type { ChunkCall, ChunkWindow } from './chunk-window.ts';
 
-/** A bucket, and how to reach it. */
+/** A bucket, and how one call reaches it. */
 export interface NatsBucket {
   readonly name: string;
   readonly client: JetStreamClient;
   readonly manager: JetStreamManager;
   /** Bytes of the longest message that the servers accept. */
   readonly maxMessageBytes: number;
+  readonly downloads: ChunkWindow;
+  readonly uploads: ChunkWindow;
+  readonly call: ChunkCall;
 }
 
 /** What NATS stores about an object. `nuid` names its chunks. */

@@ -98,13 +98,14 @@ export async function writeNatsObject(
   const chunks = Array.from({ length: Math.ceil(bytes.length / chunkBytes) }, (_, i) =>
     bytes.subarray(i * chunkBytes, (i + 1) * chunkBytes),
   );
-  const stored = await Promise.all(
-    chunks.map((chunk) => bucket.client.publish(chunkSubject(bucket, nuid), chunk, { timeout })),
-  ).catch(async (error: unknown) => {
-    // Safe only here: once the description is sent, NATS may store it without a confirmation.
-    await purgeChunks(bucket, nuid).catch(() => undefined);
-    throw error;
-  });
+  const publish = (chunk: Uint8Array) => bucket.client.publish(chunkSubject(bucket, nuid), chunk, { timeout });
+  const stored = await bucket.uploads
+    .transfer(bucket.call, chunks, Math.min(chunkBytes, bytes.length), publish)
+    .catch(async (error: unknown) => {
+      // Safe only here: once the description is sent, NATS may store it without a confirmation.
+      await purgeChunks(bucket, nuid).catch(() => undefined);
+      throw error;
+    });
   const description = {
     nuid,
     size: bytes.length,
@@ -156,13 +157,18 @@ async function readUnchanged(
   return { found, present };
 }
 
-/** Reads all chunks at once; undefined if some are not where the object was stored, for example after it was copied. */
-async function chunksAtPlaces(bucket: NatsBucket, { nuid, metadata }: Description): Promise<StoredMsg[] | undefined> {
+/** Reads several chunks at once; undefined if some are not where the object was stored, for example after it was copied. */
+async function chunksAtPlaces(
+  bucket: NatsBucket,
+  { nuid, size, metadata }: Description,
+): Promise<StoredMsg[] | undefined> {
   const text = metadata?.[placesKey];
   if (text === undefined) return undefined;
   const places = placesSchema.parse(JSON.parse(text));
   const { direct } = bucket.manager;
-  const found = await Promise.all(places.map((seq) => direct.getMessage(streamOf(bucket), { seq })));
+  const found = await bucket.downloads.transfer(bucket.call, places, Math.ceil(size / places.length), (seq) =>
+    direct.getMessage(streamOf(bucket), { seq }),
+  );
   const chunks = found.filter((chunk) => chunk?.subject === chunkSubject(bucket, nuid));
   return chunks.length === places.length ? chunks.filter((chunk) => chunk !== null) : undefined;
 }
@@ -177,6 +183,7 @@ export async function searchChunks(bucket: NatsBucket, { nuid, size, chunks }: D
     if (chunk === null) break;
     found.push(chunk);
     length += chunk.data.length;
+    bucket.call.onProgress(chunk.data.length);
     seq = chunk.seq + 1;
   }
   return found;

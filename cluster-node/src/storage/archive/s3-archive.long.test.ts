@@ -287,3 +287,30 @@ describe('a read fails', () => {
     await until(() => isClosed);
   });
 });
+
+describe('On a slow network, the archive in S3', () => {
+  const times = { callMs: 4_000, silenceMs: 3_000 };
+  // Far more than the buffers of the system take.
+  const large = new Uint8Array(30_000_000).map((_, i) => i % 251);
+
+  test('reads and writes objects that take longer than its time limit', async () => {
+    const relay = resources.use(await Relay.start(server.endpoint));
+    const direct = open({ prefix: 'slow/' });
+    const archive = open({ prefix: 'slow/', endpoint: `http://${relay.address}` }, quarterHourMs, times);
+    await direct.put('read', large, undefined);
+    relay.bytesPerSecond = 6_000_000;
+    const [read] = await Promise.all([archive.get('read'), archive.put('written', large, undefined)]);
+    for (const { bytes } of [read, await direct.get('written')]) assert.equal(Buffer.compare(bytes, large), 0);
+  });
+
+  test('repeats a long write that is refused, and gives up one that gets no response', async () => {
+    let writes = 0;
+    const endpoint = await proxy(({ method, url }, response) => {
+      if (method !== 'PUT' || !url.includes('/long')) return false;
+      return ++writes > 1 || refuse(response, 503, 'SlowDown');
+    });
+    const written = open({ endpoint }, quarterHourMs, times).put('long', large.subarray(0, 1_000_000), undefined);
+    await assert.rejects(written, { code: 'ARCHIVE_UNAVAILABLE', message: /no response within 4 s/ });
+    assert.equal(writes, 2);
+  });
+});

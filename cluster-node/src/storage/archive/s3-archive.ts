@@ -1,5 +1,5 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { Archive, Orphan, StoredObject } from './archive.ts';
+import type { Archive, OnProgress, Orphan, StoredObject } from './archive.ts';
 import { archiveFailure } from './archive-failure.ts';
 import { confirmRead } from './confirm-read.ts';
 import { defaultS3Times, noBytes, S3Bucket, type S3Options, type Write } from './s3-bucket.ts';
@@ -50,8 +50,8 @@ export class S3Archive implements Archive {
     throw archiveFailure(`${name} was changed by another node`);
   }
 
-  async get(name: string): Promise<StoredObject | undefined> {
-    const found = await this.#bucket.read(name);
+  async get(name: string, onProgress?: OnProgress): Promise<StoredObject | undefined> {
+    const found = await this.#bucket.read(name, onProgress);
     return found?.bytes.length === 0 ? undefined : found;
   }
 

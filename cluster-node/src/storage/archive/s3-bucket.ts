@@ -4,6 +4,7 @@
  * to an earlier state, in which a delayed write could succeed.
  */
 import { hash, randomBytes } from 'node:crypto';
+import { Readable } from 'node:stream';
 import {
   GetObjectCommand,
   HeadObjectCommand,
@@ -16,7 +17,7 @@ import {
   S3ServiceException,
 } from '@aws-sdk/client-s3';
 import type { ArchiveConfig } from '@grapevine/shared/config/schema.ts';
-import { maxObjectBytes, type StoredObject } from './archive.ts';
+import { maxObjectBytes, type OnProgress, type StoredObject } from './archive.ts';
 import { callArchive, callMs } from './call-archive.ts';
 
 export type S3Options = NonNullable<ArchiveConfig['s3']>;
@@ -47,10 +48,12 @@ export interface Habits {
 export const noBytes = new Uint8Array(0);
 const nonceBytes = 16;
 const labelKey = 'grapevine-label';
+/** A longer body is sent in slices of this many bytes, to see its progress. */
+const sliceBytes = 64 * 1024;
 
 /** In milliseconds. */
 export interface S3Times {
-  /** The limit for one read or write, with its retries. */
+  /** How long one read or write, with its retries, may take without progress. */
   readonly callMs: number;
   /** Time after which a silent connection is given up. It leaves a call enough time for another attempt. */
   readonly silenceMs: number;
@@ -65,33 +68,34 @@ export class S3Bucket {
   readonly options: S3Options;
   readonly habits: Habits = { wantsBareTags: false, namesVersionsAnyway: false };
   readonly #client: S3Client;
+  /**
+   * For long bodies. It gives up no silent connection before the call's limit, because a connection also seems silent
+   * while a slow network drains the system's buffers.
+   */
+  readonly #uploads: S3Client;
   readonly #callMs: number;
   readonly #closed = new AbortController();
 
   constructor(options: S3Options, times = defaultS3Times) {
-    const { endpoint, region } = options;
     this.options = options;
     this.#callMs = times.callMs;
-    this.#client = new S3Client({
-      ...(endpoint === undefined ? {} : { endpoint, forcePathStyle: true, region: 'us-east-1' }),
-      ...(region === undefined ? {} : { region }),
-      requestHandler: { connectionTimeout: times.silenceMs, socketTimeout: times.silenceMs },
-      // Writes have `Content-MD5`, and nodes verify what they read. Not all servers accept further checksums.
-      requestChecksumCalculation: 'WHEN_REQUIRED',
-      responseChecksumValidation: 'WHEN_REQUIRED',
-      // It would open a new connection for each large object.
-      expectContinueHeader: false,
-    });
+    this.#client = openClient(options, times.silenceMs, times.silenceMs);
+    this.#uploads = openClient(options, times.silenceMs, 0);
   }
 
   /** Waits for `run` until the time limit, or until the bucket is closed. */
-  call<Result>(run: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+  call<Result>(run: (signal: AbortSignal, onProgress: OnProgress) => Promise<Result>): Promise<Result> {
     return callArchive(this.#closed.signal, run, this.#callMs);
   }
 
   /** Returns an object or a tombstone; undefined if the key does not exist. */
-  async read(name: string): Promise<StoredObject | undefined> {
-    const found = await this.call((signal) => this.#get(name, signal));
+  async read(name: string, onProgress?: OnProgress): Promise<StoredObject | undefined> {
+    const found = await this.call((signal, extend) =>
+      this.#get(name, signal, (bytes) => {
+        extend(bytes);
+        onProgress?.(bytes);
+      }),
+    );
     return found && { bytes: new Uint8Array(found.body.subarray(nonceBytes)), version: found.version };
   }
 
@@ -127,20 +131,26 @@ export class S3Bucket {
 
   /** Whether a read of the key names a version. */
   async isVersioned(name: string): Promise<boolean> {
-    return (await this.call((signal) => this.#get(name, signal)))?.isVersioned === true;
+    return (await this.call((signal, onProgress) => this.#get(name, signal, onProgress)))?.isVersioned === true;
   }
 
   /** Returns undefined if the key has another version. */
   write(name: string, write: Write): Promise<Written | undefined> {
-    return this.call((signal) => this.#put(name, write, signal));
+    return this.call((signal, onProgress) => this.#put(name, write, signal, onProgress));
   }
 
   close(): void {
     this.#closed.abort();
     this.#client.destroy();
+    this.#uploads.destroy();
   }
 
-  async #put(name: string, { bytes, replaces, label }: Write, abortSignal: AbortSignal): Promise<Written | undefined> {
+  async #put(
+    name: string,
+    { bytes, replaces, label }: Write,
+    abortSignal: AbortSignal,
+    onProgress: OnProgress,
+  ): Promise<Written | undefined> {
     const body = Buffer.concat([randomBytes(nonceBytes), bytes]);
     const command = new PutObjectCommand({
       ...this.#placeOf(name),
@@ -152,17 +162,23 @@ export class S3Bucket {
       // A bucket with Object Lock refuses writes without a checksum. Every server accepts this one.
       ContentMD5: hash('md5', body, 'base64'),
     });
+    const isLong = body.length > sliceBytes;
+    if (isLong) sendInSlices(command, body, onProgress);
     try {
-      return writtenOf(await this.#client.send(command, { abortSignal }));
+      return writtenOf(await (isLong ? this.#uploads : this.#client).send(command, { abortSignal }));
     } catch (error) {
       if (!(error instanceof S3ServiceException) || error.$metadata.httpStatusCode !== 412) throw error;
       // An earlier attempt may have succeeded without a confirmation.
-      const found = error.$metadata.attempts === 1 ? undefined : await this.#get(name, abortSignal);
+      const found = error.$metadata.attempts === 1 ? undefined : await this.#get(name, abortSignal, onProgress);
       return found?.body.equals(body) === true ? found : undefined;
     }
   }
 
-  async #get(name: string, abortSignal: AbortSignal): Promise<(Written & { readonly body: Buffer }) | undefined> {
+  async #get(
+    name: string,
+    abortSignal: AbortSignal,
+    onProgress: OnProgress,
+  ): Promise<(Written & { readonly body: Buffer }) | undefined> {
     const found = await this.#client.send(new GetObjectCommand(this.#placeOf(name)), { abortSignal }).catch((error) => {
       if (!(error instanceof NoSuchKey)) throw error;
     });
@@ -173,6 +189,7 @@ export class S3Bucket {
       length += chunk.length;
       if (length > nonceBytes + maxObjectBytes) throw new Error(`${name} has more than ${maxObjectBytes} bytes`);
       chunks.push(chunk);
+      onProgress(chunk.length);
     }
     return { body: Buffer.concat(chunks), ...writtenOf(found) };
   }
@@ -180,6 +197,40 @@ export class S3Bucket {
   #placeOf(name: string): { readonly Bucket: string; readonly Key: string } {
     return { Bucket: this.options.bucket, Key: `${this.options.prefix}${name}` };
   }
+}
+
+/** `socketTimeout` is in milliseconds; 0 for none. */
+function openClient({ endpoint, region }: S3Options, connectionTimeout: number, socketTimeout: number): S3Client {
+  return new S3Client({
+    ...(endpoint === undefined ? {} : { endpoint, forcePathStyle: true, region: 'us-east-1' }),
+    ...(region === undefined ? {} : { region }),
+    requestHandler: { connectionTimeout, socketTimeout },
+    // Writes have `Content-MD5`, and nodes verify what they read. Not all servers accept further checksums.
+    requestChecksumCalculation: 'WHEN_REQUIRED',
+    responseChecksumValidation: 'WHEN_REQUIRED',
+    // It would open a new connection for each large object.
+    expectContinueHeader: false,
+  });
+}
+
+/**
+ * Gives each attempt its body as a stream. That happens in the last step, because the library neither signs nor repeats
+ * a body that is a stream from the start.
+ */
+function sendInSlices(command: PutObjectCommand, body: Buffer, onProgress: OnProgress): void {
+  function* slices(): Generator<Buffer> {
+    for (let at = 0; at < body.length; at += sliceBytes) {
+      yield body.subarray(at, at + sliceBytes);
+      onProgress(sliceBytes);
+    }
+  }
+  command.middlewareStack.add(
+    (next) => (args) => {
+      const stream = Readable.from(slices(), { objectMode: false });
+      return next({ ...args, request: Object.assign({}, args.request, { body: stream }) });
+    },
+    { step: 'deserialize', priority: 'low' },
+  );
 }
 
 function writtenOf({ ETag, VersionId = 'null' }: Pick<PutObjectOutput, 'ETag' | 'VersionId'>): Written {

@@ -70,7 +70,6 @@ describe('archiving', () => {
     const { clock, log, reader, archive, run } = node;
     await fill(node);
     await run();
-    t.mock.timers.enable({ apis: ['setTimeout'] });
     t.mock.method(archive, 'get', () => new Promise(() => {}));
     const codes = [];
     const read = () => reader.complete(page(log).slice(0, 1)).catch(({ code }) => codes.push(code));
@@ -80,9 +79,33 @@ describe('archiving', () => {
     await new Promise(setImmediate);
     assert.deepEqual(codes, ['ARCHIVE_UNAVAILABLE']);
     assert.equal((await reader.complete(page(log).slice(599))).length, 1, 'newer messages can be read');
-    t.mock.timers.tick(8_000);
+    clock.advance(7_000);
     await new Promise(setImmediate);
     assert.deepEqual(codes, new Array(21).fill('ARCHIVE_UNAVAILABLE'));
+  });
+
+  test('waits for a slow archive while it makes progress, if the caller can pass that on', async (t) => {
+    const node = await openNode();
+    const { clock, log, reader, archive, run } = node;
+    await fill(node);
+    await run();
+    const get = t.mock.method(archive, 'get', () => new Promise(() => {}));
+    const failed = [];
+    const read = (who, onProgress) => reader.complete(page(log).slice(0, 1), onProgress).catch(() => failed.push(who));
+    const receive = async (steps) => {
+      for (let step = 0; step < steps; step++) {
+        get.mock.calls[0].arguments[1]?.(100_000);
+        clock.advance(7_000);
+      }
+      await new Promise(setImmediate);
+    };
+    const onProgress = t.mock.fn();
+    read('patient', onProgress);
+    read('hurried');
+    await receive(18);
+    assert.deepEqual([failed, onProgress.mock.callCount()], [['hurried'], 18]);
+    await receive(1);
+    assert.deepEqual(failed, ['hurried', 'patient'], 'no read waits for much more than two minutes');
   });
 
   test('lets many reads wait again when the last failure of the archive is long ago', async () => {

@@ -112,7 +112,8 @@ export class NodeChannel {
     signal?.throwIfAborted();
     if (this.host.vanished) throw this.#vanished('refused');
     const client = request.isLongPoll === true ? this.#longPolls : this.#calls[method];
-    const call = new JsonCall(this, client, { method, path, headers: listOf(request.headers), body, upgrade: false });
+    const options = { method, path, headers: listOf(request.headers), body, upgrade: false };
+    const call: JsonCall = new JsonCall(this, client, options, () => timer.refresh());
     const abort = (): void => call.abort(signal?.reason);
     const timer = setTimeout(() => {
       call.abort(new NodeFailure('timeout', `${this.url} did not respond within ${Math.ceil(timeoutMs)} ms`));

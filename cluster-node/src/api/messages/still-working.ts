@@ -1,0 +1,18 @@
+import type { ServerResponse } from 'node:http';
+
+/** Least time between two interim responses, in milliseconds. Most reads end before the first. */
+const everyMs = 1_000;
+
+/**
+ * Returns a function to call while a read makes progress. It sends `102 Processing`, at which a BFF starts its timeout
+ * again. Otherwise the BFF would leave a node that is receiving a large object from a slow archive.
+ */
+export function stillWorking(response: ServerResponse, now = () => performance.now()): () => void {
+  let lastMs = now();
+  return () => {
+    // HTTP/1.0 has no interim responses.
+    if (now() - lastMs < everyMs || response.headersSent || response.req.httpVersion === '1.0') return;
+    lastMs = now();
+    response.writeProcessing();
+  };
+}

@@ -1,0 +1,85 @@
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { OnProgress } from './archive.ts';
+
+/** A chunk that takes longer shrinks the window, in milliseconds. Far less than the time limit of a request. */
+const promptMs = 500;
+/** The window's size lies between that of a usual chunk and that of a large object. */
+const [minBytes, maxBytes] = [512 * 1024, 16 * 1024 * 1024];
+
+/** The call to the archive that chunks belong to. */
+export interface ChunkCall {
+  readonly signal: AbortSignal;
+  /** Also gets the bytes of other calls' chunks, while this one waits behind them. */
+  readonly onProgress: OnProgress;
+}
+
+/**
+ * Limits the bytes that are on their way in one direction of a connection to NATS. All requests share that connection.
+ * On a slow network, they and the pings would otherwise wait behind the chunks of whole objects until they time out.
+ */
+export class ChunkWindow {
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  /** Each call waits with one chunk at a time, so they take turns. */
+  readonly #waiting: { readonly bytes: number; readonly call: ChunkCall; readonly start: () => void }[] = [];
+  /** One chunk may always be on its way. */
+  #allowedBytes = minBytes;
+  #openBytes = 0;
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>) {
+    this.#clock = clock;
+  }
+
+  /** Calls `send` for chunks of `bytes` each, in their order. Sends no further ones after a failure. */
+  async transfer<Chunk, Result>(
+    call: ChunkCall,
+    chunks: readonly Chunk[],
+    bytes: number,
+    send: (chunk: Chunk) => Promise<Result>,
+  ): Promise<Result[]> {
+    const results: Promise<Result>[] = [];
+    let hasFailed = false;
+    for (const chunk of chunks) {
+      await new Promise<void>((start) => {
+        this.#waiting.push({ bytes, call, start });
+        this.#startNext();
+      });
+      if (hasFailed || call.signal.aborted) {
+        this.#release(bytes);
+        break;
+      }
+      const result = this.#measure(call, bytes, () => send(chunk));
+      result.catch(() => (hasFailed = true)).finally(() => this.#release(bytes));
+      results.push(result);
+    }
+    call.signal.throwIfAborted();
+    return Promise.all(results);
+  }
+
+  async #measure<Result>(call: ChunkCall, bytes: number, send: () => Promise<Result>): Promise<Result> {
+    const startMs = this.#clock.monotonicMs();
+    try {
+      const result = await send();
+      for (const one of new Set([call, ...this.#waiting.map((waiting) => waiting.call)])) one.onProgress(bytes);
+      return result;
+    } finally {
+      const isPrompt = this.#clock.monotonicMs() - startMs < promptMs;
+      // Prompt chunks in a window that is hardly used do not show that the network can carry more.
+      const limit = Math.min(maxBytes, Math.max(this.#allowedBytes, 2 * this.#openBytes));
+      this.#allowedBytes = isPrompt ? Math.min(limit, this.#allowedBytes + bytes) : Math.max(minBytes, this.#allowedBytes / 2);
+    }
+  }
+
+  #release(bytes: number): void {
+    this.#openBytes -= bytes;
+    this.#startNext();
+  }
+
+  #startNext(): void {
+    for (let [next] = this.#waiting; next !== undefined; [next] = this.#waiting) {
+      if (this.#openBytes > 0 && this.#openBytes + next.bytes > this.#allowedBytes) return;
+      this.#waiting.shift();
+      this.#openBytes += next.bytes;
+      next.start();
+    }
+  }
+}
