@@ -10,6 +10,7 @@ import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import { requireSegment } from '../../integrity/forks/cut-log.ts';
 import { joinGaps, treeBeforeGap } from '../../replication/wire/gap.ts';
 import { type Gap, isAllErased, isGap, type Segment } from '../../replication/wire/segment.ts';
+import { notePruned } from '../erasure-notes/archived-remains.ts';
 import type { RollCall } from '../members/roll-call.ts';
 import { verdictOnMessage } from '../members/verdicts.ts';
 import { sizeOf } from '../store/head-record.ts';
@@ -58,7 +59,10 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, tally: 
     await leftovers.remove(left);
     await store.maintain((batch) => {
       const erased = lastSegments(batch, { origin, firstSeq: segments[0]?.firstSeq ?? from, endSeq: size });
-      if (erased.length > 0 && erased.every(isAllErased)) pruneSegments(batch, checks, erased);
+      if (erased.length === 0 || !erased.every(isAllErased)) return;
+      // This node may have stored them before it saw the gap. The log must not wait until the archive is clean.
+      for (const segment of erased) notePruned(batch, segment);
+      pruneSegments(batch, checks, erased);
     });
   }
 }

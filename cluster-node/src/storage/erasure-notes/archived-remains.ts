@@ -5,19 +5,25 @@
  * "archive used"                                 marks the data of nodes that have an archive; others need no notes
  * "archive without " · origin 16 · seq u48    →  an urgent erasure: see `urgentKinds`
  * "archive expired " · origin 16 · start u48  →  looks u8 · isQuiet u8: a block in which messages were erased
+ * "archive pruned " · origin 16 · seq u48     →  JSON: objects that the segment at `seq` named before it was pruned
  * ```
  */
 import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
-import type { Segment } from '../../replication/wire/segment.ts';
-import { type ArchivedObject, blockEntries, blockStart, isLarge, isOfLargeMessage } from '../store/archive-blocks.ts';
+import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
+import { z } from 'zod';
+import { isGap, type Segment } from '../../replication/wire/segment.ts';
+import { type ArchivedObject, blockEntries, blockNameOf, blockStart, isLarge, isOfLargeMessage, largeName } from '../store/archive-blocks.ts';
 import type { Batch } from '../store/batch.ts';
+import { unlessDamaged } from '../store/damage.ts';
 import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
 import { afterPrefix, metaKey, seqKey, seqOfKey, successor } from '../store/keys.ts';
+import { segmentAt } from '../store/stored-log.ts';
 
 const mark = metaKey('archive used');
 const urgentPrefix = metaKey('archive without ');
 const expiryPrefix = metaKey('archive expired ');
+const prunedPrefix = metaKey('archive pruned ');
 /** The mark and all notes. */
 export const archiveNotes: KeyRange = { from: metaKey('archive '), to: afterPrefix(metaKey('archive ')) };
 
@@ -44,6 +50,11 @@ export interface ExpiryNote extends NotePlace {
   readonly isQuiet: boolean;
 }
 
+const prunedSchema = z.object({ version: z.literal(1), names: z.array(z.string()), firstSeq: z.int(), endSeq: z.int() });
+
+/** Objects that have only entries from `firstSeq` up to, not including, `endSeq`. */
+export type PrunedNote = NotePlace & Omit<z.infer<typeof prunedSchema>, 'version'>;
+
 /** Makes the node note from now on which messages it erases. */
 export function useArchive(batch: Batch): void {
   if (!usesArchive(batch)) batch.put('meta', mark, new Uint8Array(0));
@@ -65,6 +76,38 @@ export function noteUrgent(batch: Batch, place: NotePlace): void {
   if (!usesArchive(batch)) return;
   const kind = urgentAt(batch, place)?.mayBeLarge ? 'both' : 'requested';
   batch.put('meta', keyOf(urgentPrefix, place), urgentKinds[kind]);
+}
+
+/**
+ * Notes the objects that are named after an erased segment, which is about to be pruned although the archive may not be
+ * clean yet. The log cannot tell their names afterwards.
+ */
+export function notePruned(batch: Batch, segment: Segment): void {
+  if (isGap(segment) || !usesArchive(batch)) return;
+  const place = { origin: segment.origin, seq: segment.firstSeq };
+  const [start, endSeq] = [blockStart(place.seq), segment.head.size];
+  const names = urgentAt(batch, place)?.mayBeLarge === true ? [largeName(segment)] : [];
+  let firstSeq = place.seq;
+  if (endSeq >= start + blockEntries) {
+    names.push(blockNameOf(segment));
+    // The last segment of the block before may reach into this one.
+    const first = unlessDamaged(() => segmentAt(batch, place.origin, start));
+    firstSeq = first !== undefined && first.firstSeq < start ? first.head.size : start;
+  }
+  if (names.length === 0) return;
+  batch.put('meta', keyOf(prunedPrefix, place), Buffer.from(JSON.stringify({ version: 1, names, firstSeq, endSeq })));
+}
+
+/** A damaged note has no names. */
+export function* prunedNotes(reader: KeyValueReader, after: NotePlace | undefined): Generator<PrunedNote> {
+  for (const [place, value] of notes(reader, prunedPrefix, after)) {
+    const { data } = prunedSchema.safeParse(jsonOrUndefined(Buffer.from(value).toString()));
+    yield { ...place, ...(data ?? { names: [], firstSeq: place.seq, endSeq: place.seq }) };
+  }
+}
+
+export function forgetPruned(batch: Batch, note: NotePlace): void {
+  batch.delete('meta', keyOf(prunedPrefix, note));
 }
 
 /** Whether the archive may still have a message whose erasure was requested. */

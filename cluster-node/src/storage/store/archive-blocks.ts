@@ -89,7 +89,12 @@ export function largeNameAt(reader: KeyValueReader, origin: string, seq: number)
 export function blockName(reader: KeyValueReader, origin: string, start: number): string | undefined {
   // Segments have at most as many entries as a block, so the one with its last entry starts in it.
   const last = segmentAt(reader, origin, start + blockEntries - 1);
-  return last === undefined || isGap(last) ? undefined : `${origin}/${start}-${toHex(last.head.root)}`;
+  return last === undefined || isGap(last) ? undefined : blockNameOf(last);
+}
+
+/** The name of the object of the block that ends with this segment. */
+export function blockNameOf({ origin, firstSeq, head }: Segment): string {
+  return `${origin}/${blockStart(firstSeq)}-${toHex(head.root)}`;
 }
 
 /** Segments with more than one record are never that large. */
@@ -114,6 +119,6 @@ function largeObject(segment: Segment, tree: NodeReader): ArchivedObject {
   return { name: largeName(segment), segments: [segment], isIncomplete: false, tree };
 }
 
-function largeName({ origin, firstSeq, head }: Segment): string {
+export function largeName({ origin, firstSeq, head }: Segment): string {
   return `${origin}/large/${firstSeq}-${toHex(head.root)}`;
 }

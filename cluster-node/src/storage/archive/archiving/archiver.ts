@@ -192,6 +192,7 @@ export class Archiver implements Stoppable {
     const worked = await allOf([
       this.#inTurn(() => this.#eraser.eraseUrgent()),
       this.#inTurn(() => this.#eraser.eraseExpired()),
+      this.#inTurn(() => this.#eraser.erasePruned()),
       this.#inTurn(async () => (await allOf([this.#upload(), this.#remove()])).includes(true)),
     ]);
     return worked.includes(true);
@@ -329,8 +330,7 @@ export class Archiver implements Stoppable {
 
   /** Undefined if the block cannot be stored now. */
   #objectsOf(origin: string, start: number): ArchivedObject[] | undefined {
-    // The other members have erased such a block from the archive. This node is about to prune it, and could not find
-    // its objects afterwards.
+    // The other members have erased such a block from the archive. This node is about to prune it.
     if (start + blockEntries > (this.#parts.overtakenFrom?.(origin) ?? Number.POSITIVE_INFINITY)) return undefined;
     const objects = this.#updater.local(() => objectsOf(this.#parts.store.flushed, origin, start));
     return objects === 'damaged' ? undefined : objects;

@@ -3,14 +3,18 @@ import {
   type ExpiryNote,
   expiryNotes,
   forgetExpiry,
+  forgetPruned,
   forgetUrgent,
   markLookedAt,
   type NotePlace,
+  type PrunedNote,
+  prunedNotes,
   type UrgentNote,
   urgentNotes,
 } from '../../erasure-notes/archived-remains.ts';
 import { blockName, largeNameAt, objectNamed, sharedNameAt } from '../../store/archive-blocks.ts';
 import type { LogStore } from '../../store/log-store.ts';
+import { gapAt } from '../../store/stored-log.ts';
 import { type ErasedEverywhere, erasableBodies } from './erasable-bodies.ts';
 import type { ObjectUpdater } from './object-updater.ts';
 
@@ -21,6 +25,8 @@ const urgentPauseMs = 5_000;
  * writes that the node sent before its start, so the objects need no purge.
  */
 const expiryPauseMs = 15 * 60_000;
+/** Time between two passes over pruned objects, in milliseconds. Each asks the members, of which one may be away. */
+const prunedPauseMs = 30_000;
 /** Passes that may skip a block because its messages are still expiring. So expired text stays for about an hour. */
 const maxSkips = 3;
 /** Objects in one turn, as many as the archiver stores in one, and notes that are read to find them. */
@@ -68,11 +74,13 @@ export class ObjectEraser {
   readonly #parts: ObjectEraserParts;
   readonly #urgent: Pass;
   readonly #expiry: Pass;
+  readonly #pruned: Pass;
 
   constructor(parts: ObjectEraserParts) {
     this.#parts = parts;
     const idle = { after: undefined, hasLeftWork: false, owesSinceMs: undefined };
     this.#urgent = { ...idle, pauseMs: urgentPauseMs, dueMs: 0 };
+    this.#pruned = { ...idle, pauseMs: prunedPauseMs, dueMs: 0 };
     const dueMs = parts.clock.monotonicMs() + expiryPauseMs + parts.offsetMs;
     this.#expiry = { ...idle, pauseMs: expiryPauseMs, dueMs };
   }
@@ -80,7 +88,7 @@ export class ObjectEraser {
   /** For how long erasures have been due without being done, in milliseconds. */
   get backlogMs(): number {
     const nowMs = this.#parts.clock.monotonicMs();
-    return nowMs - Math.min(this.#urgent.owesSinceMs ?? nowMs, this.#expiry.owesSinceMs ?? nowMs);
+    return nowMs - Math.min(...[this.#urgent, this.#expiry, this.#pruned].map((pass) => pass.owesSinceMs ?? nowMs));
   }
 
   /** Carries out some requested erasures. Returns whether more are due. */
@@ -113,6 +121,31 @@ export class ObjectEraser {
         forget: (done) => store.maintain((batch) => forgetExpiry(batch, done)),
       });
     });
+  }
+
+  /** Removes some objects that this node has pruned from an overtaken log. Returns whether more are due. */
+  erasePruned(): Promise<boolean> {
+    const { store, updater } = this.#parts;
+    return this.#turn(this.#pruned, async (pass) => {
+      const { taken } = take(pass, prunedNotes(store.flushed, pass.after), ({ names }) => names);
+      const { after } = pass;
+      for (const note of taken) {
+        // After a failure, the next turn continues with the next note.
+        pass.after = note;
+        if (await this.#isGoneEverywhere(note)) {
+          for (const name of note.names) await updater.remove(name);
+          await store.maintain((batch) => forgetPruned(batch, note));
+        } else pass.hasLeftWork = true;
+      }
+      pass.after = after;
+    });
+  }
+
+  async #isGoneEverywhere({ origin, firstSeq, endSeq }: PrunedNote): Promise<boolean> {
+    const { store, erasedEverywhere } = this.#parts;
+    if ((gapAt(store.flushed, origin, firstSeq)?.head.size ?? 0) < endSeq) return false;
+    const seqs = Array.from({ length: endSeq - firstSeq }, (_, i) => firstSeq + i);
+    return (await erasedEverywhere(origin, seqs)).size === seqs.length;
   }
 
   async #turn(pass: Pass, run: (pass: Pass) => Promise<void>): Promise<boolean> {

@@ -48,6 +48,14 @@ export class ObjectUpdater {
     }
   }
 
+  /** Removes an object with its orphans, and stops writes that are on their way. */
+  async remove(name: string): Promise<void> {
+    const { archive, onErased } = this.#parts;
+    await archive.purge(name);
+    const found = await archive.get(name);
+    if (found !== undefined) await archive.delete(name, found).finally(onErased);
+  }
+
   /** Reads from the node's own data. Reports damage and returns `'damaged'`. */
   local<Result>(read: () => Result): Result | 'damaged' {
     try {
