@@ -37,8 +37,8 @@ export async function lockDataDir(dataDir: string, holder: LockHolder): Promise<
 }
 
 /**
- * Creates the lock `path`. Removing an abandoned one takes a lock of its own. Otherwise, of two processes that have both
- * found it abandoned, the second would remove the new lock of the first.
+ * Creates the lock `path`. Removing an abandoned one takes a lock of its own. Otherwise, of two processes that have
+ * both found it abandoned, the second would remove the new lock of the first.
  */
 async function take(path: string, claim: Claim): Promise<void> {
   for (let attempt = 0; attempt < maxAttempts; attempt++) {

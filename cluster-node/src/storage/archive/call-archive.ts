@@ -12,8 +12,8 @@ export const callMs = 8_000;
 export const maxCallBytes = 4 * maxObjectBytes;
 
 /**
- * Runs the requests of one call to the archive. Rejects with `ARCHIVE_UNAVAILABLE` if they fail, after `limitMs` without
- * progress, and when `closed` is aborted, even if `run` ignores its signal.
+ * Runs the requests of one call to the archive. Rejects with `ARCHIVE_UNAVAILABLE` if they fail, after `limitMs`
+ * without progress, and when `closed` is aborted, even if `run` ignores its signal.
  */
 export async function callArchive<Result>(
   closed: AbortSignal,

@@ -65,7 +65,9 @@ export class ChunkWindow {
       const isPrompt = this.#clock.monotonicMs() - startMs < promptMs;
       // Prompt chunks in a window that is hardly used do not show that the network can carry more.
       const limit = Math.min(maxBytes, Math.max(this.#allowedBytes, 2 * this.#openBytes));
-      this.#allowedBytes = isPrompt ? Math.min(limit, this.#allowedBytes + bytes) : Math.max(minBytes, this.#allowedBytes / 2);
+      this.#allowedBytes = isPrompt
+        ? Math.min(limit, this.#allowedBytes + bytes)
+        : Math.max(minBytes, this.#allowedBytes / 2);
     }
   }
 

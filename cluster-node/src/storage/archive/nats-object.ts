@@ -157,7 +157,7 @@ async function readUnchanged(
   return { found, present };
 }
 
-/** Reads several chunks at once; undefined if some are not where the object was stored, for example after it was copied. */
+/** Reads the chunks; undefined if some are not where the object was stored, for example after it was copied. */
 async function chunksAtPlaces(
   bucket: NatsBucket,
   { nuid, size, metadata }: Description,

@@ -13,7 +13,15 @@ import { originLength } from '@grapevine/shared/log/head.ts';
 import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
 import { z } from 'zod';
 import { isGap, type Segment } from '../../replication/wire/segment.ts';
-import { type ArchivedObject, blockEntries, blockNameOf, blockStart, isLarge, isOfLargeMessage, largeName } from '../store/archive-blocks.ts';
+import {
+  type ArchivedObject,
+  blockEntries,
+  blockNameOf,
+  blockStart,
+  isLarge,
+  isOfLargeMessage,
+  largeName,
+} from '../store/archive-blocks.ts';
 import type { Batch } from '../store/batch.ts';
 import { unlessDamaged } from '../store/damage.ts';
 import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
@@ -50,7 +58,12 @@ export interface ExpiryNote extends NotePlace {
   readonly isQuiet: boolean;
 }
 
-const prunedSchema = z.object({ version: z.literal(1), names: z.array(z.string()), firstSeq: z.int(), endSeq: z.int() });
+const prunedSchema = z.object({
+  version: z.literal(1),
+  names: z.array(z.string()),
+  firstSeq: z.int(),
+  endSeq: z.int(),
+});
 
 /** Objects that have only entries from `firstSeq` up to, not including, `endSeq`. */
 export type PrunedNote = NotePlace & Omit<z.infer<typeof prunedSchema>, 'version'>;
