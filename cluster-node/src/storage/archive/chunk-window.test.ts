@@ -6,13 +6,11 @@ import { ChunkWindow } from './chunk-window.ts';
 const chunkBytes = 512 * 1024;
 
 /** Transfers an object for each number of chunks, on a network that carries one chunk after another. */
-async function transfer(objects, chunkMs) {
-  const clock = new ManualClock();
-  const window = new ChunkWindow(clock);
+async function transfer(objects, chunkMs, clock = new ManualClock(), window = new ChunkWindow(clock)) {
   const open = [];
   const seen = { mostOpen: 0, longestSilenceMs: 0 };
   const transfers = objects.map((count) => {
-    let lastMs = 0;
+    let lastMs = clock.monotonicMs();
     const onProgress = () => {
       seen.longestSilenceMs = Math.max(seen.longestSilenceMs, clock.monotonicMs() - lastMs);
       lastMs = clock.monotonicMs();
@@ -37,6 +35,13 @@ test('a slow network gets one chunk at a time, and calls that wait for their tur
 
 test('a fast network gets many chunks at once', async () => {
   assert.equal((await transfer([32, 32, 32], 1)).mostOpen, 32);
+});
+
+test('a network that was fast during the last transfer is not taken to be fast now', async () => {
+  const clock = new ManualClock();
+  const window = new ChunkWindow(clock);
+  await transfer([32], 1, clock, window);
+  assert.equal((await transfer([32], 1_000, clock, window)).mostOpen, 1);
 });
 
 test('a failure ends its transfer and leaves the window to others', async (t) => {

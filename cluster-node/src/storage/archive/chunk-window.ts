@@ -74,6 +74,8 @@ export class ChunkWindow {
   #release(bytes: number): void {
     this.#openBytes -= bytes;
     this.#startNext();
+    // The network may be slower by the next transfer.
+    if (this.#openBytes === 0) this.#allowedBytes = minBytes;
   }
 
   #startNext(): void {
