@@ -394,7 +394,7 @@ export function knownEntry({ id, entry: { origin, seq, hlc } }: StoredEntry): Kn
 }
 
 /** Throws `FORBIDDEN` for the message at `index` unless its idempotency key may return a message of `topic`. */
-export function requireRepeatable({ mayRepeat }: Pick<Publication, 'mayRepeat'>, topic: string, index: number): void {
+function requireRepeatable({ mayRepeat }: Pick<Publication, 'mayRepeat'>, topic: string, index: number): void {
   if (mayRepeat?.(topic) !== false) return;
   const detail = 'This idempotency key was used for a message in a topic outside the permissions of this credential.';
   throw new GrapevineError('FORBIDDEN', detail, { extensions: { message: index } });

@@ -101,13 +101,22 @@ test('a message that claims to repeat a missing dead letter is stored without th
   assert.equal((await historyOf(topic, 'card')).at(-1).body, 'no claim');
 });
 
-test('of calls with one idempotency key, only the first is stored, whatever their keys', async () => {
+test('of calls with one idempotency key, only the first is stored, and those for other keys fail', async () => {
   const topic = newTopic();
   const options = { newest: null, idempotencyKey: randomUUID() };
-  const results = await Promise.all(
+  const results = await Promise.allSettled(
     ['a', 'b', 'c', 'd'].map((key) => service.publishIf(topic, key, { ...options, key })),
   );
-  assert.equal(new Set(results.map(({ id }) => id)).size, 1);
+  const codes = results.map(({ reason }) => reason?.code ?? 'stored').sort();
+  assert.deepEqual(codes, ['INVALID_ARGUMENT', 'INVALID_ARGUMENT', 'INVALID_ARGUMENT', 'stored']);
+  assert.equal((await service.count(topic)).count, 1);
+});
+
+test('the idempotency key of a plain publish to another topic is refused, without naming that topic', async () => {
+  const [other, topic, idempotencyKey] = [newTopic(), newTopic(), randomUUID()];
+  await service.publish(other, 'plain', { key: 'card', idempotencyKey, acks: 3 });
+  const error = await service.publishIf(topic, 'lost', { key: 'card', newest: null, idempotencyKey }).catch((e) => e);
+  assert.deepEqual([error.code, error.message.includes(other)], ['INVALID_ARGUMENT', false]);
 });
 
 test('a plain publish and an erasure change what is newest', async () => {

@@ -74,7 +74,7 @@ export const conditionMutants: readonly Mutant[] = [
     'responds to a winner before the next plan is confirmed',
     patch(
       'rounds.ts',
-      'this.#published = winners.map((winner) => verdictOfWinner(winner, keys));',
+      'this.#published = winners;',
       "for (const winner of winners) effects.emit({ type: 'decided', ...verdictOfWinner(winner, keys) });",
     ),
   ),

@@ -51,11 +51,11 @@ export function publishIfHandler(
       if (!topicAccess(identity, 'messages:read').allows(sent.topic)) {
         throw new GrapevineError('FORBIDDEN', `This requires the scope messages:read for the topic ${sent.topic}.`);
       }
-      const { messages, mayRepeat } = publicationAs(identity, [sent]);
+      const { messages } = publicationAs(identity, [sent]);
       const [{ key = sent.key, idempotencyKey = sent.idempotencyKey, ...content } = sent] = messages;
       const message = { ...content, key, idempotencyKey };
       const requireAllowed = (): void => requireNoCronKey(service.views, identity, messages);
-      return conditional.publish(identity.subject, { message, newest, mayRepeat, requireAllowed });
+      return conditional.publish(identity.subject, { message, newest, requireAllowed });
     },
   };
 }

@@ -29,11 +29,12 @@ export type Verdict =
   | { readonly kind: 'stored' | 'repeated'; readonly message: StoredMessage }
   /**
    * - `changed`: the condition is false.
+   * - `reused`: the idempotency key belongs to a message with another topic or key.
    * - `unacceptable`: the request has no draft.
    * - `ahead`: the newest message has a time in the future, so a new one would not replace it.
    * - `unreadable`: a message on which the verdict depends is damaged, or has just been erased.
    */
-  | { readonly kind: 'changed' | 'unacceptable' | 'ahead' | 'unreadable' };
+  | { readonly kind: 'changed' | 'reused' | 'unacceptable' | 'ahead' | 'unreadable' };
 
 export interface Decided {
   readonly ticket: number;
@@ -86,10 +87,19 @@ export function decide(
   return { round, deferred };
 }
 
-/** Returns the verdict of a winner whose message has been appended. */
-export function verdictOfWinner({ ticket, author, idempotencyKey }: ConditionalPublish, keys: KeyReader): Decided {
+/**
+ * Returns the verdict of a winner whose message has been appended. Call it as late as possible: another node may have
+ * stored a message with its idempotency key at the same time, which then hides this one.
+ */
+export function verdictOfWinner(winner: ConditionalPublish, keys: KeyReader): Decided {
+  const { ticket, author, idempotencyKey } = winner;
   const message = keys.first(author, idempotencyKey);
-  return { ticket, verdict: typeof message === 'object' ? { kind: 'stored', message } : { kind: 'unreadable' } };
+  if (typeof message !== 'object') return { ticket, verdict: { kind: 'unreadable' } };
+  return { ticket, verdict: isFor(winner, message) ? { kind: 'stored', message } : { kind: 'reused' } };
+}
+
+function isFor({ group, key }: ConditionalPublish, { entry }: StoredMessage): boolean {
+  return entry.topic === group && entry.key === key;
 }
 
 function judge(
@@ -100,6 +110,7 @@ function judge(
   // First, because the message of an earlier attempt has made the condition false.
   const first = keys.first(request.author, request.idempotencyKey);
   if (first === 'damaged') return { kind: 'unreadable' };
+  if (first !== undefined && !isFor(request, first)) return { kind: 'reused' };
   if (first !== undefined) return { kind: 'repeated', message: first };
   const { draft } = request;
   if (draft === undefined) return { kind: 'unacceptable' };

@@ -121,10 +121,31 @@ test('new messages without room hold up neither the response to a stored one, no
     });
   node.serve('stored');
   const append = node.confirm(node.take()[0]);
-  stored.set('for-stored', { id: 'id' });
+  stored.set('for-stored', { id: 'id', entry: message('stored') });
   node.serve('new');
   node.serve('stored');
   assert.deepEqual(withFullDisk(append), ['2 store-failed', '1 stored', '3 repeated']);
+});
+
+test('a known idempotency key is a retry only with the topic and the key of its message', () => {
+  const verdictWith = (other) => {
+    const node = owner({ first: () => ({ id: 'id', entry: { ...message('card'), ...other } }) });
+    node.serve('card');
+    return node.confirm(node.take()[0])[0].verdict.kind;
+  };
+  const others = [{}, { topic: 'names' }, { key: 'other' }, { key: undefined }];
+  assert.deepEqual(others.map(verdictWith), ['repeated', 'reused', 'reused', 'reused']);
+});
+
+test('a winner does not succeed if the message of another topic has taken its idempotency key before the response', () => {
+  let first;
+  const node = owner({ first: () => first });
+  node.serve('card');
+  const [append] = node.confirm(node.take()[0]);
+  first = { id: 'own', entry: message('card') };
+  const [nextPlan] = node.confirm(append);
+  first = { id: 'earlier', entry: { ...message('card'), topic: 'names' } };
+  assert.deepEqual(node.confirm(nextPlan), [{ type: 'decided', ticket: 1, verdict: { kind: 'reused' } }]);
 });
 
 test('refusals cannot fill the reserve of the disk', () => {

@@ -9,7 +9,6 @@ import type { Confirmations } from '../ownership/confirmations.ts';
 import type { Claim } from '../records/records.ts';
 import {
   type ConditionalPublish,
-  type Decided,
   decide,
   type KeyReader,
   type Round,
@@ -75,7 +74,7 @@ export class Rounds {
   #waiting: ConditionalPublish[] = [];
   #waitingBytes = 0;
   /** The winners of the previous round. Until the next plan is confirmed, a new owner would append them again. */
-  #published: Decided[] = [];
+  #published: ConditionalPublish[] = [];
   /** Confirmed plans without messages since the last one with messages. After two, all others can be erased. */
   #emptyPlans = 0;
   /** Whether a write is in progress, or the pause after one that has failed. */
@@ -142,7 +141,8 @@ export class Rounds {
     const { plans, keys, effects, wakeAt } = this.#ports;
     const { winners, messages, decided } = this.#round;
     this.#number++;
-    for (const one of [...this.#published.splice(0), ...decided.splice(0)]) effects.emit({ type: 'decided', ...one });
+    const published = this.#published.splice(0).map((winner) => verdictOfWinner(winner, keys));
+    for (const one of [...published, ...decided.splice(0)]) effects.emit({ type: 'decided', ...one });
     if (messages.length === 0) {
       this.#isBusy = false;
       this.#emptyPlans++;
@@ -154,7 +154,7 @@ export class Rounds {
     this.#isBinding = true;
     const plan = plans.of(this.#claim.slot);
     this.#append(messages, 'upkeep', { floor: 0n, ceiling: plan === undefined ? 0n : ceilingOf(plan) }, (then) => {
-      this.#published = winners.map((winner) => verdictOfWinner(winner, keys));
+      this.#published = winners;
       this.#isBinding = false;
       this.#validMs = usualValidMs;
       this.#plan(then);

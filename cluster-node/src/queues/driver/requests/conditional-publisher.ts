@@ -8,14 +8,14 @@ import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-t
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { estimatedBytes } from '@grapevine/shared/log/entry.ts';
 import type { AdmittedDraft } from '../../../publishing/admission.ts';
-import { knownEntry, type Publication, requireRepeatable } from '../../../publishing/publisher.ts';
+import { knownEntry } from '../../../publishing/publisher.ts';
 import type { Views } from '../../../storage/views/views.ts';
 import { majorityOf } from '../../core/ownership/voter.ts';
 import type { Verdict } from '../../core/plans/conditions.ts';
 import { maxPlannedBytes } from '../../core/plans/plan-bytes.ts';
 import type { OwnerRequests } from './owner-requests.ts';
 
-export interface ConditionalPublication extends Pick<Publication, 'mayRepeat'> {
+export interface ConditionalPublication {
   readonly message: ConditionalDraft;
   readonly newest: string | null;
   /** Throws if the caller may not store this as a new message. */
@@ -43,8 +43,8 @@ export class ConditionalPublisher {
   }
 
   /**
-   * Throws `KEY_CHANGED` if the condition is false, the errors of a publish, and those of `QueueService`: only the
-   * owner of the topic's slot can decide.
+   * Throws `KEY_CHANGED` if the condition is false, `INVALID_ARGUMENT` if the idempotency key is that of another topic
+   * or key, the errors of a publish, and those of `QueueService`: only the owner of the topic's slot can decide.
    */
   async publish(author: string, request: ConditionalPublication): Promise<PublishIfResponse> {
     const { owner } = this.#parts;
@@ -83,8 +83,7 @@ export class ConditionalPublisher {
 
   #responseOf(verdict: Verdict, request: ConditionalPublication): PublishIfResponse {
     if (!('message' in verdict)) throw this.#errorOf(verdict.kind, request);
-    const { origin, seq, topic, contentType, headers } = verdict.message.entry;
-    requireRepeatable(request, topic, 0);
+    const { origin, seq, contentType, headers } = verdict.message.entry;
     const duplicate = verdict.kind === 'repeated';
     const heldBy = majorityOf(this.#parts.voters);
     return {
@@ -101,6 +100,11 @@ export class ConditionalPublisher {
       const detail = newest === null ? `The key ${name} exists.` : `The newest message of ${name} is not ${newest}.`;
       const extensions = { key, consistencyToken: encodeToken(this.#parts.views.vector()) };
       return new GrapevineError('KEY_CHANGED', detail, { extensions });
+    }
+    if (kind === 'reused') {
+      // The caller may not be allowed to know that topic or key.
+      const found = 'This idempotency key was used for a message with another topic or key.';
+      return new GrapevineError('INVALID_ARGUMENT', `${found} Give each message an idempotency key of its own.`);
     }
     const detail =
       kind === 'ahead'
