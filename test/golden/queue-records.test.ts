@@ -44,6 +44,7 @@ const records: Readonly<Record<string, QueueRecord>> = {
   change: { kind: 'change', group, token, hasEnded: true },
   accounted: { kind: 'accounted', claim },
   call: { kind: 'call', group, call: '0123456789abcdef', deliveries: [{ origin: a, seq: 7, token }] },
+  refusals: { kind: 'refusals', atMs: 1_700_000_000_000, refused: [{ author: 'aa'.repeat(6), call: 'bb'.repeat(12) }] },
 };
 
 describe('the records of work queues', () => {

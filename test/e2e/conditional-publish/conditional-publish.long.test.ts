@@ -119,6 +119,19 @@ test('the idempotency key of a plain publish to another topic is refused, withou
   assert.deepEqual([error.code, error.message.includes(other)], ['INVALID_ARGUMENT', false]);
 });
 
+test('a refused call stays refused when its key has ended, or its message is the newest again', async () => {
+  const topic = newTopic();
+  const first = await service.publishIf(topic, 'one', { key: 'card', newest: null });
+  const second = await service.publishIf(topic, 'two', { key: 'card', newest: first.id });
+  const attempt = (newest) => service.publishIf(topic, 'late', { key: 'card', newest, idempotencyKey: topic });
+  for (const newest of [null, first.id]) await assert.rejects(attempt(newest), { code: 'KEY_CHANGED' });
+  await service.erase(second.id, { acks: 3 });
+  await assert.rejects(attempt(first.id), { code: 'KEY_CHANGED', message: /new idempotency key/ });
+  const ended = await service.publishIf(topic, '', { key: 'card', newest: first.id });
+  await assert.rejects(attempt(null), { code: 'KEY_CHANGED', message: /new idempotency key/ });
+  await attempt(ended.id);
+});
+
 test('a plain publish and an erasure change what is newest', async () => {
   const topic = newTopic();
   const first = await service.publishIf(topic, 'one', { key: 'card', newest: null });

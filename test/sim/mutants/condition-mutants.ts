@@ -10,7 +10,7 @@ function mutant(name: string, ...patches: Patch[]): Mutant {
   return { name, patches, caughtBy: { simulation: 'conditions' } };
 }
 
-const writePlan = 'this.#append([draft], kind,';
+const writePlan = 'this.#append(drafts, kind, window, (then)';
 const anyTime = patch('rounds.ts', 'plan === undefined ? 0n : ceilingOf(plan)', '2n ** 63n');
 
 /** Ways to break conditional publishes. Each removes a rule on which their promises rest. */
@@ -83,7 +83,7 @@ export const conditionMutants: readonly Mutant[] = [
     patch(
       'rounds.ts',
       '    this.#waiting.push(request);\n',
-      `    const [early] = decide([request], this.#ports.keys, now.wallMs).round.decided;
+      `    const [early] = decide([request], this.#ports.keys, this.#ports.refusals, now.wallMs).round.decided;
     if (early?.verdict.kind === 'changed') return this.#ports.effects.emit({ type: 'decided', ...early });
     this.#waiting.push(request);\n`,
     ),
@@ -100,6 +100,7 @@ export const conditionMutants: readonly Mutant[] = [
       'const confirmed = this.of(plan.slot);',
     ),
   ),
+  mutant('forgets its refusals', patch('conditions.ts', 'hasChanged || refusals.has(call)', 'hasChanged')),
   mutant('writes only one empty plan', patch('rounds.ts', 'else if (this.#emptyPlans < 2)', 'else if (false)')),
   mutant(
     'compares versions instead of ids',

@@ -46,7 +46,7 @@ export function publishIfHandler(
   conditional: Pick<ConditionalPublisher, 'publish'>,
 ): Handlers<'publishIf'> {
   return {
-    publishIf({ message: sent, newest }, { identity }) {
+    publishIf({ message: sent, newest }, { identity, request }) {
       // Success and refusal both tell what the newest message is.
       if (!topicAccess(identity, 'messages:read').allows(sent.topic)) {
         throw new GrapevineError('FORBIDDEN', `This requires the scope messages:read for the topic ${sent.topic}.`);
@@ -55,7 +55,8 @@ export function publishIfHandler(
       const [{ key = sent.key, idempotencyKey = sent.idempotencyKey, ...content } = sent] = messages;
       const message = { ...content, key, idempotencyKey };
       const requireAllowed = (): void => requireNoCronKey(service.views, identity, messages);
-      return conditional.publish(identity.subject, { message, newest, requireAllowed });
+      const hasGone = (): boolean => !request.socket.writable;
+      return conditional.publish(identity.subject, { message, newest, requireAllowed, hasGone });
     },
   };
 }

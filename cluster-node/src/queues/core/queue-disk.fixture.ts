@@ -1,6 +1,7 @@
 import type { MessageFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { nextRunMs, type Repetition } from '@grapevine/shared/contracts/queues/repetition.ts';
+import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { compareMessages } from '../../storage/views/postings.ts';
 import type { CompleteEntry } from '../../storage/views/stored-entry.ts';
 import { isSkippedBy } from './groups/job-filter.ts';
@@ -9,6 +10,7 @@ import type { MessagePosition, MessageReader, Priority } from './message.ts';
 import type { KeyReader } from './plans/conditions.ts';
 import type { StoredPlan } from './plans/plan.ts';
 import { planIn } from './plans/plan-bytes.ts';
+import { decodeRecord } from './records/record-bytes.ts';
 import type { Place, PlacedRecord, QueueRecord } from './records/records.ts';
 
 export interface SimMessage {
@@ -85,7 +87,9 @@ export class QueueDisk implements MessageReader, ResultReader, KeyReader {
     for (const [origin, log] of this.#logs) {
       for (let seq = since.get(origin) ?? 0; seq < log.length; seq++) {
         const entry = log[seq];
-        if (entry?.kind === 'record') records.push({ origin, seq, record: entry.record });
+        const isEncoded = entry?.kind === 'entry' && entry.entry.topic === queuesTopic;
+        const record = isEncoded ? decodeRecord(entry.entry.body) : entry?.kind === 'record' && entry.record;
+        if (record) records.push({ origin, seq, record });
       }
     }
     return records;

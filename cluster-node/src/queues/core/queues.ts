@@ -48,7 +48,7 @@ export interface QueuesPorts extends Pick<RoundPorts, 'keys' | 'usualMs'> {
  * A message of a group is delivered until it is settled, and never after a response has called it settled.
  */
 export class Queues {
-  readonly known = new KnownRecords();
+  readonly known: KnownRecords;
   readonly #options: QueuesOptions;
   readonly #effects = new Effects();
   readonly #pending = new PendingChanges();
@@ -64,7 +64,8 @@ export class Queues {
 
   constructor(options: QueuesOptions, ports: QueuesPorts) {
     const { name, voters, hasLostData, checkpointEvery } = options;
-    const { board, applied } = this.known;
+    this.known = new KnownRecords(ports.usualMs);
+    const { board, applied, plans, refusals } = this.known;
     const mayDeliver = (group: string, nowMs: number): boolean => this.mayDeliver(group, nowMs);
     const isConfirming = (slot: number): boolean => this.#confirmations.isConfirming(slot);
     this.#options = options;
@@ -79,7 +80,7 @@ export class Queues {
     });
     this.#agenda = new Agenda({ mayDeliver, retire: (queue) => this.#slotOf(queue.state.group)?.retire(queue) });
     const shared = { ...ports, effects: this.#effects, confirmations: this.#confirmations };
-    this.#plans = new OwnedPlans({ ...shared, name, plans: this.known.plans });
+    this.#plans = new OwnedPlans({ ...shared, name, plans, refusals });
     this.#slotPorts = {
       ...shared,
       options,
@@ -101,6 +102,7 @@ export class Queues {
     for (const change of this.#pending.takeDue()) this.#route(change, now);
     this.#agenda.advance(now);
     this.#plans.advance(now);
+    this.known.refusals.advance(now.monotonicMs);
     return this.#effects.take();
   }
 

@@ -82,8 +82,9 @@ export class ConditionChecker {
 
   /** A client has got a response. Returns whether its call has ended. */
   responded(call: Call, { kind }: Verdict): boolean {
-    if (kind !== 'stored' && kind !== 'repeated' && kind !== 'changed') return false;
-    const outcome = kind === 'changed' ? kind : 'stored';
+    const isRefused = kind === 'changed' || kind === 'changed-before';
+    if (kind !== 'stored' && kind !== 'repeated' && !isRefused) return false;
+    const outcome = isRefused ? 'changed' : 'stored';
     if ((outcome === 'stored') !== this.winners.get(call.key)?.includes(call))
       throw broken('C2', call, `has got the verdict ${kind}`);
     call.outcome = outcome;

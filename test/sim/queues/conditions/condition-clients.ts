@@ -63,6 +63,7 @@ export class ConditionClients {
     world.workers.ask(group, node, request, (response) => {
       const isLost = !world.isCalm && world.random.below(7) === 0;
       if (response?.type === 'decided' && !isLost && this.#checker.responded(call, response.verdict)) {
+        if (call.outcome === 'changed' && world.random.below(4) === 0) this.#deliverLate(request);
         this.run();
         return;
       }
@@ -70,6 +71,14 @@ export class ConditionClients {
       world.schedule(owner === undefined ? world.random.float() * 100 : 1, () =>
         this.#send(call, owner ?? this.#anyNode()),
       );
+    });
+  }
+
+  /** An earlier attempt of a refused call arrives, when its condition may be true again. Nobody waits for it. */
+  #deliverLate(request: Parameters<QueueWorld['workers']['ask']>[2]): void {
+    const world = this.#world;
+    world.schedule(world.random.float() * 8_000, () => {
+      if (!world.isCalm) for (const node of world.nodes) world.workers.ask(group, node, request, () => undefined);
     });
   }
 

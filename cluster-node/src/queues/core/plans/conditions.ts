@@ -3,7 +3,9 @@ import { estimatedBytes } from '@grapevine/shared/log/entry.ts';
 import { hlcMs, maxForwardMs } from '@grapevine/shared/log/hlc.ts';
 import type { LocalEntry } from '../../../replication/wire/archived-record.ts';
 import type { EntryDraft } from '../../../replication/wire/entry-draft.ts';
+import type { RefusedCall } from '../records/records.ts';
 import { maxPlannedBytes } from './plan-bytes.ts';
+import { type Refusals, refusedCall } from './refusals.ts';
 
 interface StoredMessage {
   readonly id: string;
@@ -29,12 +31,23 @@ export type Verdict =
   | { readonly kind: 'stored' | 'repeated'; readonly message: StoredMessage }
   /**
    * - `changed`: the condition is false.
+   * - `changed-before`: it was false for another attempt of the same call.
+   * - `too-many-refusals`: it is or was false, but the author has no room for another refusal.
    * - `reused`: the idempotency key belongs to a message with another topic or key.
    * - `unacceptable`: the request has no draft.
    * - `ahead`: the newest message has a time in the future, so a new one would not replace it.
    * - `unreadable`: a message on which the verdict depends is damaged, or has just been erased.
    */
-  | { readonly kind: 'changed' | 'reused' | 'unacceptable' | 'ahead' | 'unreadable' };
+  | {
+      readonly kind:
+        | 'changed'
+        | 'changed-before'
+        | 'too-many-refusals'
+        | 'reused'
+        | 'unacceptable'
+        | 'ahead'
+        | 'unreadable';
+    };
 
 export interface Decided {
   readonly ticket: number;
@@ -56,6 +69,8 @@ export interface Round {
   readonly messages: EntryDraft[];
   /** The requests that store nothing. */
   readonly decided: Decided[];
+  /** Those of them that no later attempt may store. They are written with the plan. */
+  readonly refused: RefusedCall[];
   /** The messages have to get higher clock values, or they would not be the newest of their keys. */
   floor: bigint;
 }
@@ -64,18 +79,23 @@ export interface Round {
 export function decide(
   requests: readonly ConditionalPublish[],
   keys: KeyReader,
+  refusals: Refusals,
   wallMs: number,
 ): { readonly round: Round; readonly deferred: ConditionalPublish[] } {
-  const round: Round = { winners: [], messages: [], decided: [], floor: 0n };
+  const round: Round = { winners: [], messages: [], decided: [], refused: [], floor: 0n };
   const deferred: ConditionalPublish[] = [];
   const taken = new Set<string>();
   let bytes = 0;
   for (const request of requests) {
     const { ticket, group, key, author, idempotencyKey } = request;
     const names = [JSON.stringify(['key', group, key]), JSON.stringify(['retry', author, idempotencyKey])];
-    const outcome = names.some((name) => taken.has(name)) ? undefined : judge(request, keys, wallMs);
-    if (outcome !== undefined && 'kind' in outcome) round.decided.push({ ticket, verdict: outcome });
-    else if (outcome === undefined || bytes + estimatedBytes(outcome.message) > maxPlannedBytes) deferred.push(request);
+    const outcome = names.some((name) => taken.has(name)) ? undefined : judge(request, keys, refusals, wallMs);
+    if (outcome !== undefined && 'kind' in outcome) {
+      round.decided.push({ ticket, verdict: outcome });
+      // Also for the second time: the first record may not have reached a majority, or may end too soon.
+      if (outcome.kind === 'changed' || outcome.kind === 'changed-before') round.refused.push(callOf(request));
+    } else if (outcome === undefined || bytes + estimatedBytes(outcome.message) > maxPlannedBytes)
+      deferred.push(request);
     else {
       bytes += estimatedBytes(outcome.message);
       for (const name of names) taken.add(name);
@@ -102,9 +122,14 @@ function isFor({ group, key }: ConditionalPublish, { entry }: StoredMessage): bo
   return entry.topic === group && entry.key === key;
 }
 
+function callOf({ author, idempotencyKey, group, key, newest }: ConditionalPublish): RefusedCall {
+  return refusedCall(author, [idempotencyKey, group, key, newest]);
+}
+
 function judge(
   request: ConditionalPublish,
   keys: KeyReader,
+  refusals: Refusals,
   wallMs: number,
 ): Verdict | { readonly message: EntryDraft; readonly floor: bigint } {
   // First, because the message of an earlier attempt has made the condition false.
@@ -117,7 +142,12 @@ function judge(
   const newest = keys.newest(request.group, request.key);
   if (newest === 'damaged') return { kind: 'unreadable' };
   const isAbsent = newest === undefined || newest.entry.body?.length === 0;
-  if (request.newest === null ? !isAbsent : request.newest !== newest?.id) return { kind: 'changed' };
+  const hasChanged = request.newest === null ? !isAbsent : request.newest !== newest?.id;
+  const call = callOf(request);
+  if (hasChanged || refusals.has(call)) {
+    if (!refusals.hasRoomFor(call)) return { kind: 'too-many-refusals' };
+    return { kind: hasChanged ? 'changed' : 'changed-before' };
+  }
   const floor = newest?.entry.hlc ?? 0n;
   if (hlcMs(floor) > wallMs + maxForwardMs) return { kind: 'ahead' };
   const version = String(versionOf(newest?.entry.headers ?? {}) + 1);

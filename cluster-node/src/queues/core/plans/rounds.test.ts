@@ -2,11 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { HybridClock, hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
+import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { outsideWindows } from '../../../replication/core/commits/clock-window.ts';
 import { Effects } from '../effects.ts';
 import { Confirmations } from '../ownership/confirmations.ts';
+import { decodeRecord } from '../records/record-bytes.ts';
 import { LatestPlans } from './latest-plans.ts';
 import { planDraft, planIn } from './plan-bytes.ts';
+import { Refusals } from './refusals.ts';
 import { Rounds } from './rounds.ts';
 
 const now = { wallMs: 1_700_000_000_000, monotonicMs: 0 };
@@ -21,19 +24,28 @@ const message = (key, bytes = 1) => ({
   body: new Uint8Array(bytes),
 });
 
-function owner({ inherited = [], newest, first = () => undefined } = {}) {
+function owner({ inherited = [], newest, first = () => undefined, refusals = new Refusals(() => now.wallMs) } = {}) {
   const [effects, confirmations, plans] = [new Effects(), new Confirmations(['node-1']), new LatestPlans()];
   plans.apply(inherited);
   let at = now;
   const keys = { first, newest: () => newest };
-  const ports = { name: 'node-1', plans, keys, usualMs: () => at.wallMs, effects, confirmations, wakeAt() {} };
+  const ports = {
+    name: 'node-1',
+    plans,
+    keys,
+    refusals,
+    usualMs: () => at.wallMs,
+    effects,
+    confirmations,
+    wakeAt() {},
+  };
   const rounds = new Rounds(claim, ports, now);
   let tickets = 0;
   return {
     rounds,
     take: () => effects.take(),
-    serve(key, condition = null, bytes = 1) {
-      const draft = message(key, bytes);
+    serve(key, condition = null, bytes = 1, more = {}) {
+      const draft = { ...message(key, bytes), ...more };
       rounds.serve({ ...draft, ticket: ++tickets, group: 'cards', newest: condition, draft }, at);
     },
     get now() {
@@ -41,6 +53,7 @@ function owner({ inherited = [], newest, first = () => undefined } = {}) {
     },
     confirm({ writeId, drafts }, afterMs = 0) {
       plans.apply(drafts.flatMap((draft) => planIn({ ...draft, hlc: packHlc(at.wallMs, writeId) }) ?? []));
+      for (const { topic, body } of drafts) if (topic === queuesTopic) refusals.apply(decodeRecord(body));
       this.wait(afterMs);
       confirmations.written(writeId, writeId);
       confirmations.held('node-1', writeId);
@@ -64,7 +77,7 @@ function owner({ inherited = [], newest, first = () => undefined } = {}) {
   };
 }
 
-const keysIn = ({ drafts: [draft] }) => planIn({ ...draft, hlc: 0n }).messages.map(({ key }) => key);
+const keysIn = ({ drafts }) => planIn({ ...drafts.at(-1), hlc: 0n }).messages.map(({ key }) => key);
 
 test('a plan keeps its messages, and one of another version or length is none', () => {
   const plan = { slot: 63, epoch: 2 ** 40, number: 7, validMs: 11_000, messages: [message('a', 0), message('ü', 300)] };
@@ -146,6 +159,45 @@ test('a winner does not succeed if the message of another topic has taken its id
   const [nextPlan] = node.confirm(append);
   first = { id: 'earlier', entry: { ...message('card'), topic: 'names' } };
   assert.deepEqual(node.confirm(nextPlan), [{ type: 'decided', ticket: 1, verdict: { kind: 'reused' } }]);
+});
+
+const taken = { id: 'taken', entry: { ...message('lock'), hlc: 0n } };
+
+/** Returns `planned`, or the verdict of a request that stores nothing. */
+function outcomeAt(node, ...request) {
+  node.serve(...request);
+  const [plan] = node.take();
+  return keysIn(plan).length > 0 ? 'planned' : node.confirm(plan)[0].verdict.kind;
+}
+
+test('a refused call stays refused at the next owner, and calls that differ in anything do not', () => {
+  const refusals = new Refusals(() => now.wallMs);
+  assert.equal(outcomeAt(owner({ refusals, newest: taken }), 'lock'), 'changed');
+  assert.equal(outcomeAt(owner({ refusals }), 'lock'), 'changed-before');
+  for (const other of [{ author: 'bob' }, { idempotencyKey: 'new' }, { key: 'other' }]) {
+    assert.equal(outcomeAt(owner({ refusals }), 'lock', null, 1, other), 'planned');
+  }
+  assert.equal(outcomeAt(owner({ refusals }), 'lock', 'taken'), 'changed');
+  assert.equal(outcomeAt(owner({ refusals, newest: taken }), 'lock', 'taken'), 'changed-before');
+  assert.equal(outcomeAt(owner({ refusals, newest: { ...taken, id: 'next' } }), 'lock', 'next'), 'planned');
+});
+
+test('a refusal is written with the plan of its round, also if the disk has no room for the winners', () => {
+  const node = owner();
+  node.rounds.wake(now);
+  node.serve('won');
+  node.serve('lost', 'another');
+  const [plan] = node.confirm(node.take()[0]);
+  const withoutWinners = node.fail(plan).at(-1);
+  for (const { drafts } of [plan, withoutWinners]) {
+    assert.deepEqual([drafts.length, decodeRecord(drafts[0].body).refused.length], [2, 1]);
+  }
+});
+
+test('an author without room for another refusal gets no final one, and can still win', () => {
+  const node = owner({ refusals: new Refusals(() => now.wallMs, 2) });
+  const outcomes = [['a', 'another'], ['b', 'another'], ['c']].map((request) => outcomeAt(node, ...request));
+  assert.deepEqual(outcomes, ['changed', 'too-many-refusals', 'planned']);
 });
 
 test('refusals cannot fill the reserve of the disk', () => {

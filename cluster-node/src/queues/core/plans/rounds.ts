@@ -7,22 +7,18 @@ import type { WriteKind } from '../../../storage/store/disk/reserve-shares.ts';
 import type { Effects } from '../effects.ts';
 import type { Confirmations } from '../ownership/confirmations.ts';
 import type { Claim } from '../records/records.ts';
-import {
-  type ConditionalPublish,
-  decide,
-  type KeyReader,
-  type Round,
-  verdictOfWinner,
-} from './conditions.ts';
+import { type ConditionalPublish, decide, type KeyReader, type Round, verdictOfWinner } from './conditions.ts';
 import type { LatestPlans } from './latest-plans.ts';
 import { ceilingOf, usualValidMs, validMsAfter } from './plan.ts';
 import { maxPlannedBytes, planDraft } from './plan-bytes.ts';
+import { type Refusals, refusalDrafts } from './refusals.ts';
 
 export interface RoundPorts {
   /** The name of this node. */
   readonly name: string;
   readonly plans: LatestPlans;
   readonly keys: KeyReader;
+  readonly refusals: Refusals;
   /** The wall-clock time that most members show, in milliseconds. */
   readonly usualMs: () => number;
   readonly effects: Effects;
@@ -46,7 +42,8 @@ const closedWindow: ClockWindow = { floor: 0n, ceiling: 0n };
  * Serves the conditional publishes of a slot while this node owns it under one claim. It repeats this round:
  *
  * 1. Decide the waiting requests.
- * 2. Write the winners into a plan, and wait until a majority of the voters has it. Any later owner then finds it.
+ * 2. Write the winners into a plan, with a record of the refusals, and wait until a majority of the voters has both.
+ *    Any later owner then finds them.
  * 3. Respond to the other requests of this round, and to the winners of the previous one.
  * 4. Append the messages, and wait for a majority again.
  *
@@ -118,29 +115,31 @@ export class Rounds {
 
   /** Steps 1 and 2. */
   #plan(now: Now, isDecided = this.#isBinding): void {
-    const { name, keys, usualMs, wakeAt } = this.#ports;
+    const { name, keys, refusals, usualMs, wakeAt } = this.#ports;
     const { slot, epoch } = this.#claim;
     this.#isBusy = true;
     wakeAt(this, Number.POSITIVE_INFINITY);
     if (!isDecided) {
-      const { round, deferred } = decide(this.#waiting, keys, now.wallMs);
+      const { round, deferred } = decide(this.#waiting, keys, refusals, now.wallMs);
       this.#round = round;
       this.#keepWaiting(deferred);
     }
-    const { messages, decided, floor } = this.#round;
+    const { messages, decided, refused, floor } = this.#round;
     // The room for the messages is checked with their first plan. Afterwards, nothing may refuse them.
     const kind = messages.length > 0 && !this.#isBinding ? 'new' : decided.length > 0 ? 'work' : 'upkeep';
     const draft = planDraft({ slot, epoch, number: this.#number, validMs: this.#validMs, messages }, name);
     this.#plannedAtMs = now.monotonicMs;
     const window = now.monotonicMs < this.#opensAtMs ? closedWindow : planWindow([this.#floor, floor], usualMs());
-    this.#append([draft], kind, window, (then) => this.#publish(then));
+    const drafts = [...refusalDrafts(refused, usualMs(), name), draft];
+    this.#append(drafts, kind, window, (then) => this.#publish(then));
   }
 
   /** Steps 3 and 4. */
   #publish(now: Now): void {
     const { plans, keys, effects, wakeAt } = this.#ports;
-    const { winners, messages, decided } = this.#round;
+    const { winners, messages, decided, refused } = this.#round;
     this.#number++;
+    refused.length = 0;
     const published = this.#published.splice(0).map((winner) => verdictOfWinner(winner, keys));
     for (const one of [...published, ...decided.splice(0)]) effects.emit({ type: 'decided', ...one });
     if (messages.length === 0) {
@@ -172,11 +171,11 @@ export class Rounds {
   /** Refuses all requests to which this owner is not committed, so that their senders learn the cause. */
   #failed(now: Now): void {
     const { effects, wakeAt } = this.#ports;
-    const { winners, decided } = this.#isBinding ? noRound() : this.#round;
+    const { winners, decided, refused } = this.#isBinding ? noRound() : this.#round;
     for (const { ticket } of winners) effects.refuse(ticket, 'store-failed');
     // A disk without room for new messages can take a plan without them, for which retries and earlier winners wait.
     if (winners.length > 0 && (decided.length > 0 || this.#emptyPlans < 2)) {
-      this.#round = { ...noRound(), decided };
+      this.#round = { ...noRound(), decided, refused };
       this.#plan(now, true);
       return;
     }
@@ -194,7 +193,7 @@ export class Rounds {
 }
 
 function noRound(): Round {
-  return { winners: [], messages: [], decided: [], floor: 0n };
+  return { winners: [], messages: [], decided: [], refused: [], floor: 0n };
 }
 
 function bytesOf({ draft }: ConditionalPublish): number {

@@ -3,6 +3,7 @@ import { Groups } from '../groups/groups.ts';
 import { ClaimBoard } from '../ownership/claim-board.ts';
 import { UnaccountedClaims } from '../ownership/unaccounted-claims.ts';
 import { LatestPlans } from '../plans/latest-plans.ts';
+import { Refusals } from '../plans/refusals.ts';
 import type { Claim, PlacedRecord, UnknownLeases } from './records.ts';
 
 /** What the records on this node's disk say, whichever node wrote them. */
@@ -14,6 +15,12 @@ export class KnownRecords {
   readonly marks = new ChangeMarks();
   readonly groups = new Groups();
   readonly plans = new LatestPlans();
+  readonly refusals: Refusals;
+
+  /** `usualMs` returns the wall-clock time that most members show. */
+  constructor(usualMs: () => number) {
+    this.refusals = new Refusals(usualMs);
+  }
 
   /**
    * Applies records that are on disk. Those from before the first event come in parts, because there can be too many
@@ -27,6 +34,7 @@ export class KnownRecords {
       } else if (record.kind === 'accounted') this.unaccounted.accounted(record.claim);
       else if (record.kind === 'change') this.marks.apply(record);
       else if (record.kind === 'release') this.board.released(record);
+      else if (record.kind === 'refusals') this.refusals.apply(record);
       else this.groups.apply(record);
     }
   }
@@ -36,6 +44,8 @@ export class KnownRecords {
     if (record.kind === 'claim' || record.kind === 'accounted') return this.board.isObsolete(record.claim);
     if (record.kind === 'change') return this.marks.isObsolete(record);
     if (record.kind === 'release') return this.board.isObsolete(record.to);
+    // Only time ends a refusal.
+    if (record.kind === 'refusals') return false;
     return this.groups.find(record.group)?.isReplaced(place) === true;
   }
 

@@ -14,6 +14,7 @@
  * 9 change      group · token · has ended u8
  * 10 accounted  a claim, as in 1
  * 11 call       group · id 8 · u16 × (origin 16 · seq u48 · token)
+ * 12 refusals   time in ms since 1970 u48 · u16 × (author 6 · call 12)
  *
  * group     u8 length + ASCII                     token    epoch u48 · counter u48
  * rules     flags u8 (1: ordered, 2: paused) · attempts u16 · in flight u16 · topics u16 × (u8 length + ASCII);
@@ -43,6 +44,7 @@ import type {
   Hold,
   LogRanges,
   QueueRecord,
+  RefusalsRecord,
   Release,
   Token,
 } from './records.ts';
@@ -60,13 +62,16 @@ const kinds = [
   'change',
   'accounted',
   'call',
+  'refusals',
 ] as const;
 
 const originBytes = 16;
 const callBytes = 8;
+/** With 96 bits, no call is ever taken for another one. Authors are only counted. */
+export const refusalBytes = { author: 6, call: 12 } as const;
 /**
- * Ranges, failures or holds in one entry. With the longest reasons, 256 failures take 215 KB, which fits into any
- * node's segments.
+ * Ranges, failures, holds or refusals in one entry. With the longest reasons, 256 failures take 215 KB, which fits into
+ * any node's segments.
  */
 const maxItems = 256;
 
@@ -102,6 +107,7 @@ function encodeOne(record: QueueRecord): Uint8Array {
   writer.u8(kinds.indexOf(record.kind) + 1);
   if (record.kind === 'claim' || record.kind === 'accounted') writeClaim(writer, record.claim);
   else if (record.kind === 'release') writeRelease(writer, record);
+  else if (record.kind === 'refusals') writeRefusals(writer, record);
   else writeGroupRecord(writer, record);
   return writer.finishPooled();
 }
@@ -147,6 +153,7 @@ function readRecord(reader: ByteReader): QueueRecord | undefined {
   if (kind === undefined) return undefined;
   if (kind === 'claim' || kind === 'accounted') return { kind, claim: readClaim(reader) };
   if (kind === 'release') return readRelease(reader);
+  if (kind === 'refusals') return readRefusals(reader);
   const group = readText(reader, reader.u8());
   switch (kind) {
     case 'change':
@@ -190,6 +197,18 @@ function readRelease(reader: ByteReader): Release {
   const release = { kind: 'release', to: readClaim(reader) } as const;
   if (reader.remaining === 0) return release;
   return { ...release, unknown: { leaseMs: reader.u48(), messages: readVector(reader) } };
+}
+
+function writeRefusals(writer: ByteWriter, { atMs, refused }: RefusalsRecord): void {
+  writer.u48(atMs);
+  writeList(writer, refused, ({ author, call }) => writer.hex(author + call));
+}
+
+function readRefusals(reader: ByteReader): RefusalsRecord {
+  const hex = (bytes: number): string => toHex(reader.bytes(bytes));
+  const atMs = reader.u48();
+  const refused = readList(reader, () => ({ author: hex(refusalBytes.author), call: hex(refusalBytes.call) }));
+  return { kind: 'refusals', atMs, refused };
 }
 
 const flags = { ordered: 1, paused: 2 } as const;
@@ -336,6 +355,8 @@ function partsOf(record: QueueRecord): QueueRecord[] {
       return chunksOf(record.holds).map((holds) => ({ ...record, holds }));
     case 'replay':
       return rangeParts(record.places).map((places) => ({ ...record, places }));
+    case 'refusals':
+      return chunksOf(record.refused).map((refused) => ({ ...record, refused }));
     default:
       return [record];
   }

@@ -151,6 +151,20 @@ export type GroupRecord =
    */
   | { readonly kind: 'checkpoint'; readonly group: string; readonly replaces: Vector };
 
+/** A conditional publish that has got `KEY_CHANGED`. Both members are digests in hex, so no text of a user is kept. */
+export interface RefusedCall {
+  readonly author: string;
+  /** Of the author, the idempotency key, the topic, the key and the condition. */
+  readonly call: string;
+}
+
+/** No attempt of these calls may be stored. `atMs` is the time that most members showed when they were refused. */
+export interface RefusalsRecord {
+  readonly kind: 'refusals';
+  readonly atMs: number;
+  readonly refused: readonly RefusedCall[];
+}
+
 /** The entries of the internal topic. Nodes reach the same state in whatever order they receive them. */
 export type QueueRecord =
   | { readonly kind: 'claim'; readonly claim: Claim }
@@ -158,6 +172,7 @@ export type QueueRecord =
   | { readonly kind: 'accounted'; readonly claim: Claim }
   | Release
   | ChangeMark
+  | RefusalsRecord
   | GroupRecord;
 
 /** A record and its position. */

@@ -20,6 +20,8 @@ export interface ConditionalPublication {
   readonly newest: string | null;
   /** Throws if the caller may not store this as a new message. */
   readonly requireAllowed: () => void;
+  /** Whether the caller has disconnected. */
+  readonly hasGone: () => boolean;
 }
 
 interface ConditionalPublisherParts {
@@ -54,6 +56,7 @@ export class ConditionalPublisher {
     const admitted = await this.#admit(author, request);
     const [accepted, refusal] = admitted instanceof GrapevineError ? [undefined, admitted] : [admitted, undefined];
     try {
+      if (request.hasGone()) throw new GrapevineError('DEADLINE_EXCEEDED', 'The caller has disconnected.');
       const condition = { group, key, newest: request.newest, author, idempotencyKey };
       const response = await owner.confirmed({ type: 'publish-if', ...condition, draft: accepted?.draft });
       if (response.type !== 'decided') throw new RangeError(`Expected a verdict, found ${response.type}.`);
@@ -96,10 +99,16 @@ export class ConditionalPublisher {
 
   #errorOf(kind: Verdict['kind'], { message: { topic, key }, newest }: ConditionalPublication): GrapevineError {
     const name = JSON.stringify(key);
-    if (kind === 'changed') {
-      const detail = newest === null ? `The key ${name} exists.` : `The newest message of ${name} is not ${newest}.`;
+    if (kind === 'changed' || kind === 'changed-before') {
+      const now = newest === null ? `The key ${name} exists.` : `The newest message of ${name} is not ${newest}.`;
+      const before = `This condition on ${name} was false for an earlier attempt. Use a new idempotency key to try again.`;
+      const detail = kind === 'changed' ? now : before;
       const extensions = { key, consistencyToken: encodeToken(this.#parts.views.vector()) };
       return new GrapevineError('KEY_CHANGED', detail, { extensions });
+    }
+    if (kind === 'too-many-refusals') {
+      const detail = 'Too many conditional publishes of this caller were refused in the last minutes.';
+      return new GrapevineError('RATE_LIMITED', detail, { retryAfterSeconds: 1 });
     }
     if (kind === 'reused') {
       // The caller may not be allowed to know that topic or key.

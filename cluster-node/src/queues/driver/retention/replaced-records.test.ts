@@ -9,6 +9,7 @@ import { keepMs, RecordEraser } from '../../../storage/retention/record-eraser.t
 import { MemoryLogStore } from '../../../storage/views/memory-log-store.fixture.ts';
 import { encodeRecord } from '../../core/records/record-bytes.ts';
 import { readQueueRecords } from '../reading/stored-records.ts';
+import { refusalDrafts, refusedCall } from '../../core/plans/refusals.ts';
 import { replacedRecords } from './replaced-records.ts';
 
 it('erases obsolete records after an hour, and nothing else', async () => {
@@ -44,4 +45,12 @@ it('erases obsolete records after an hour, and nothing else', async () => {
     Array.from({ length: 19 }, (_, i) => 2 * i + 2),
   );
   assert.equal(log.views.topic('jobs')?.count, 2);
+});
+
+it('refusals are obsolete only after their time, whatever the queues say', () => {
+  const atMs = 1_700_000_000_000;
+  const [entry] = refusalDrafts([refusedCall('ada', [])], atMs, 'node-1');
+  const isObsolete = (minutes, isReplaced) =>
+    replacedRecords(() => isReplaced).isObsolete(entry, atMs + minutes * 60_000);
+  assert.deepEqual([isObsolete(10.5, true), isObsolete(12, false)], [false, true]);
 });

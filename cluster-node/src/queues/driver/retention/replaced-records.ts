@@ -1,18 +1,20 @@
 import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { ExpiringRecords } from '../../../storage/retention/record-eraser.ts';
+import { refusalMs } from '../../core/plans/refusals.ts';
 import { decodeRecord } from '../../core/records/record-bytes.ts';
 import type { PlacedRecord } from '../../core/records/records.ts';
 
 /**
- * The records of work queues that checkpoints have replaced. Without them, the internal topic only grows with the work
- * that is open.
+ * The records of work queues that checkpoints have replaced, and refusals whose time has passed. Without them, the
+ * internal topic only grows with the work that is open.
  */
 export function replacedRecords(isReplaced: (record: PlacedRecord) => boolean): ExpiringRecords {
   return {
     name: 'queue records',
     topic: queuesTopic,
-    isObsolete: (entry) => {
+    isObsolete: (entry, nowMs) => {
       const record = entry.body && decodeRecord(entry.body);
+      if (record?.kind === 'refusals') return nowMs > record.atMs + refusalMs;
       return record !== undefined && isReplaced({ ...entry, record });
     },
     everyMs: 300_000,
