@@ -64,18 +64,18 @@ export const conditionMutants: readonly Mutant[] = [
   mutant('appends messages at any time after their plan', anyTime),
   mutant(
     'does not move its clock past the ceiling of the previous owner',
-    patch('rounds.ts', 'latest !== undefined && messages.length > 0 ? ceilingOf(latest)', 'false ? 0n'),
+    patch('rounds.ts', 'limit !== undefined && messages.length > 0 ? ceilingOf(limit)', 'false ? 0n'),
   ),
   mutant(
-    'takes the usual ceiling for that of a repeated plan of the previous owner',
-    patch('rounds.ts', '0 ? ceilingOf(latest)', '0 ? ceilingOf({ ...latest, validMs: usualValidMs })'),
+    'ignores the renewals of the previous owner',
+    patch('rounds.ts', '0 ? ceilingOf(limit)', '0 ? ceilingOf({ ...latest, validMs: usualValidMs })'),
   ),
   mutant(
     'responds to a winner before the next plan is confirmed',
     patch(
       'rounds.ts',
       'this.#published = winners;',
-      "for (const winner of winners) effects.emit({ type: 'decided', ...verdictOfWinner(winner, keys) });",
+      "for (const one of winners) this.#ports.effects.emit({ type: 'decided', ...verdictOfWinner(one, this.#ports.keys) });",
     ),
   ),
   mutant(

@@ -96,14 +96,14 @@ export function strikeWriters(world: QueueWorld): void {
   });
 }
 
-/** Some plans reach the voters too late. Their owner repeats them with more time, and then its next write is stuck. */
+/** Some plans reach the voters too late, also when they are repeated. After a renewal, the next write is stuck. */
 export function delayPlans(world: QueueWorld): void {
   const { nodes, random } = world;
   world.onEntry.add((node, { entry }) => {
     const plan = planIn(entry);
-    if (world.isCalm || plan === undefined || plan.messages.length === 0) return;
-    if (plan.validMs > usualValidMs) stuckWrite(world, node, 2_000 + random.float() * 4_000);
-    else if (random.below(4) === 0) {
+    if (world.isCalm || plan === undefined) return;
+    if (plan.role === 'renewal') stuckWrite(world, node, 2_000 + random.float() * 4_000);
+    else if (plan.role === 'renewable' || (plan.messages.length > 0 && random.below(4) === 0)) {
       for (const other of nodes) other.lagging.add(entry.origin);
       world.schedule(usualValidMs + random.float() * 3_000, () => {
         for (const other of nodes) other.lagging.delete(entry.origin);

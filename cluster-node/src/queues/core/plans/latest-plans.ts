@@ -1,16 +1,18 @@
-import { compareRanks, type PlanRank, type StoredPlan } from './plan.ts';
+import { ceilingOf, compareRanks, type PlanRank, type StoredPlan } from './plan.ts';
 
 /** What the plans on this node's disk say. Nodes reach the same state in whatever order they receive them. */
 export class LatestPlans {
   readonly #latest = new Map<number, StoredPlan>();
+  readonly #renewals = new Map<number, StoredPlan>();
   /** By slot, the latest plan of which this node knows that a majority of the voters has it. */
   readonly #confirmed = new Map<number, PlanRank>();
 
   apply(plans: readonly StoredPlan[]): void {
     for (const plan of plans) {
       const { slot, epoch, number } = plan;
-      const latest = this.#latest.get(slot);
-      if (latest === undefined || isLater(plan, latest)) this.#latest.set(slot, plan);
+      const ofKind = plan.role === 'renewal' ? this.#renewals : this.#latest;
+      const latest = ofKind.get(slot);
+      if (latest === undefined || isLater(plan, latest)) ofKind.set(slot, plan);
       const [previous, confirmed] = [{ epoch, number: number - 1 }, this.#confirmed.get(slot)];
       if (number > 1 && (confirmed === undefined || compareRanks(previous, confirmed) > 0))
         this.#confirmed.set(slot, previous);
@@ -20,6 +22,14 @@ export class LatestPlans {
   /** Only this plan of a slot counts. */
   of(slot: number): StoredPlan | undefined {
     return this.#latest.get(slot);
+  }
+
+  /** The plan or the renewal that ends the time in which the messages of a slot's latest plan can be appended. */
+  limitOf(slot: number): StoredPlan | undefined {
+    const [plan, renewal] = [this.of(slot), this.#renewals.get(slot)];
+    if (plan?.role !== 'renewable') return plan;
+    if (renewal === undefined || compareRanks(renewal, plan) !== 0) return { ...plan, validMs: 0 };
+    return ceilingOf(renewal) < ceilingOf(plan) ? renewal : plan;
   }
 
   /** Whether every later owner has a later plan, so that this one can be erased. */

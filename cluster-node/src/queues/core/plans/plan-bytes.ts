@@ -5,7 +5,8 @@
  * 0xff · version u8 = 1 · slot u8 · epoch u48 · number u48 · validMs u32 · to the end: (length u32 · entry)
  * ```
  *
- * Each message is encoded as an entry whose origin, sequence number and clock value are zero.
+ * Each message is encoded as an entry whose origin, sequence number and clock value are zero. A renewable plan has the
+ * header `role`, and a renewal has the version 2. Nodes of release 0.5.0 ignore both, and so wait for the whole `validMs`.
  */
 import { ByteReader, ByteWriter } from '@grapevine/shared/encoding/bytes.ts';
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
@@ -15,7 +16,7 @@ import type { LocalEntry } from '../../../replication/wire/archived-record.ts';
 import type { EntryDraft } from '../../../replication/wire/entry-draft.ts';
 import type { Plan, StoredPlan } from './plan.ts';
 
-const version = 1;
+const versions = { plan: 1, renewal: 2 } as const;
 const headerBytes = 19;
 const noPlace = { origin: '0'.repeat(32), seq: 0, hlc: 0n };
 
@@ -26,10 +27,10 @@ export const maxPlannedBytes = entryLimits.body - headerBytes;
 const writer = new ByteWriter(entryLimits.body);
 
 /** Returns the record with which the node `name` writes a plan. */
-export function planDraft({ slot, epoch, number, validMs, messages }: Plan, name: string): EntryDraft {
+export function planDraft({ slot, epoch, number, validMs, messages, role }: Plan, name: string): EntryDraft {
   writer.reset();
   writer.u8(recordMark);
-  writer.u8(version);
+  writer.u8(role === 'renewal' ? versions.renewal : versions.plan);
   writer.u8(slot);
   writer.u48(epoch);
   writer.u48(number);
@@ -40,12 +41,14 @@ export function planDraft({ slot, epoch, number, validMs, messages }: Plan, name
     writer.bytes(bytes);
   }
   const body = writer.finishPooled();
-  return { topic: plansTopic, author: `node:${name}`, contentType: 'application/octet-stream', headers: {}, body };
+  const headers = role === 'renewable' ? { role } : {};
+  return { topic: plansTopic, author: `node:${name}`, contentType: 'application/octet-stream', headers, body };
 }
 
 /** Returns the plan in an entry; undefined if it has none that this release knows. */
-export function planIn({ topic, hlc, body }: LocalEntry): StoredPlan | undefined {
-  if (topic !== plansTopic || body?.[0] !== recordMark || body[1] !== version) return undefined;
+export function planIn({ topic, hlc, headers, body }: LocalEntry): StoredPlan | undefined {
+  if (topic !== plansTopic || body?.[0] !== recordMark) return undefined;
+  if (body[1] !== versions.plan && body[1] !== versions.renewal) return undefined;
   // A view would keep the whole segment in memory.
   const reader = new ByteReader(new Uint8Array(body.subarray(2)));
   try {
@@ -55,7 +58,9 @@ export function planIn({ topic, hlc, body }: LocalEntry): StoredPlan | undefined
       const { origin: _origin, seq: _seq, hlc: _hlc, ...message } = decodeEntry(reader.bytes(reader.u32()));
       messages.push(message);
     }
-    return { slot, epoch, number, validMs, hlc, messages };
+    const plan = { slot, epoch, number, validMs, hlc, messages };
+    if (body[1] === versions.renewal) return { ...plan, role: 'renewal' };
+    return headers['role'] === 'renewable' ? { ...plan, role: 'renewable' } : plan;
   } catch (error) {
     if (error instanceof DecodeError) return undefined;
     throw error;

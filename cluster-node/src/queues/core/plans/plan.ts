@@ -18,6 +18,12 @@ export interface Plan extends PlanRank {
   /** How long after the plan its messages can be appended, in milliseconds of clock values. */
   readonly validMs: number;
   readonly messages: readonly EntryDraft[];
+  /**
+   * - `renewable`: the messages are appended only after a renewal. So a later owner need not wait for `validMs`, which
+   *   can be long, because the plan may be large and the network slow.
+   * - `renewal`: no plan of its own. It lets the messages of the plan with its rank be appended within its `validMs`.
+   */
+  readonly role?: 'renewable' | 'renewal';
 }
 
 /** A plan in a log. */
@@ -30,10 +36,7 @@ export interface StoredPlan extends Plan {
  * much.
  */
 export const usualValidMs = 5_000;
-/**
- * The longest `validMs`: enough for a full plan that has 30 kbit/s to itself. A new owner can have to wait almost as
- * long.
- */
+/** The longest `validMs`: enough for a full plan that has 30 kbit/s to itself. */
 const maxValidMs = 300_000;
 
 /**
@@ -44,7 +47,7 @@ export function validMsAfter(tookMs: number): number {
   return Math.min(maxValidMs, Math.max(usualValidMs, Math.ceil(2 * tookMs)));
 }
 
-/** The highest clock value that the writer of a plan can give to its messages. */
+/** The clock value at which a plan or a renewal ends. */
 export function ceilingOf({ hlc, validMs }: StoredPlan): bigint {
   return packHlc(hlcMs(hlc) + validMs, 0);
 }

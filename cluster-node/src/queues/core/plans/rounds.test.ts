@@ -24,10 +24,15 @@ const message = (key, bytes = 1) => ({
   body: new Uint8Array(bytes),
 });
 
-function owner({ inherited = [], newest, first = () => undefined, refusals = new Refusals(() => now.wallMs) } = {}) {
+function owner({
+  inherited = [],
+  at = now,
+  newest,
+  first = () => undefined,
+  refusals = new Refusals(() => now.wallMs),
+} = {}) {
   const [effects, confirmations, plans] = [new Effects(), new Confirmations(['node-1']), new LatestPlans()];
   plans.apply(inherited);
-  let at = now;
   const keys = { first, newest: () => newest };
   const ports = {
     name: 'node-1',
@@ -39,10 +44,11 @@ function owner({ inherited = [], newest, first = () => undefined, refusals = new
     confirmations,
     wakeAt() {},
   };
-  const rounds = new Rounds(claim, ports, now);
+  const rounds = new Rounds(claim, ports, at);
   let tickets = 0;
   return {
     rounds,
+    plans,
     take: () => effects.take(),
     serve(key, condition = null, bytes = 1, more = {}) {
       const draft = { ...message(key, bytes), ...more };
@@ -84,7 +90,7 @@ test('a plan keeps its messages, and one of another version or length is none', 
   const draft = { ...planDraft(plan, 'node-1'), hlc: 5n };
   assert.deepEqual(planIn(draft), { ...plan, hlc: 5n });
   assert.equal(planIn({ ...draft, body: draft.body.subarray(0, -1) }), undefined);
-  assert.equal(planIn({ ...draft, body: draft.body.with(1, 2) }), undefined);
+  assert.equal(planIn({ ...draft, body: draft.body.with(1, 3) }), undefined);
 });
 
 test('a full disk refuses new messages, but never those of a confirmed plan', () => {
@@ -115,12 +121,56 @@ test('a plan that takes too long to reach the voters is repeated with enough tim
     assert.ok(timeLeft(late) < 0);
     node.fail(late);
     node.rounds.wake(node.now);
-    const [inTime] = node.confirm(node.take()[0], tookMs);
+    const [renewal] = node.confirm(node.take()[0], tookMs);
+    const [inTime] = node.confirm(renewal);
     assert.ok(timeLeft(inTime) > 0, `${timeLeft(inTime)} ms are left after ${tookMs} ms`);
     node.serve('next');
     const [nextPlan] = node.confirm(inTime);
     assert.equal(timeLeft(node.confirm(nextPlan).at(-1)), 5_000);
   }
+});
+
+/** Returns an owner whose first plan was 45 s late, with its repeated plan and all plans that it has written. */
+function afterLatePlan() {
+  const node = owner();
+  const written = [];
+  const apply = node.plans.apply.bind(node.plans);
+  node.plans.apply = (plans) => apply(plans.filter((plan) => written.push(plan)));
+  node.serve('open');
+  node.fail(node.confirm(node.take()[0], 45_000)[0]);
+  node.rounds.wake(node.now);
+  return { node, written, repeated: node.take()[0] };
+}
+
+/** The window of the first plan of an owner that starts at the time `at`. */
+function firstWindow(inherited, at) {
+  const next = owner({ inherited, at });
+  next.rounds.wake(at);
+  return next.take()[0].window;
+}
+
+test('a new owner does not wait for a repeated plan, and starts above whatever its writer can still append', () => {
+  const { node, written, repeated } = afterLatePlan();
+  const [renewal] = node.confirm(repeated, 30_000);
+  assert.notEqual(firstWindow(written, node.now).ceiling, 0n);
+  const [append] = node.confirm(renewal);
+  assert.equal(hlcMs(append.window.ceiling) - node.now.wallMs, 5_000);
+  for (const plans of [written, written.toReversed()]) {
+    assert.equal(firstWindow(plans, node.now).floor, append.window.ceiling);
+  }
+});
+
+test('a late renewal is repeated without the plan while that is valid, with at most twice the time', () => {
+  const { node, repeated } = afterLatePlan();
+  let [write] = node.confirm(repeated);
+  const writes = [];
+  for (let i = 0; i < 4; i++) {
+    writes.push(keysIn(write).length > 0 ? 'plan' : planIn({ ...write.drafts[0], hlc: 0n }).validMs);
+    node.fail(node.confirm(write, 40_000)[0]);
+    node.rounds.wake(node.now);
+    [write] = node.take();
+  }
+  assert.deepEqual(writes, [5_000, 10_000, 20_000, 'plan']);
 });
 
 test('new messages without room hold up neither the response to a stored one, nor its retry', () => {
@@ -245,7 +295,7 @@ test('a new owner waits for the ceiling of an open plan, unless all clocks were 
   assert.equal(floorAfter(0, 40_000), 40_000);
 });
 
-test('a new owner waits out the extra time of a repeated plan, so that other nodes can follow its clock', () => {
+test('a new owner waits out the extra time of a repeated plan without renewals, so that other nodes can follow its clock', () => {
   /** Returns when the first plan is written, and how far that moves the clock ahead. */
   const takeOver = (aheadMs, validMs) => {
     const hlc = packHlc(now.wallMs + aheadMs, 0);

@@ -47,6 +47,9 @@ const closedWindow: ClockWindow = { floor: 0n, ceiling: 0n };
  * 3. Respond to the other requests of this round, and to the winners of the previous one.
  * 4. Append the messages, and wait for a majority again.
  *
+ * If the plan is confirmed too late for step 4, it is repeated with more time. The messages then also wait for a renewal,
+ * which is small, and so needs little time.
+ *
  * A new owner starts at step 2, with the messages of the latest plan. If the previous owner has appended them too, its
  * copies sort earlier, and hide the new ones by their idempotency keys.
  */
@@ -68,6 +71,9 @@ export class Rounds {
   #plannedAtMs = 0;
   /** For the next plan. Longer than usual only while the messages of `#round` need more time. */
   #validMs = usualValidMs;
+  /** The same for the next renewal, and the time at which the write of the latest one began. */
+  #renewalMs = usualValidMs;
+  #renewedAtMs: number | undefined;
   #waiting: ConditionalPublish[] = [];
   #waitingBytes = 0;
   /** The winners of the previous round. Until the next plan is confirmed, a new owner would append them again. */
@@ -80,12 +86,13 @@ export class Rounds {
   constructor(claim: Claim, ports: RoundPorts, now: Now) {
     const latest = ports.plans.of(claim.slot);
     const messages = [...(latest?.messages ?? [])];
-    const floor = latest !== undefined && messages.length > 0 ? ceilingOf(latest) : (latest?.hlc ?? 0n);
+    const limit = ports.plans.limitOf(claim.slot);
+    const floor = limit !== undefined && messages.length > 0 ? ceilingOf(limit) : (latest?.hlc ?? 0n);
     this.#claim = claim;
     this.#ports = ports;
     // Only a time at which most clocks were wrong can be so far ahead. Waiting for it could take years.
     this.#floor = isFarAhead(floor, ports.usualMs()) ? 0n : floor;
-    const leftMs = Math.min(latest?.validMs ?? 0, hlcMs(this.#floor) - now.wallMs);
+    const leftMs = Math.min(limit?.validMs ?? 0, hlcMs(this.#floor) - now.wallMs);
     this.#opensAtMs = now.monotonicMs + leftMs - usualValidMs;
     this.#round = { ...noRound(), messages };
     this.#isBinding = messages.length > 0;
@@ -110,7 +117,10 @@ export class Rounds {
   /** Call this once at the start, unless there is a request, and then as `wakeAt` says. */
   wake(now: Now): void {
     this.#isBusy = false;
-    if (this.#isBinding || this.#waiting.length > 0 || this.#emptyPlans < 2) this.#plan(now);
+    // Repeating a large plan would only delay the renewals of all slots further.
+    if (this.#renewedAtMs !== undefined && this.#ports.plans.limitOf(this.#claim.slot)?.role === 'renewal')
+      this.#renew(now);
+    else if (this.#isBinding || this.#waiting.length > 0 || this.#emptyPlans < 2) this.#plan(now);
   }
 
   /** Steps 1 and 2. */
@@ -127,17 +137,19 @@ export class Rounds {
     const { messages, decided, refused, floor } = this.#round;
     // The room for the messages is checked with their first plan. Afterwards, nothing may refuse them.
     const kind = messages.length > 0 && !this.#isBinding ? 'new' : decided.length > 0 ? 'work' : 'upkeep';
-    const draft = planDraft({ slot, epoch, number: this.#number, validMs: this.#validMs, messages }, name);
+    const plan = { slot, epoch, number: this.#number, validMs: this.#validMs, messages };
+    const draft = planDraft(plan.validMs > usualValidMs ? { ...plan, role: 'renewable' } : plan, name);
     this.#plannedAtMs = now.monotonicMs;
+    this.#renewedAtMs = undefined;
     const window = now.monotonicMs < this.#opensAtMs ? closedWindow : planWindow([this.#floor, floor], usualMs());
     const drafts = [...refusalDrafts(refused, usualMs(), name), draft];
     this.#append(drafts, kind, window, (then) => this.#publish(then));
   }
 
-  /** Steps 3 and 4. */
+  /** Step 3. */
   #publish(now: Now): void {
-    const { plans, keys, effects, wakeAt } = this.#ports;
-    const { winners, messages, decided, refused } = this.#round;
+    const { keys, effects, wakeAt } = this.#ports;
+    const { messages, decided, refused } = this.#round;
     this.#number++;
     refused.length = 0;
     const published = this.#published.splice(0).map((winner) => verdictOfWinner(winner, keys));
@@ -151,11 +163,30 @@ export class Rounds {
     }
     this.#emptyPlans = 0;
     this.#isBinding = true;
-    const plan = plans.of(this.#claim.slot);
+    if (this.#validMs > usualValidMs) this.#renew(now);
+    else this.#store();
+  }
+
+  #renew(now: Now): void {
+    const { name, usualMs, wakeAt } = this.#ports;
+    const { slot, epoch } = this.#claim;
+    this.#isBusy = true;
+    wakeAt(this, Number.POSITIVE_INFINITY);
+    this.#renewedAtMs = now.monotonicMs;
+    const renewal = { slot, epoch, number: this.#number - 1, validMs: this.#renewalMs, messages: [] };
+    const draft = planDraft({ ...renewal, role: 'renewal' }, name);
+    this.#append([draft], 'upkeep', planWindow([], usualMs()), () => this.#store());
+  }
+
+  /** Step 4. */
+  #store(): void {
+    const { winners, messages } = this.#round;
+    const plan = this.#ports.plans.limitOf(this.#claim.slot);
     this.#append(messages, 'upkeep', { floor: 0n, ceiling: plan === undefined ? 0n : ceilingOf(plan) }, (then) => {
       this.#published = winners;
       this.#isBinding = false;
       this.#validMs = usualValidMs;
+      this.#renewalMs = usualValidMs;
       this.#plan(then);
     });
   }
@@ -180,6 +211,9 @@ export class Rounds {
       return;
     }
     for (const { ticket } of [...decided, ...this.#waiting]) effects.refuse(ticket, 'store-failed');
+    // One outage must not make the next owner wait for long, so this time grows step by step.
+    if (this.#renewedAtMs !== undefined)
+      this.#renewalMs = Math.min(2 * this.#renewalMs, validMsAfter(now.monotonicMs - this.#renewedAtMs));
     if (this.#isBinding) this.#validMs = validMsAfter(now.monotonicMs - this.#plannedAtMs);
     else this.#round = noRound();
     this.#keepWaiting([]);
