@@ -196,6 +196,8 @@ export class Grapevine {
   readonly #subscriptions: Subscriptions;
   readonly #publisher: Publisher;
   readonly #reads: OwnReads;
+  /** Apart from `#reads`, because the success of one does not end the wait of the other. */
+  readonly #conditions: OwnReads;
   readonly #jobs: JobWatcher;
   readonly #outboxes: Outbox[] = [];
   readonly #signalPace = new SignalPace();
@@ -205,6 +207,7 @@ export class Grapevine {
     warnOfUnknown(options, 'url', 'token', 'subject', 'issuer', 'onConnection', 'fetch', 'WebSocket', 'encryption');
     this.#api = new Api(options);
     this.#reads = new OwnReads(this.#api.coverage);
+    this.#conditions = new OwnReads(this.#api.coverage);
     this.#streams = new Streams(this.#api, options.WebSocket);
     this.#subscriptions = new Subscriptions(this.#api, this.#streams);
     this.#publisher = new Publisher(this.#api);
@@ -275,7 +278,8 @@ export class Grapevine {
 
   /**
    * Like `publish`, but only if the newest message of the key is still `newest`. Throws `KEY_CHANGED` otherwise, and
-   * later reads of this client include the change. After an error that is `retryable`, the message may be stored.
+   * later reads of this client include the change. The condition sees this client's earlier writes. After an error that
+   * is `retryable`, the message may be stored.
    *
    * @example
    * // Takes the name only if it is still free.
@@ -287,7 +291,11 @@ export class Grapevine {
     { newest, signal, ...options }: PublishIfOptions,
   ): Promise<Published> {
     const draft = await readDraft(topic, body, options, this.#api.sealing);
-    return publishDraftIf(this.#api, draft, newest, this.#call(signal));
+    return this.#conditions.read(
+      (written, call) => publishDraftIf(this.#api, draft, newest, written, call),
+      this.#call(signal),
+      'written',
+    );
   }
 
   /**
@@ -456,7 +464,7 @@ export class Grapevine {
     type Data = { readonly eraseMessage: { readonly heldBy: number; readonly consistencyToken: string } };
     // With the token, the node has all earlier versions that this client knows.
     const { eraseMessage } = await this.#read<Data>(document, { id, acks }, signal);
-    this.#api.coverage.add(eraseMessage.consistencyToken);
+    this.#api.coverage.wrote(eraseMessage.consistencyToken);
     return { heldBy: eraseMessage.heldBy };
   }
 

@@ -31,6 +31,11 @@ export const lookupToken: Parameter = {
   description:
     'Consistency token from an earlier response. With it, 404 means that the message does not exist in anything that the token covers; 409 NOT_YET means that no node has all of it yet.',
 };
+export const conditionToken: Parameter = {
+  ...tokenParameter,
+  description:
+    'Consistency token from an earlier response. The condition then sees everything that the token covers, and the token of this response covers it too; 409 NOT_YET if the deciding node does not have all of it yet.',
+};
 export const earlierToken: Parameter = {
   ...tokenParameter,
   description:

@@ -2,7 +2,7 @@ import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { conditionalDraftSchema, newestSchema } from '@grapevine/shared/contracts/messages/publish-if.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { earlierToken, tokenJoiner } from '../contract/consistency-header.ts';
+import { conditionToken, requiredConsistency, tokenJoiner } from '../contract/consistency-header.ts';
 import { publishErrors } from '../contract/errors.ts';
 import { size } from '../contract/responses.ts';
 import { endpoint } from '../endpoint.ts';
@@ -41,7 +41,7 @@ export const publishIfEndpoints = [
     description:
       'Stores the message only if `newest` is still the newest message of its key. Otherwise the error `KEY_CHANGED` has the members `key` and `consistencyToken`, with which to read the key again. It needs an idempotency key, and also the scope `messages:read` for the topic. After a status of 500 or more, the message may be stored: retry with the same idempotency key to find out.',
     scope: operations.publishIf.scope,
-    parameters: [topicParameter, idempotencyKeyParameter, earlierToken],
+    parameters: [topicParameter, idempotencyKeyParameter, conditionToken],
     body: {
       name: 'ConditionalDraft',
       of: bodySchema,
@@ -55,7 +55,15 @@ export const publishIfEndpoints = [
         description: 'A majority of the voters has the message on disk.',
       },
     ],
-    errors: [...publishErrors, 'INVALID_TOPIC', 'INVALID_CURSOR', 'SCHEMA_MISMATCH', 'KEY_CHANGED', 'NO_QUORUM'],
+    errors: [
+      ...publishErrors,
+      'INVALID_TOPIC',
+      'INVALID_CURSOR',
+      'SCHEMA_MISMATCH',
+      'KEY_CHANGED',
+      'NOT_YET',
+      'NO_QUORUM',
+    ],
     async handle({ request, caller, body: { newest, ...content } }, { cluster }) {
       const joined = tokenJoiner(request);
       const inHeader = idempotencyKeyOf(request);
@@ -65,7 +73,8 @@ export const publishIfEndpoints = [
       }
       const idempotencyKey = parseInput(idempotencyKeySchema, given, 'idempotency-key');
       const message = { ...content, topic: topicOf(request), idempotencyKey };
-      const { result, version, token } = await cluster.publishIf(caller, { message, newest });
+      const consistency = requiredConsistency(request);
+      const { result, version, token } = await cluster.publishIf(caller, { message, newest, consistency });
       const { headers, body } = publishedReply(request, result, joined(token));
       return { status: 201, headers, body: { ...body, version } };
     },

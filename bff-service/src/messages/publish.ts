@@ -16,6 +16,7 @@ import type {
   PublishStreamRequest,
 } from '../generated/grapevine/v1/messages_pb.ts';
 import { given } from '../given.ts';
+import { readToken } from './list.ts';
 import { readDraft } from './message-fields.ts';
 
 const { acks: acksSchema, timeoutMs: timeoutSchema } = publishRequestSchema.shape;
@@ -50,6 +51,7 @@ export async function publishIf(
   const { result, token } = await cluster.publishIf(caller, {
     message: parseInput(conditionalDraftSchema, requiredDraft(request.message), 'message'),
     newest: parseInput(newestSchema, given(request.newestId) ?? null, 'newestId'),
+    consistency: readToken(request.consistencyToken),
   });
   return { published: publishedView(result, token) };
 }

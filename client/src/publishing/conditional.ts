@@ -1,5 +1,6 @@
 import { GrapevineError } from '../client-error.ts';
 import type { Draft, Message } from '../message.ts';
+import { requiring } from '../reading/consistency.ts';
 import type { Api, CallOptions } from '../transport/api.ts';
 import { retryForMs } from '../transport/retry.ts';
 import type { Published } from './publishing.ts';
@@ -13,12 +14,13 @@ const lastPauseMs = 1_000;
 
 /**
  * Publishes a message if `newest` is the newest message of its key. Later reads of this client include the message, or
- * after `KEY_CHANGED`, the one that has prevented it.
+ * after `KEY_CHANGED`, the one that has prevented it. The condition sees everything that the token `written` covers.
  */
 export async function publishDraftIf(
   api: Api,
   draft: Draft,
   newest: string | null,
+  written: string | undefined,
   options: CallOptions,
 ): Promise<Published> {
   const { topic, ...content } = draft;
@@ -26,9 +28,12 @@ export async function publishDraftIf(
   const path = `/mobile/v1/topics/${encodeURIComponent(topic).replace(/^\.\.?$/, '~$&')}/state`;
   const after = [...api.starting].filter(({ selects }) => selects(draft));
   try {
-    const response = await api.call({ method: 'POST', path, body: { ...content, newest }, after }, options);
+    const response = await api.call(
+      { method: 'POST', path, body: { ...content, newest }, headers: requiring(written), after },
+      options,
+    );
     const { id, heldBy, idMayChange, token } = response as Published & { readonly token: string };
-    api.coverage.add(token);
+    api.coverage.wrote(token);
     return { id, heldBy, idMayChange };
   } catch (error) {
     if (!(error instanceof GrapevineError)) throw error;

@@ -82,6 +82,6 @@ export function outboxPath({ acks, requireAcks }: Copies): string {
 /** Returns the results of a response, and makes later reads of this client include its messages. */
 export function resultsIn(api: Api, response: unknown): readonly ItemResult[] {
   const { results = [], token } = (response ?? {}) as OutboxResponse;
-  if (token) api.coverage.add(token);
+  if (token) api.coverage.wrote(token);
   return results;
 }

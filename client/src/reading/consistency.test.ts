@@ -70,3 +70,18 @@ test('a client covers what it has written, and the last token of each subscripti
   ]);
   assert.deepEqual(decodeToken(coverage.token), expected);
 });
+
+test('conditions wait for the latest writes, but neither for reads nor for what was abandoned', () => {
+  const coverage = new Coverage();
+  const tokenOf = (node) => tokenOfPlace(node.toString(16).padStart(32, '0'), 7);
+  coverage.add(tokenOf(0));
+  for (const node of [1, 2]) coverage.wrote(tokenOf(node));
+  coverage.abandon(tokenOf(1));
+  assert.equal(coverage.written, tokenOf(2));
+  for (let node = 3; node < 400; node++) {
+    coverage.wrote(tokenOf(node));
+    const { written } = coverage;
+    assert.equal(combineTokens(written, tokenOf(Math.max(2, node - 60))), written);
+    assert.ok(written.length <= 4_000);
+  }
+});

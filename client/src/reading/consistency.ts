@@ -11,9 +11,15 @@ const recordBytes = originBytes + 6;
 /** Subscriptions whose latest tokens are kept apart: more would take memory after they have ended. */
 const maxApart = 100;
 
+/** The length of a token with 68 origins. Twice as much is well below what servers accept. */
+const writtenLength = 2_000;
+
 /** Everything that a client has written and read. */
 export class Coverage {
   #token: string | undefined;
+  /** The tokens of the latest writes, and of those before. Nodes come and go, so still earlier ones are dropped. */
+  #written: string | undefined;
+  #writtenBefore: string | undefined;
   /**
    * By subscription. Combining the token of every message would take longer than everything else that is done with it.
    */
@@ -27,6 +33,23 @@ export class Coverage {
     this.#latest.clear();
     if (this.#token !== undefined && this.#abandoned !== undefined) this.#token = beyond(this.#token, this.#abandoned);
     return this.#token;
+  }
+
+  /**
+   * Covers only the client's own writes. What else it has seen includes the latest entries of all nodes, so conditions
+   * would often have to wait for a node that has just failed.
+   */
+  get written(): string | undefined {
+    const token = this.#written && combineTokens(this.#writtenBefore, this.#written);
+    return token && this.#abandoned ? beyond(token, this.#abandoned) : token;
+  }
+
+  /** Adds the token of a write. */
+  wrote(token: string): void {
+    const all = combineTokens(this.#written, token);
+    if (all.length > writtenLength) this.#writtenBefore = this.#written;
+    this.#written = all.length > writtenLength ? token : all;
+    this.add(token);
   }
 
   /** Leaves what `token` covers out of all later tokens. Returns false if all of it is left out already. */

@@ -19,10 +19,10 @@ export class OwnReads {
 
   /**
    * Calls `read` with the client's token. If no node has what it covers for `retryForMs`, one call throws `NOT_YET`
-   * with the reason, and all others continue without these messages.
+   * with the reason, and all others continue without these messages. A condition needs only the `part` `written`.
    */
-  async read<Data>(read: Read<Data>, options: CallOptions): Promise<Data> {
-    const { token } = this.#coverage;
+  async read<Data>(read: Read<Data>, options: CallOptions, part: 'token' | 'written' = 'token'): Promise<Data> {
+    const token = this.#coverage[part];
     const sinceMs = Date.now() - this.#waitedMs;
     const onRetry = (error: GrapevineError): void => {
       if (error.code !== 'NOT_YET') return;
@@ -37,7 +37,7 @@ export class OwnReads {
       this.#waitedMs &&= Date.now() - sinceMs;
       if (token === undefined || !(error instanceof GrapevineError) || error.code !== 'NOT_YET') throw error;
       this.#waitedMs = 0;
-      if (!this.#coverage.abandon(token)) return read(this.#coverage.token, options);
+      if (!this.#coverage.abandon(token)) return read(this.#coverage[part], options);
       throw new GrapevineError(
         'NOT_YET',
         'No reachable node has all messages that this client has seen. Their node is down, or they were lost with its disk. Further reads do not wait for them.',

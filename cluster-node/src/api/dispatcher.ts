@@ -11,6 +11,7 @@ import { z } from 'zod';
 import type { NodeFacade } from '../node/node-facade.ts';
 import { verifyCaller } from './authorize.ts';
 import { awaitConsistency, type Consistency } from './consistency.ts';
+import type { Forwarder } from './forwarder.ts';
 import { rejectOtherCells } from './other-cells.ts';
 import { resource, sendJson } from './routing.ts';
 
@@ -79,6 +80,7 @@ export function routeOperations(
   router: Router,
   handlers: Partial<Handlers<OperationName>>,
   { service, verifier, maxBodyBytes, cell }: DispatcherOptions,
+  forwarder: Forwarder,
 ): void {
   const budget = new BodyBudget();
   const readBody = ({ maxBytes }: Command, request: IncomingMessage, response: ServerResponse): Promise<unknown> => {
@@ -94,13 +96,21 @@ export function routeOperations(
       const identity = verifyCaller(verifier, request);
       if (scopes.length > 0) requireScope(identity, ...scopes);
       const decoded = decodeUrl(operation, request);
+      let json: unknown;
       if (operation.method === 'POST') {
-        Object.assign(decoded, decodeBody(operation, await readBody(operation, request, response)));
+        const sent = await readBody(operation, request, response);
+        Object.assign(decoded, decodeBody(operation, sent));
+        if (operation.node === 'owner') json = sent;
       }
       if (cell !== undefined) await rejectOtherCells(service, cell, name, decoded);
       if (hasConsistency(decoded)) await awaitConsistency(service, decoded);
-      const result = await handle(decoded, { identity, request, response });
-      if (result !== responded) sendJson(response, response.statusCode, result ?? {});
+      try {
+        const result = await handle(decoded, { identity, request, response });
+        if (result !== responded) sendJson(response, response.statusCode, result ?? {});
+      } catch (error) {
+        if (operation.node !== 'owner') throw error;
+        await forwarder.forward(error, { operation, request, json, response });
+      }
     };
   };
   const resources = new Map<string, { [Method in Operation['method']]?: RequestHandler }>();

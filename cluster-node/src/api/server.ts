@@ -25,6 +25,7 @@ import { pruningHandlers, tellTime } from './cluster/pruning-handlers.ts';
 import { SegmentStreams } from './cluster/segment-streams.ts';
 import { type DispatcherOptions, type Handlers, routeOperations } from './dispatcher.ts';
 import { Failures } from './failures.ts';
+import { Forwarder } from './forwarder.ts';
 import { createRequestSeconds, observeStreams, timeRequests } from './http-metrics.ts';
 import { eraseHandler } from './messages/erase-handler.ts';
 import { messageHandlers } from './messages/message-handlers.ts';
@@ -74,7 +75,9 @@ export async function startNodeHttp(options: NodeHttpOptions, address: ListenOpt
     segments: new SegmentStreams(options.service),
     relay: new Relay(options.clock),
   };
+  const forwarder = new Forwarder(options.service, options.access.fetch);
   const closeStreams = (): void => {
+    forwarder.close();
     for (const kind of Object.values(streams)) kind.close();
     options.queues?.endWaits();
     options.service.revocations.endWaits();
@@ -85,7 +88,7 @@ export async function startNodeHttp(options: NodeHttpOptions, address: ListenOpt
     requestTimeout: requestTimeoutMs,
   };
   observeStreams(options.metrics, streams);
-  const server = createInternalServer(limits, nodeApi(options, streams), options.tls);
+  const server = createInternalServer(limits, nodeApi(options, streams, forwarder), options.tls);
   try {
     return await listen(server, { ...address, endStreams: closeStreams });
   } catch (error) {
@@ -98,7 +101,7 @@ export async function startNodeHttp(options: NodeHttpOptions, address: ListenOpt
  * A router without an app, which would replace the prototypes of every request and response. So these have only Node's
  * own members.
  */
-function nodeApi(options: NodeHttpOptions, streams: Streams): RequestListener {
+function nodeApi(options: NodeHttpOptions, streams: Streams, forwarder: Forwarder): RequestListener {
   const { service, queues, conditional, treeHash, metrics } = options;
   const requestSeconds = createRequestSeconds(metrics);
   const failures = new Failures(service, options.logger);
@@ -126,7 +129,7 @@ function nodeApi(options: NodeHttpOptions, streams: Streams): RequestListener {
     ...(queues && queueHandlers(queues, batches)),
     ...(conditional && publishIfHandler(service, conditional)),
   };
-  routeOperations(router, { ...handlers, ...ofOwners }, options);
+  routeOperations(router, { ...handlers, ...ofOwners }, options, forwarder);
   return (request, response) =>
     router(request as Request, response as Response, (thrown: unknown) => {
       const { method = '', url = '' } = request;

@@ -66,6 +66,12 @@ export const gatewayCacheHeader = 'grapevine-cache-control';
 export const watermarksHeader = 'grapevine-watermarks';
 
 /**
+ * The name of a node that a BFF cannot reach. If only that node can serve the request, as the owner of its group, the
+ * receiver passes it on.
+ */
+export const forwardHeader = 'grapevine-forward-to';
+
+/**
  * Maximum size of the headers that BFFs accept: the gateway accepts 16 KiB from clients and adds up to 12 KiB with the
  * caller's identity.
  */

@@ -189,7 +189,7 @@ export const catalogue = {
     status: 409,
     title: 'The newest message of the key is not the expected one',
     remedy:
-      'Nothing was stored. Read `key` with `consistencyToken`, which are members of this error, and decide again. Use a new idempotency key for the new message.',
+      'Nothing was stored. Read `key` with `consistencyToken`, which are members of this error, and decide again. Use a new idempotency key for the new message: with this one and this condition, nothing is stored for at least ten minutes.',
     retryable: false,
   },
   REPAIR_UNDER_WAY: {

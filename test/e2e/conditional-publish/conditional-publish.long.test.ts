@@ -9,6 +9,7 @@ import { ErrorDetailSchema } from '@grapevine/bff-service/generated/grapevine/v1
 import { Messages } from '@grapevine/bff-service/generated/grapevine/v1/messages_pb.ts';
 import { connect, type Grapevine, userKey } from '@grapevine/client/connect.ts';
 import { encryption } from '@grapevine/client/encryption/encryption.ts';
+import { decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { runCommand } from '../../../cli/src/commands/command.fixture.ts';
 import { withoutRateLimits } from '../../bench/publish-path/default-cluster.ts';
 import { codeBlocks } from '../../fixtures/code-blocks.ts';
@@ -312,6 +313,45 @@ test('gRPC aborts, with a token that shows the newest message', async () => {
   const { messages } = await client.list({ topic, key, newestPerKey: true, consistencyToken }, options);
   assert.equal(messages[0].id, published.id);
   await send(published.id);
+});
+
+test('in every API, a condition waits for what its consistency token covers', async () => {
+  const consistencyToken = encodeToken(new Map([['ab'.repeat(16), 1]]));
+  const topic = newTopic();
+  const input = { topic, key: 'card', body: 'text', idempotencyKey: randomUUID() };
+  const headers = { 'idempotency-key': randomUUID(), 'grapevine-consistency': consistencyToken };
+  const query = `mutation ($input: PublishInput!, $consistencyToken: String) {
+    publishIf(input: $input, consistencyToken: $consistencyToken) { heldBy } }`;
+  const graphql = async (variables, headers) =>
+    (await request(`${cluster.gateway}/web/graphql`, { token, json: { query, variables }, headers })).body.errors?.[0]
+      .extensions.code;
+  const sessionManager = resources.adopt(new Http2SessionManager(cluster.gateway), (one) => one.abort());
+  const client = createClient(Messages, createGrpcTransport({ baseUrl: cluster.gateway, sessionManager }));
+  const codes = await Promise.all([
+    post(topic, { key: 'card', body: 'text' }, headers).then((response) => errorOf(response)?.code),
+    graphql({ input, consistencyToken }, {}),
+    graphql({ input }, { 'grapevine-consistency': consistencyToken }),
+    client
+      .publishIf({ message: input, consistencyToken }, { headers: { authorization: `Bearer ${token}` } })
+      .catch((error) => ConnectError.from(error).findDetails(ErrorDetailSchema)[0].code),
+  ]);
+  assert.deepEqual(codes, Array(4).fill('NOT_YET'));
+});
+
+test('the library sends the token of its own writes with a condition, and not that of its reads', async () => {
+  const [topic, sent] = [newTopic(), []];
+  const client = clientWith(token, {
+    fetch(url, init) {
+      if (url.endsWith('/state')) sent.push(init.headers['grapevine-consistency']);
+      return fetch(url, init);
+    },
+  });
+  await client.update(topic, 'first', () => 'text');
+  const { id } = await client.publish(topic, 'plain', { key: 'card' });
+  await client.publishIf(topic, 'next', { key: 'card', newest: id });
+  const { origin, seq } = (await request(`${cluster.gateway}/mobile/v1/messages/${id}`, { token })).body;
+  assert.equal(sent[0], undefined);
+  assert.ok(decodeToken(sent.at(-1)).get(origin) > seq);
 });
 
 test('the command line prints the id, or fails with the code', async () => {

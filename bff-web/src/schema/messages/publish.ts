@@ -26,6 +26,7 @@ import { z } from 'zod';
 import type { GraphContext } from '../../context/graph-context.ts';
 import { createLoaders, type Loaders } from '../../context/loaders.ts';
 import { builder } from '../builder.ts';
+import { readToken } from '../page-arguments.ts';
 import { draftFields, MessageType } from './message.ts';
 
 const PublishInputType = builder.inputType('PublishInput', {
@@ -88,9 +89,11 @@ builder.mutationFields((t) => ({
     args: {
       input: t.arg({ type: PublishInputType, required: true }),
       newest: t.arg.id({ description: 'The id of a message, or null if the key has to be absent or ended.' }),
+      consistencyToken: t.arg.string({ description: 'The condition sees everything that the token covers.' }),
     },
     extensions: { scope: operations.publishIf.scope } satisfies FieldRules,
-    resolve: (_root, { input, newest }, context) => publishIf(input, newest ?? null, context),
+    resolve: (_root, { input, newest, consistencyToken }, context) =>
+      publishIf(input, newest ?? null, readToken(consistencyToken) ?? context.consistency, context),
   }),
   publishBatch: t.field({
     type: [PublishPayloadType],
@@ -112,10 +115,15 @@ async function publish(inputs: readonly Input[], context: GraphContext): Promise
   return payloadsOf(outcome, messages, context);
 }
 
-async function publishIf(input: PublishInput, newest: string | null, context: GraphContext): Promise<PublishPayload> {
+async function publishIf(
+  input: PublishInput,
+  newest: string | null,
+  consistency: string | undefined,
+  context: GraphContext,
+): Promise<PublishPayload> {
   requireTopicName(input.topic);
   const message = parseInput(conditionalDraftSchema, withoutNulls(input), 'input');
-  const request = { message, newest: parseInput(newestSchema, newest, 'newest') };
+  const request = { message, newest: parseInput(newestSchema, newest, 'newest'), consistency };
   const { result, version, token } = await context.cluster.publishIf(context.caller, request);
   const [payload] = await payloadsOf({ results: [result], token }, [message], context);
   if (payload === undefined) throw new GrapevineError('INTERNAL', 'The response lacks the message.');

@@ -1,3 +1,5 @@
+import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
+import { defaultWaitMs } from '@grapevine/shared/contracts/input/query-parameters.ts';
 import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
 import type { PublishRequest, PublishResponse } from '@grapevine/shared/contracts/messages/publish.ts';
 import type { PublishInBatch } from '@grapevine/shared/contracts/messages/publish-batch.ts';
@@ -13,6 +15,7 @@ import { withoutForbiddenAuthor } from '../../publishing/job-author.ts';
 import type { ConditionalPublisher } from '../../queues/driver/requests/conditional-publisher.ts';
 import { keyOfTopic } from '../../storage/views/state-records.ts';
 import type { Views } from '../../storage/views/views.ts';
+import { awaitConsistency } from '../consistency.ts';
 import { decodeBody, type Handlers } from '../dispatcher.ts';
 import { type BatchRoute, type RequestBatchOptions, respondToEach } from '../request-batch.ts';
 
@@ -46,7 +49,7 @@ export function publishIfHandler(
   conditional: Pick<ConditionalPublisher, 'publish'>,
 ): Handlers<'publishIf'> {
   return {
-    publishIf({ message: sent, newest }, { identity, request }) {
+    async publishIf({ message: sent, newest }, { identity, request }) {
       // Success and refusal both tell what the newest message is.
       if (!topicAccess(identity, 'messages:read').allows(sent.topic)) {
         throw new GrapevineError('FORBIDDEN', `This requires the scope messages:read for the topic ${sent.topic}.`);
@@ -54,9 +57,11 @@ export function publishIfHandler(
       const { messages } = publicationAs(identity, [sent]);
       const [{ key = sent.key, idempotencyKey = sent.idempotencyKey, ...content } = sent] = messages;
       const message = { ...content, key, idempotencyKey };
+      const consistency = request.headers[consistencyHeader]?.toString();
+      if (consistency !== undefined) await awaitConsistency(service, { consistency, waitMs: defaultWaitMs });
       const requireAllowed = (): void => requireNoCronKey(service.views, identity, messages);
       const hasGone = (): boolean => !request.socket.writable;
-      return conditional.publish(identity.subject, { message, newest, requireAllowed, hasGone });
+      return await conditional.publish(identity.subject, { message, newest, requireAllowed, hasGone });
     },
   };
 }

@@ -6,7 +6,8 @@
  * ```
  *
  * Each message is encoded as an entry whose origin, sequence number and clock value are zero. A renewable plan has the
- * header `role`, and a renewal has the version 2. Nodes of release 0.5.0 ignore both, and so wait for the whole `validMs`.
+ * header `role`, and a renewal has the version 2. Nodes of release 0.5.0 ignore both, and so wait for all of
+ * `validMs`.
  */
 import { ByteReader, ByteWriter } from '@grapevine/shared/encoding/bytes.ts';
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';

@@ -43,7 +43,7 @@ export class Refusals {
   }
 
   apply({ atMs, refused }: RefusalsRecord): void {
-    // A node that starts or catches up reads the records of an hour at once. It takes two wrong clocks to drop any early.
+    // A node that starts or catches up reads the records of an hour at once. One wrong clock drops none early.
     const oldMs = Math.min(atMs, this.#usualMs()) - refusalMs;
     for (const untilMs of this.#periods.keys()) if (untilMs <= oldMs) this.#periods.delete(untilMs);
     const period = this.#periods.getOrInsertComputed(Math.ceil(atMs / periodMs) * periodMs, newPeriod);

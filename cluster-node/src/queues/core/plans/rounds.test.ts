@@ -201,7 +201,7 @@ test('a known idempotency key is a retry only with the topic and the key of its 
 });
 
 test('a winner does not succeed if the message of another topic has taken its idempotency key before the response', () => {
-  let first;
+  let first: object | undefined;
   const node = owner({ first: () => first });
   node.serve('card');
   const [append] = node.confirm(node.take()[0]);

@@ -47,8 +47,8 @@ const closedWindow: ClockWindow = { floor: 0n, ceiling: 0n };
  * 3. Respond to the other requests of this round, and to the winners of the previous one.
  * 4. Append the messages, and wait for a majority again.
  *
- * If the plan is confirmed too late for step 4, it is repeated with more time. The messages then also wait for a renewal,
- * which is small, and so needs little time.
+ * If the plan is confirmed too late for step 4, it is repeated with more time. The messages then also wait for a
+ * renewal, which is small, and so needs little time.
  *
  * A new owner starts at step 2, with the messages of the latest plan. If the previous owner has appended them too, its
  * copies sort earlier, and hide the new ones by their idempotency keys.

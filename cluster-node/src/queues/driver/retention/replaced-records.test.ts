@@ -7,9 +7,9 @@ import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.t
 import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
 import { keepMs, RecordEraser } from '../../../storage/retention/record-eraser.ts';
 import { MemoryLogStore } from '../../../storage/views/memory-log-store.fixture.ts';
+import { refusalDrafts, refusedCall } from '../../core/plans/refusals.ts';
 import { encodeRecord } from '../../core/records/record-bytes.ts';
 import { readQueueRecords } from '../reading/stored-records.ts';
-import { refusalDrafts, refusedCall } from '../../core/plans/refusals.ts';
 import { replacedRecords } from './replaced-records.ts';
 
 it('erases obsolete records after an hour, and nothing else', async () => {

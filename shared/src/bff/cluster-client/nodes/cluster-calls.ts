@@ -194,6 +194,12 @@ export class ClusterCalls {
     return this.#directory.choose(asked) !== undefined;
   }
 
+  /** Returns the name of a good node other than `nodeName` that is not in `avoid`; undefined if there is none. */
+  otherThan(nodeName: string, avoid: ReadonlySet<string>): string | undefined {
+    const url = this.#directory.byName(nodeName)?.url ?? '';
+    return this.#directory.choose(new Set([...avoid, url]))?.nodeName;
+  }
+
   /**
    * Returns the names of the `count` best nodes for `affinity`, live ones first. Processes that know the same nodes get
    * the same ones.

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
+import { createServer, request as httpRequest } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { partialFailureHeader } from '../../../contracts/headers.ts';
+import { forwardHeader, partialFailureHeader } from '../../../contracts/headers.ts';
 import { errorHeaders } from '../../../contracts/problem.ts';
 import { leaseCallHeader } from '../../../contracts/queues/queue-api.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
+import { listen } from '../../../http/listen.ts';
 import { sendProblem } from '../../../http/problem-handler.ts';
 import { ManualClock } from '../../../ports/clock.ts';
 import { ada, clientFor, startScriptedNode } from '../cluster-client.fixture.ts';
@@ -48,6 +50,40 @@ test('a worker continues at the new owner when the one that it knows has lost it
   t.after(() => client.stop());
   for (let i = 0; i < 2; i++) assert.deepEqual(await client.call(ada, 'lease', { group: 'jobs' }), { jobs: [] });
   assert.deepEqual(script, []);
+});
+
+test('calls go through another node while their owner cannot be reached, and directly afterwards', async (t) => {
+  let isCut = true;
+  await using owner = await startScriptedNode(
+    (_request, response) => response.end('{"results":["late"]}'),
+    [],
+    () => node.url,
+  );
+  const cutOff = createServer((request, response) => {
+    if (isCut) request.socket.destroy();
+    else
+      request.pipe(
+        httpRequest(owner.url + request.url, { method: request.method, agent: false }, (got) => got.pipe(response)),
+      );
+  });
+  const link = await listen(cutOff, { name: 'link', host: '127.0.0.1', port: 0, portFlag: '-', drainMs: 0 });
+  t.after(() => link.stop());
+  owner.others.push(link.url);
+  const notOwner = new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner: 'node-1' } });
+  await using node = await startScriptedNode(
+    (request, response) => {
+      if (request.headers[forwardHeader] === 'node-1') response.end('{"results":["settled"]}');
+      else sendProblem(request, response, notOwner);
+    },
+    [link.url],
+  );
+  const client = clientFor([node.url]);
+  t.after(() => client.stop());
+  const settlements = [{ outcome: 'done', receipt: `${'0'.repeat(32)}.1.1.1.1` }];
+  const settle = async () => (await client.call(ada, 'settle', { group: 'jobs', settlements })).results[0];
+  assert.equal(await settle(), 'settled');
+  isCut = false;
+  await until('the owner is called directly', async () => (await settle()) === 'late');
 });
 
 test('two nodes that name each other as the owner are not called in a tight loop', async (t) => {

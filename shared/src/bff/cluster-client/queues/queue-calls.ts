@@ -1,6 +1,7 @@
 import { LRUCache } from 'lru-cache';
+import { consistencyHeader } from '../../../contracts/headers.ts';
 import { definedOnly } from '../../../contracts/input/defined-only.ts';
-import type { PublishIfResponse } from '../../../contracts/messages/publish-if.ts';
+import type { PublishIfOrder, PublishIfResponse } from '../../../contracts/messages/publish-if.ts';
 import type { Operation } from '../../../contracts/operation.ts';
 import { type OperationName, operations, type RequestOf, type ResponseOf } from '../../../contracts/operations.ts';
 import { leaseCallHeader, type WorkResponse } from '../../../contracts/queues/queue-api.ts';
@@ -12,6 +13,7 @@ import type { Caller } from '../caller.ts';
 import type { CallOptions } from '../nodes/call.ts';
 import type { CallResponse, ClusterCalls } from '../nodes/cluster-calls.ts';
 import { LostLeases } from './lost-leases.ts';
+import { OwnerRoutes } from './owner-routes.ts';
 
 /** Groups whose owners are remembered, about 200 bytes each. Others cost one more request. */
 const maxOwners = 10_000;
@@ -40,6 +42,7 @@ interface GroupRequest {
  */
 export class QueueCalls {
   readonly #calls: ClusterCalls;
+  readonly #routes: OwnerRoutes;
   /** The names of nodes by group. */
   readonly #owners = new LRUCache<string, string>({ max: maxOwners });
   readonly #lost = new LostLeases((caller, group, calls) =>
@@ -48,6 +51,7 @@ export class QueueCalls {
 
   constructor(calls: ClusterCalls) {
     this.#calls = calls;
+    this.#routes = new OwnerRoutes(calls);
   }
 
   /** Calls any node that has work queues. */
@@ -65,10 +69,14 @@ export class QueueCalls {
   }
 
   /** Calls the owner of the group that has the name of the message's topic. */
-  async publishIf(caller: Caller, request: RequestOf<'publishIf'>): Promise<CallResponse<PublishIfResponse>> {
+  async publishIf(
+    caller: Caller,
+    { consistency, ...request }: PublishIfOrder,
+  ): Promise<CallResponse<PublishIfResponse>> {
     const { topic } = request.message;
+    const options = consistency === undefined ? {} : { headers: { [consistencyHeader]: consistency } };
     try {
-      return await this.#search(caller, topic, 'publishIf', request);
+      return await this.#search(caller, topic, 'publishIf', request, options);
     } catch (error) {
       const isUnknown = error instanceof GrapevineError && error.code === 'NOT_FOUND';
       throw namingGroup(isUnknown ? noConditions(topic) : error, topic);
@@ -140,16 +148,18 @@ export class QueueCalls {
       const owner = this.#owners.get(group);
       const leftMs = Math.max(0, Math.round(waitEndMs - clock.monotonicMs()));
       const sent = waitMs === 0 ? request : { ...(request as object), waitMs: leftMs };
+      const target: CallOptions = owner === undefined ? { ...options, avoid } : this.#routes.to(owner, avoid, options);
+      const isDirect = owner !== undefined && target.node === owner;
       try {
-        const target = { ...options, ...(owner === undefined ? { avoid } : { node: owner }) };
         const response = await this.#calls.call({ ...caller, deadlineMs }, name, sent as RequestOf<Name>, target);
         const { node, status, body } = response;
         if (!(body instanceof GrapevineError)) return { node, status, body };
         this.#owners.delete(group);
-        const isLastChoice = owner !== undefined || !this.#calls.hasOthers(new Set([...avoid, node]));
+        const isLastChoice = isDirect || !this.#calls.hasOthers(new Set([...avoid, node]));
         if (addedIn !== undefined && isLastChoice) break;
         this.#avoid(avoid, node);
       } catch (error) {
+        if (isDirect) this.#routes.failed(owner, error);
         const next = ownerIn(error);
         const isGone = owner !== undefined && next === undefined && isUnreachable(error);
         if (next === undefined && !isGone) throw error;

@@ -1,0 +1,115 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { pipeline } from 'node:stream/promises';
+import { consistencyHeader, forwardHeader, identityHeader } from '@grapevine/shared/contracts/headers.ts';
+import type { Operation } from '@grapevine/shared/contracts/operation.ts';
+import { leaseCallHeader } from '@grapevine/shared/contracts/queues/queue-api.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { requestIdHeader } from '@grapevine/shared/http/problem-handler.ts';
+import type { PeerFetch } from '@grapevine/shared/http-client/peer-fetch.ts';
+import type { StreamedResponse } from '@grapevine/shared/http-client/streamed-call.ts';
+import { traceparentHeader } from '@grapevine/shared/telemetry/tracing/traceparent.ts';
+import type { NodeFacade } from '../node/node-facade.ts';
+
+/** Without `forwardHeader`, so that a request takes one hop at most. The owner checks the caller's identity itself. */
+const requestHeaders = [
+  identityHeader,
+  'content-type',
+  requestIdHeader,
+  traceparentHeader,
+  consistencyHeader,
+  leaseCallHeader,
+];
+const responseHeaders = ['content-type', 'content-length', 'retry-after'];
+/** Requests in progress, each with a connection of its own: a quarter of the waiting workers that one BFF can have. */
+const maxOpen = 4_096;
+/** Time between two checks whether the owners are alive, in milliseconds. It adds to the pause after a failure. */
+const checkMs = 200;
+
+/** A request that this node has refused. */
+interface Refused {
+  readonly operation: Operation;
+  readonly request: IncomingMessage;
+  /** The JSON of its body, if it has one. */
+  readonly json: unknown;
+  readonly response: ServerResponse;
+}
+
+/** Passes requests on to the owners of their groups and topics, for BFFs that cannot reach these. */
+export class Forwarder {
+  readonly #node: Pick<NodeFacade, 'members'>;
+  readonly #fetch: PeerFetch;
+  /** The requests in progress, with the names of their owners if they end when that node fails. */
+  readonly #open = new Map<AbortController, string | undefined>();
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(node: Pick<NodeFacade, 'members'>, fetch: PeerFetch) {
+    this.#node = node;
+    this.#fetch = fetch;
+  }
+
+  /**
+   * Sends the owner's response if `error` is `NOT_OWNER` and names the node that the caller cannot reach. Otherwise it
+   * throws `error`, from which the caller learns of a new owner. Throws `UPSTREAM_FAILED` if the outcome is unknown.
+   */
+  async forward(error: unknown, refused: Refused): Promise<void> {
+    const { operation, request, json, response } = refused;
+    const name = request.headers[forwardHeader];
+    const isWanted =
+      error instanceof GrapevineError && error.code === 'NOT_OWNER' && error.extensions['owner'] === name;
+    const owner = isWanted ? this.#alive().find((member) => member.name === name) : undefined;
+    if (owner === undefined || this.#open.size >= maxOpen || !request.socket.writable) throw error;
+    const call = new AbortController();
+    const abort = (): void => call.abort();
+    // An owner that has only paused could still carry out the others, after their repetition.
+    this.#open.set(call, operation.method === 'GET' || operation.repeatable === true ? owner.name : undefined);
+    this.#timer ??= setInterval(() => this.#check(), checkMs).unref();
+    response.once('close', abort);
+    try {
+      const { pathname, search } = new URL(request.url ?? '', owner.http);
+      const headers = picked(request.headers, requestHeaders);
+      const body = json === undefined ? {} : { body: JSON.stringify(json) };
+      const sent = { method: operation.method, headers, ...body, signal: call.signal };
+      await relay(await this.#fetch(new URL(owner.http).origin + pathname + search, sent), response);
+    } catch (cause) {
+      if ((cause as NodeJS.ErrnoException).code === 'ECONNREFUSED') throw error;
+      throw new GrapevineError('UPSTREAM_FAILED', `Got no response from the node ${owner.name}.`, { cause });
+    } finally {
+      response.off('close', abort);
+      this.#end(call);
+    }
+  }
+
+  /** Ends all requests, because those of workers can wait for long. */
+  close(): void {
+    for (const call of this.#open.keys()) call.abort();
+  }
+
+  #end(call: AbortController): void {
+    this.#open.delete(call);
+    if (this.#open.size > 0) return;
+    clearInterval(this.#timer);
+    this.#timer = undefined;
+  }
+
+  /** Another node replaces an owner that hangs long before the time of a call is up. */
+  #check(): void {
+    const alive = new Set(this.#alive().map(({ name }) => name));
+    for (const [call, name] of this.#open) if (name !== undefined && !alive.has(name)) call.abort();
+  }
+
+  #alive(): ReturnType<NodeFacade['members']> {
+    return this.#node.members().filter(({ state }) => state === 'alive');
+  }
+}
+
+async function relay({ status, headers, body }: StreamedResponse, response: ServerResponse): Promise<void> {
+  response.writeHead(status, picked(headers, responseHeaders));
+  // A failure closes the caller's connection, which tells it all there is to know.
+  await pipeline(body, response).catch(() => undefined);
+}
+
+function picked(headers: Readonly<Record<string, unknown>>, names: readonly string[]): Record<string, string> {
+  return Object.fromEntries(
+    names.flatMap((name) => (headers[name] === undefined ? [] : [[name, String(headers[name])]])),
+  );
+}
