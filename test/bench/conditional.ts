@@ -9,6 +9,7 @@ import { startDefaultCluster } from './publish-path/default-cluster.ts';
 
 const callers = 64;
 const body = 'x'.repeat(256);
+const halfRefused = 'conditional publish, every second one refused';
 const plain = 'publish with acks 2';
 const sharing = 'publish with acks 2, batched by one shared client';
 
@@ -33,6 +34,7 @@ export const conditional: Benchmark = {
     const shared = newClient();
     const writers = {
       grapevine: () => conditionally(newClient()),
+      [halfRefused]: () => everySecondRefused(newClient()),
       [plain]: () => plainly(newClient()),
       [sharing]: () => plainly(shared),
       'NATS key-value update, three servers, default flushing': await natsUpdates(resources),
@@ -54,6 +56,20 @@ function conditionally(client: Grapevine): Write {
   let newest: string | null = null;
   return async () => {
     newest = (await client.publishIf('cards', body, { key, newest })).id;
+  };
+}
+
+function everySecondRefused(client: Grapevine): Write {
+  const key = randomUUID();
+  let newest: string | null = null;
+  let calls = 0;
+  return async () => {
+    const isRefused = calls++ % 2 === 1;
+    try {
+      newest = (await client.publishIf('cards', body, { key, newest: isRefused ? null : newest })).id;
+    } catch (error) {
+      if (!isRefused || (error as { code?: string }).code !== 'KEY_CHANGED') throw error;
+    }
   };
 }
 
