@@ -292,7 +292,8 @@ export class Grapevine {
   ): Promise<Published> {
     const draft = await readDraft(topic, body, options, this.#api.sealing);
     return this.#conditions.read(
-      (written, call) => publishDraftIf(this.#api, draft, newest, written, call),
+      (written, call) =>
+        publishDraftIf(this.#api, draft, { newest, written, hasOwnKey: !!options.idempotencyKey }, call),
       this.#call(signal),
       'written',
     );

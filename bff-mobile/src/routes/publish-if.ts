@@ -1,8 +1,9 @@
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { conditionalDraftSchema, newestSchema } from '@grapevine/shared/contracts/messages/publish-if.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
+import { decodeToken, joinTokens } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { conditionToken, requiredConsistency, tokenJoiner } from '../contract/consistency-header.ts';
+import { conditionToken, requiredConsistency } from '../contract/consistency-header.ts';
 import { publishErrors } from '../contract/errors.ts';
 import { size } from '../contract/responses.ts';
 import { endpoint } from '../endpoint.ts';
@@ -65,7 +66,7 @@ export const publishIfEndpoints = [
       'NO_QUORUM',
     ],
     async handle({ request, caller, body: { newest, ...content } }, { cluster }) {
-      const joined = tokenJoiner(request);
+      const consistency = requiredConsistency(request);
       const inHeader = idempotencyKeyOf(request);
       const { idempotencyKey: given = inHeader } = content;
       if (inHeader !== undefined && given !== inHeader) {
@@ -73,9 +74,12 @@ export const publishIfEndpoints = [
       }
       const idempotencyKey = parseInput(idempotencyKeySchema, given, 'idempotency-key');
       const message = { ...content, topic: topicOf(request), idempotencyKey };
-      const consistency = requiredConsistency(request);
       const { result, version, token } = await cluster.publishIf(caller, { message, newest, consistency });
-      const { headers, body } = publishedReply(request, result, joined(token));
+      const { headers, body } = publishedReply(
+        request,
+        result,
+        joinTokens(token, consistency === undefined ? undefined : decodeToken(consistency)),
+      );
       return { status: 201, headers, body: { ...body, version } };
     },
   }),

@@ -12,15 +12,22 @@ import type { Published } from './publishing.ts';
 const firstPauseMs = 10;
 const lastPauseMs = 1_000;
 
+interface Condition {
+  readonly newest: string | null;
+  /** A token for the writes that the condition has to see. */
+  readonly written: string | undefined;
+  /** Whether the application has chosen the idempotency key. */
+  readonly hasOwnKey: boolean;
+}
+
 /**
  * Publishes a message if `newest` is the newest message of its key. Later reads of this client include the message, or
- * after `KEY_CHANGED`, the one that has prevented it. The condition sees everything that the token `written` covers.
+ * after `KEY_CHANGED`, the one that has prevented it.
  */
 export async function publishDraftIf(
   api: Api,
   draft: Draft,
-  newest: string | null,
-  written: string | undefined,
+  { newest, written, hasOwnKey }: Condition,
   options: CallOptions,
 ): Promise<Published> {
   const { topic, ...content } = draft;
@@ -33,7 +40,9 @@ export async function publishDraftIf(
       options,
     );
     const { id, heldBy, idMayChange, token } = response as Published & { readonly token: string };
-    api.coverage.wrote(token);
+    // The owner of this topic has the message anyway. Those of others need it only to notice a reused idempotency key.
+    if (hasOwnKey) api.coverage.wrote(token);
+    else api.coverage.add(token);
     return { id, heldBy, idMayChange };
   } catch (error) {
     if (!(error instanceof GrapevineError)) throw error;
