@@ -1,5 +1,6 @@
 import { GrapevineError } from '../client-error.ts';
 import type { Draft, Message } from '../message.ts';
+import { requiring } from '../reading/consistency.ts';
 import type { Api, CallOptions } from '../transport/api.ts';
 import { retryForMs } from '../transport/retry.ts';
 import type { Published } from './publishing.ts';
@@ -11,6 +12,14 @@ import type { Published } from './publishing.ts';
 const firstPauseMs = 10;
 const lastPauseMs = 1_000;
 
+interface Condition {
+  readonly newest: string | null;
+  /** A token for the writes that the condition has to see. */
+  readonly written: string | undefined;
+  /** Whether the application has chosen the idempotency key. */
+  readonly hasOwnKey: boolean;
+}
+
 /**
  * Publishes a message if `newest` is the newest message of its key. Later reads of this client include the message, or
  * after `KEY_CHANGED`, the one that has prevented it.
@@ -18,7 +27,7 @@ const lastPauseMs = 1_000;
 export async function publishDraftIf(
   api: Api,
   draft: Draft,
-  newest: string | null,
+  { newest, written, hasOwnKey }: Condition,
   options: CallOptions,
 ): Promise<Published> {
   const { topic, ...content } = draft;
@@ -26,9 +35,14 @@ export async function publishDraftIf(
   const path = `/mobile/v1/topics/${encodeURIComponent(topic).replace(/^\.\.?$/, '~$&')}/state`;
   const after = [...api.starting].filter(({ selects }) => selects(draft));
   try {
-    const response = await api.call({ method: 'POST', path, body: { ...content, newest }, after }, options);
+    const response = await api.call(
+      { method: 'POST', path, body: { ...content, newest }, headers: requiring(written), after },
+      options,
+    );
     const { id, heldBy, idMayChange, token } = response as Published & { readonly token: string };
-    api.coverage.add(token);
+    // The owner of this topic has the message anyway. Those of others need it only to notice a reused idempotency key.
+    if (hasOwnKey) api.coverage.wrote(token);
+    else api.coverage.add(token);
     return { id, heldBy, idMayChange };
   } catch (error) {
     if (!(error instanceof GrapevineError)) throw error;

@@ -10,7 +10,7 @@ function mutant(name: string, ...patches: Patch[]): Mutant {
   return { name, patches, caughtBy: { simulation: 'conditions' } };
 }
 
-const writePlan = 'this.#append([draft], kind,';
+const writePlan = 'this.#append(drafts, kind, window, (then)';
 const anyTime = patch('rounds.ts', 'plan === undefined ? 0n : ceilingOf(plan)', '2n ** 63n');
 
 /** Ways to break conditional publishes. Each removes a rule on which their promises rest. */
@@ -64,18 +64,18 @@ export const conditionMutants: readonly Mutant[] = [
   mutant('appends messages at any time after their plan', anyTime),
   mutant(
     'does not move its clock past the ceiling of the previous owner',
-    patch('rounds.ts', 'latest !== undefined && messages.length > 0 ? ceilingOf(latest)', 'false ? 0n'),
+    patch('rounds.ts', 'limit !== undefined && messages.length > 0 ? ceilingOf(limit)', 'false ? 0n'),
   ),
   mutant(
-    'takes the usual ceiling for that of a repeated plan of the previous owner',
-    patch('rounds.ts', '0 ? ceilingOf(latest)', '0 ? ceilingOf({ ...latest, validMs: usualValidMs })'),
+    'ignores the renewals of the previous owner',
+    patch('rounds.ts', '0 ? ceilingOf(limit)', '0 ? ceilingOf({ ...latest, validMs: usualValidMs })'),
   ),
   mutant(
     'responds to a winner before the next plan is confirmed',
     patch(
       'rounds.ts',
-      'this.#published = winners.map((winner) => verdictOfWinner(winner, keys));',
-      "for (const winner of winners) effects.emit({ type: 'decided', ...verdictOfWinner(winner, keys) });",
+      'this.#published = winners;',
+      "for (const one of winners) this.#ports.effects.emit({ type: 'decided', ...verdictOfWinner(one, this.#ports.keys) });",
     ),
   ),
   mutant(
@@ -83,7 +83,7 @@ export const conditionMutants: readonly Mutant[] = [
     patch(
       'rounds.ts',
       '    this.#waiting.push(request);\n',
-      `    const [early] = decide([request], this.#ports.keys, now.wallMs).round.decided;
+      `    const [early] = decide([request], this.#ports.keys, this.#ports.refusals, now.wallMs).round.decided;
     if (early?.verdict.kind === 'changed') return this.#ports.effects.emit({ type: 'decided', ...early });
     this.#waiting.push(request);\n`,
     ),
@@ -100,6 +100,7 @@ export const conditionMutants: readonly Mutant[] = [
       'const confirmed = this.of(plan.slot);',
     ),
   ),
+  mutant('forgets its refusals', patch('conditions.ts', 'hasChanged || refusals.has(call)', 'hasChanged')),
   mutant('writes only one empty plan', patch('rounds.ts', 'else if (this.#emptyPlans < 2)', 'else if (false)')),
   mutant(
     'compares versions instead of ids',

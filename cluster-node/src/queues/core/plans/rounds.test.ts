@@ -2,11 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { HybridClock, hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
+import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { outsideWindows } from '../../../replication/core/commits/clock-window.ts';
 import { Effects } from '../effects.ts';
 import { Confirmations } from '../ownership/confirmations.ts';
+import { decodeRecord } from '../records/record-bytes.ts';
 import { LatestPlans } from './latest-plans.ts';
 import { planDraft, planIn } from './plan-bytes.ts';
+import { Refusals } from './refusals.ts';
 import { Rounds } from './rounds.ts';
 
 const now = { wallMs: 1_700_000_000_000, monotonicMs: 0 };
@@ -21,19 +24,34 @@ const message = (key, bytes = 1) => ({
   body: new Uint8Array(bytes),
 });
 
-function owner({ inherited = [], newest, first = () => undefined } = {}) {
+function owner({
+  inherited = [],
+  at = now,
+  newest,
+  first = () => undefined,
+  refusals = new Refusals(() => now.wallMs),
+} = {}) {
   const [effects, confirmations, plans] = [new Effects(), new Confirmations(['node-1']), new LatestPlans()];
   plans.apply(inherited);
-  let at = now;
   const keys = { first, newest: () => newest };
-  const ports = { name: 'node-1', plans, keys, usualMs: () => at.wallMs, effects, confirmations, wakeAt() {} };
-  const rounds = new Rounds(claim, ports, now);
+  const ports = {
+    name: 'node-1',
+    plans,
+    keys,
+    refusals,
+    usualMs: () => at.wallMs,
+    effects,
+    confirmations,
+    wakeAt() {},
+  };
+  const rounds = new Rounds(claim, ports, at);
   let tickets = 0;
   return {
     rounds,
+    plans,
     take: () => effects.take(),
-    serve(key, condition = null, bytes = 1) {
-      const draft = message(key, bytes);
+    serve(key, condition = null, bytes = 1, more = {}) {
+      const draft = { ...message(key, bytes), ...more };
       rounds.serve({ ...draft, ticket: ++tickets, group: 'cards', newest: condition, draft }, at);
     },
     get now() {
@@ -41,6 +59,7 @@ function owner({ inherited = [], newest, first = () => undefined } = {}) {
     },
     confirm({ writeId, drafts }, afterMs = 0) {
       plans.apply(drafts.flatMap((draft) => planIn({ ...draft, hlc: packHlc(at.wallMs, writeId) }) ?? []));
+      for (const { topic, body } of drafts) if (topic === queuesTopic) refusals.apply(decodeRecord(body));
       this.wait(afterMs);
       confirmations.written(writeId, writeId);
       confirmations.held('node-1', writeId);
@@ -64,14 +83,14 @@ function owner({ inherited = [], newest, first = () => undefined } = {}) {
   };
 }
 
-const keysIn = ({ drafts: [draft] }) => planIn({ ...draft, hlc: 0n }).messages.map(({ key }) => key);
+const keysIn = ({ drafts }) => planIn({ ...drafts.at(-1), hlc: 0n }).messages.map(({ key }) => key);
 
 test('a plan keeps its messages, and one of another version or length is none', () => {
   const plan = { slot: 63, epoch: 2 ** 40, number: 7, validMs: 11_000, messages: [message('a', 0), message('ü', 300)] };
   const draft = { ...planDraft(plan, 'node-1'), hlc: 5n };
   assert.deepEqual(planIn(draft), { ...plan, hlc: 5n });
   assert.equal(planIn({ ...draft, body: draft.body.subarray(0, -1) }), undefined);
-  assert.equal(planIn({ ...draft, body: draft.body.with(1, 2) }), undefined);
+  assert.equal(planIn({ ...draft, body: draft.body.with(1, 3) }), undefined);
 });
 
 test('a full disk refuses new messages, but never those of a confirmed plan', () => {
@@ -102,12 +121,56 @@ test('a plan that takes too long to reach the voters is repeated with enough tim
     assert.ok(timeLeft(late) < 0);
     node.fail(late);
     node.rounds.wake(node.now);
-    const [inTime] = node.confirm(node.take()[0], tookMs);
+    const [renewal] = node.confirm(node.take()[0], tookMs);
+    const [inTime] = node.confirm(renewal);
     assert.ok(timeLeft(inTime) > 0, `${timeLeft(inTime)} ms are left after ${tookMs} ms`);
     node.serve('next');
     const [nextPlan] = node.confirm(inTime);
     assert.equal(timeLeft(node.confirm(nextPlan).at(-1)), 5_000);
   }
+});
+
+/** Returns an owner whose first plan was 45 s late, with its repeated plan and all plans that it has written. */
+function afterLatePlan() {
+  const node = owner();
+  const written = [];
+  const apply = node.plans.apply.bind(node.plans);
+  node.plans.apply = (plans) => apply(plans.filter((plan) => written.push(plan)));
+  node.serve('open');
+  node.fail(node.confirm(node.take()[0], 45_000)[0]);
+  node.rounds.wake(node.now);
+  return { node, written, repeated: node.take()[0] };
+}
+
+/** The window of the first plan of an owner that starts at the time `at`. */
+function firstWindow(inherited, at) {
+  const next = owner({ inherited, at });
+  next.rounds.wake(at);
+  return next.take()[0].window;
+}
+
+test('a new owner does not wait for a repeated plan, and starts above whatever its writer can still append', () => {
+  const { node, written, repeated } = afterLatePlan();
+  const [renewal] = node.confirm(repeated, 30_000);
+  assert.notEqual(firstWindow(written, node.now).ceiling, 0n);
+  const [append] = node.confirm(renewal);
+  assert.equal(hlcMs(append.window.ceiling) - node.now.wallMs, 5_000);
+  for (const plans of [written, written.toReversed()]) {
+    assert.equal(firstWindow(plans, node.now).floor, append.window.ceiling);
+  }
+});
+
+test('a late renewal is repeated without the plan while that is valid, with at most twice the time', () => {
+  const { node, repeated } = afterLatePlan();
+  let [write] = node.confirm(repeated);
+  const writes = [];
+  for (let i = 0; i < 4; i++) {
+    writes.push(keysIn(write).length > 0 ? 'plan' : planIn({ ...write.drafts[0], hlc: 0n }).validMs);
+    node.fail(node.confirm(write, 40_000)[0]);
+    node.rounds.wake(node.now);
+    [write] = node.take();
+  }
+  assert.deepEqual(writes, [5_000, 10_000, 20_000, 'plan']);
 });
 
 test('new messages without room hold up neither the response to a stored one, nor its retry', () => {
@@ -121,10 +184,70 @@ test('new messages without room hold up neither the response to a stored one, no
     });
   node.serve('stored');
   const append = node.confirm(node.take()[0]);
-  stored.set('for-stored', { id: 'id' });
+  stored.set('for-stored', { id: 'id', entry: message('stored') });
   node.serve('new');
   node.serve('stored');
   assert.deepEqual(withFullDisk(append), ['2 store-failed', '1 stored', '3 repeated']);
+});
+
+test('a known idempotency key is a retry only with the topic and the key of its message', () => {
+  const verdictWith = (other) => {
+    const node = owner({ first: () => ({ id: 'id', entry: { ...message('card'), ...other } }) });
+    node.serve('card');
+    return node.confirm(node.take()[0])[0].verdict.kind;
+  };
+  const others = [{}, { topic: 'names' }, { key: 'other' }, { key: undefined }];
+  assert.deepEqual(others.map(verdictWith), ['repeated', 'reused', 'reused', 'reused']);
+});
+
+test('a winner does not succeed if the message of another topic has taken its idempotency key before the response', () => {
+  let first: object | undefined;
+  const node = owner({ first: () => first });
+  node.serve('card');
+  const [append] = node.confirm(node.take()[0]);
+  first = { id: 'own', entry: message('card') };
+  const [nextPlan] = node.confirm(append);
+  first = { id: 'earlier', entry: { ...message('card'), topic: 'names' } };
+  assert.deepEqual(node.confirm(nextPlan), [{ type: 'decided', ticket: 1, verdict: { kind: 'reused' } }]);
+});
+
+const taken = { id: 'taken', entry: { ...message('lock'), hlc: 0n } };
+
+/** Returns `planned`, or the verdict of a request that stores nothing. */
+function outcomeAt(node, ...request) {
+  node.serve(...request);
+  const [plan] = node.take();
+  return keysIn(plan).length > 0 ? 'planned' : node.confirm(plan)[0].verdict.kind;
+}
+
+test('a refused call stays refused at the next owner, and calls that differ in anything do not', () => {
+  const refusals = new Refusals(() => now.wallMs);
+  assert.equal(outcomeAt(owner({ refusals, newest: taken }), 'lock'), 'changed');
+  assert.equal(outcomeAt(owner({ refusals }), 'lock'), 'changed-before');
+  for (const other of [{ author: 'bob' }, { idempotencyKey: 'new' }, { key: 'other' }]) {
+    assert.equal(outcomeAt(owner({ refusals }), 'lock', null, 1, other), 'planned');
+  }
+  assert.equal(outcomeAt(owner({ refusals }), 'lock', 'taken'), 'changed');
+  assert.equal(outcomeAt(owner({ refusals, newest: taken }), 'lock', 'taken'), 'changed-before');
+  assert.equal(outcomeAt(owner({ refusals, newest: { ...taken, id: 'next' } }), 'lock', 'next'), 'planned');
+});
+
+test('a refusal is written with the plan of its round, also if the disk has no room for the winners', () => {
+  const node = owner();
+  node.rounds.wake(now);
+  node.serve('won');
+  node.serve('lost', 'another');
+  const [plan] = node.confirm(node.take()[0]);
+  const withoutWinners = node.fail(plan).at(-1);
+  for (const { drafts } of [plan, withoutWinners]) {
+    assert.deepEqual([drafts.length, decodeRecord(drafts[0].body).refused.length], [2, 1]);
+  }
+});
+
+test('an author without room for another refusal gets no final one, and can still win', () => {
+  const node = owner({ refusals: new Refusals(() => now.wallMs, 2) });
+  const outcomes = [['a', 'another'], ['b', 'another'], ['c']].map((request) => outcomeAt(node, ...request));
+  assert.deepEqual(outcomes, ['changed', 'too-many-refusals', 'planned']);
 });
 
 test('refusals cannot fill the reserve of the disk', () => {
@@ -172,7 +295,7 @@ test('a new owner waits for the ceiling of an open plan, unless all clocks were 
   assert.equal(floorAfter(0, 40_000), 40_000);
 });
 
-test('a new owner waits out the extra time of a repeated plan, so that other nodes can follow its clock', () => {
+test('a new owner waits out the extra time of a repeated plan without renewals, so that other nodes can follow its clock', () => {
   /** Returns when the first plan is written, and how far that moves the clock ahead. */
   const takeOver = (aheadMs, validMs) => {
     const hlc = packHlc(now.wallMs + aheadMs, 0);

@@ -7,23 +7,18 @@ import type { WriteKind } from '../../../storage/store/disk/reserve-shares.ts';
 import type { Effects } from '../effects.ts';
 import type { Confirmations } from '../ownership/confirmations.ts';
 import type { Claim } from '../records/records.ts';
-import {
-  type ConditionalPublish,
-  type Decided,
-  decide,
-  type KeyReader,
-  type Round,
-  verdictOfWinner,
-} from './conditions.ts';
+import { type ConditionalPublish, decide, type KeyReader, type Round, verdictOfWinner } from './conditions.ts';
 import type { LatestPlans } from './latest-plans.ts';
 import { ceilingOf, usualValidMs, validMsAfter } from './plan.ts';
 import { maxPlannedBytes, planDraft } from './plan-bytes.ts';
+import { type Refusals, refusalDrafts } from './refusals.ts';
 
 export interface RoundPorts {
   /** The name of this node. */
   readonly name: string;
   readonly plans: LatestPlans;
   readonly keys: KeyReader;
+  readonly refusals: Refusals;
   /** The wall-clock time that most members show, in milliseconds. */
   readonly usualMs: () => number;
   readonly effects: Effects;
@@ -47,9 +42,13 @@ const closedWindow: ClockWindow = { floor: 0n, ceiling: 0n };
  * Serves the conditional publishes of a slot while this node owns it under one claim. It repeats this round:
  *
  * 1. Decide the waiting requests.
- * 2. Write the winners into a plan, and wait until a majority of the voters has it. Any later owner then finds it.
+ * 2. Write the winners into a plan, with a record of the refusals, and wait until a majority of the voters has both.
+ *    Any later owner then finds them.
  * 3. Respond to the other requests of this round, and to the winners of the previous one.
  * 4. Append the messages, and wait for a majority again.
+ *
+ * If the plan is confirmed too late for step 4, it is repeated with more time. The messages then also wait for a
+ * renewal, which is small, and so needs little time.
  *
  * A new owner starts at step 2, with the messages of the latest plan. If the previous owner has appended them too, its
  * copies sort earlier, and hide the new ones by their idempotency keys.
@@ -72,10 +71,13 @@ export class Rounds {
   #plannedAtMs = 0;
   /** For the next plan. Longer than usual only while the messages of `#round` need more time. */
   #validMs = usualValidMs;
+  /** The same for the next renewal, and the time at which the write of the latest one began. */
+  #renewalMs = usualValidMs;
+  #renewedAtMs: number | undefined;
   #waiting: ConditionalPublish[] = [];
   #waitingBytes = 0;
   /** The winners of the previous round. Until the next plan is confirmed, a new owner would append them again. */
-  #published: Decided[] = [];
+  #published: ConditionalPublish[] = [];
   /** Confirmed plans without messages since the last one with messages. After two, all others can be erased. */
   #emptyPlans = 0;
   /** Whether a write is in progress, or the pause after one that has failed. */
@@ -84,12 +86,13 @@ export class Rounds {
   constructor(claim: Claim, ports: RoundPorts, now: Now) {
     const latest = ports.plans.of(claim.slot);
     const messages = [...(latest?.messages ?? [])];
-    const floor = latest !== undefined && messages.length > 0 ? ceilingOf(latest) : (latest?.hlc ?? 0n);
+    const limit = ports.plans.limitOf(claim.slot);
+    const floor = limit !== undefined && messages.length > 0 ? ceilingOf(limit) : (latest?.hlc ?? 0n);
     this.#claim = claim;
     this.#ports = ports;
     // Only a time at which most clocks were wrong can be so far ahead. Waiting for it could take years.
     this.#floor = isFarAhead(floor, ports.usualMs()) ? 0n : floor;
-    const leftMs = Math.min(latest?.validMs ?? 0, hlcMs(this.#floor) - now.wallMs);
+    const leftMs = Math.min(limit?.validMs ?? 0, hlcMs(this.#floor) - now.wallMs);
     this.#opensAtMs = now.monotonicMs + leftMs - usualValidMs;
     this.#round = { ...noRound(), messages };
     this.#isBinding = messages.length > 0;
@@ -114,35 +117,43 @@ export class Rounds {
   /** Call this once at the start, unless there is a request, and then as `wakeAt` says. */
   wake(now: Now): void {
     this.#isBusy = false;
-    if (this.#isBinding || this.#waiting.length > 0 || this.#emptyPlans < 2) this.#plan(now);
+    // Repeating a large plan would only delay the renewals of all slots further.
+    if (this.#renewedAtMs !== undefined && this.#ports.plans.limitOf(this.#claim.slot)?.role === 'renewal')
+      this.#renew(now);
+    else if (this.#isBinding || this.#waiting.length > 0 || this.#emptyPlans < 2) this.#plan(now);
   }
 
   /** Steps 1 and 2. */
   #plan(now: Now, isDecided = this.#isBinding): void {
-    const { name, keys, usualMs, wakeAt } = this.#ports;
+    const { name, keys, refusals, usualMs, wakeAt } = this.#ports;
     const { slot, epoch } = this.#claim;
     this.#isBusy = true;
     wakeAt(this, Number.POSITIVE_INFINITY);
     if (!isDecided) {
-      const { round, deferred } = decide(this.#waiting, keys, now.wallMs);
+      const { round, deferred } = decide(this.#waiting, keys, refusals, now.wallMs);
       this.#round = round;
       this.#keepWaiting(deferred);
     }
-    const { messages, decided, floor } = this.#round;
+    const { messages, decided, refused, floor } = this.#round;
     // The room for the messages is checked with their first plan. Afterwards, nothing may refuse them.
     const kind = messages.length > 0 && !this.#isBinding ? 'new' : decided.length > 0 ? 'work' : 'upkeep';
-    const draft = planDraft({ slot, epoch, number: this.#number, validMs: this.#validMs, messages }, name);
+    const plan = { slot, epoch, number: this.#number, validMs: this.#validMs, messages };
+    const draft = planDraft(plan.validMs > usualValidMs ? { ...plan, role: 'renewable' } : plan, name);
     this.#plannedAtMs = now.monotonicMs;
+    this.#renewedAtMs = undefined;
     const window = now.monotonicMs < this.#opensAtMs ? closedWindow : planWindow([this.#floor, floor], usualMs());
-    this.#append([draft], kind, window, (then) => this.#publish(then));
+    const drafts = [...refusalDrafts(refused, usualMs(), name), draft];
+    this.#append(drafts, kind, window, (then) => this.#publish(then));
   }
 
-  /** Steps 3 and 4. */
+  /** Step 3. */
   #publish(now: Now): void {
-    const { plans, keys, effects, wakeAt } = this.#ports;
-    const { winners, messages, decided } = this.#round;
+    const { keys, effects, wakeAt } = this.#ports;
+    const { messages, decided, refused } = this.#round;
     this.#number++;
-    for (const one of [...this.#published.splice(0), ...decided.splice(0)]) effects.emit({ type: 'decided', ...one });
+    refused.length = 0;
+    const published = this.#published.splice(0).map((winner) => verdictOfWinner(winner, keys));
+    for (const one of [...published, ...decided.splice(0)]) effects.emit({ type: 'decided', ...one });
     if (messages.length === 0) {
       this.#isBusy = false;
       this.#emptyPlans++;
@@ -152,11 +163,30 @@ export class Rounds {
     }
     this.#emptyPlans = 0;
     this.#isBinding = true;
-    const plan = plans.of(this.#claim.slot);
+    if (this.#validMs > usualValidMs) this.#renew(now);
+    else this.#store();
+  }
+
+  #renew(now: Now): void {
+    const { name, usualMs, wakeAt } = this.#ports;
+    const { slot, epoch } = this.#claim;
+    this.#isBusy = true;
+    wakeAt(this, Number.POSITIVE_INFINITY);
+    this.#renewedAtMs = now.monotonicMs;
+    const renewal = { slot, epoch, number: this.#number - 1, validMs: this.#renewalMs, messages: [] };
+    const draft = planDraft({ ...renewal, role: 'renewal' }, name);
+    this.#append([draft], 'upkeep', planWindow([], usualMs()), () => this.#store());
+  }
+
+  /** Step 4. */
+  #store(): void {
+    const { winners, messages } = this.#round;
+    const plan = this.#ports.plans.limitOf(this.#claim.slot);
     this.#append(messages, 'upkeep', { floor: 0n, ceiling: plan === undefined ? 0n : ceilingOf(plan) }, (then) => {
-      this.#published = winners.map((winner) => verdictOfWinner(winner, keys));
+      this.#published = winners;
       this.#isBinding = false;
       this.#validMs = usualValidMs;
+      this.#renewalMs = usualValidMs;
       this.#plan(then);
     });
   }
@@ -172,15 +202,18 @@ export class Rounds {
   /** Refuses all requests to which this owner is not committed, so that their senders learn the cause. */
   #failed(now: Now): void {
     const { effects, wakeAt } = this.#ports;
-    const { winners, decided } = this.#isBinding ? noRound() : this.#round;
+    const { winners, decided, refused } = this.#isBinding ? noRound() : this.#round;
     for (const { ticket } of winners) effects.refuse(ticket, 'store-failed');
     // A disk without room for new messages can take a plan without them, for which retries and earlier winners wait.
     if (winners.length > 0 && (decided.length > 0 || this.#emptyPlans < 2)) {
-      this.#round = { ...noRound(), decided };
+      this.#round = { ...noRound(), decided, refused };
       this.#plan(now, true);
       return;
     }
     for (const { ticket } of [...decided, ...this.#waiting]) effects.refuse(ticket, 'store-failed');
+    // One outage must not make the next owner wait for long, so this time grows step by step.
+    if (this.#renewedAtMs !== undefined)
+      this.#renewalMs = Math.min(2 * this.#renewalMs, validMsAfter(now.monotonicMs - this.#renewedAtMs));
     if (this.#isBinding) this.#validMs = validMsAfter(now.monotonicMs - this.#plannedAtMs);
     else this.#round = noRound();
     this.#keepWaiting([]);
@@ -194,7 +227,7 @@ export class Rounds {
 }
 
 function noRound(): Round {
-  return { winners: [], messages: [], decided: [], floor: 0n };
+  return { winners: [], messages: [], decided: [], refused: [], floor: 0n };
 }
 
 function bytesOf({ draft }: ConditionalPublish): number {

@@ -8,18 +8,20 @@ import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-t
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { estimatedBytes } from '@grapevine/shared/log/entry.ts';
 import type { AdmittedDraft } from '../../../publishing/admission.ts';
-import { knownEntry, type Publication, requireRepeatable } from '../../../publishing/publisher.ts';
+import { knownEntry } from '../../../publishing/publisher.ts';
 import type { Views } from '../../../storage/views/views.ts';
 import { majorityOf } from '../../core/ownership/voter.ts';
 import type { Verdict } from '../../core/plans/conditions.ts';
 import { maxPlannedBytes } from '../../core/plans/plan-bytes.ts';
 import type { OwnerRequests } from './owner-requests.ts';
 
-export interface ConditionalPublication extends Pick<Publication, 'mayRepeat'> {
+export interface ConditionalPublication {
   readonly message: ConditionalDraft;
   readonly newest: string | null;
   /** Throws if the caller may not store this as a new message. */
   readonly requireAllowed: () => void;
+  /** Whether the caller has disconnected. */
+  readonly hasGone: () => boolean;
 }
 
 interface ConditionalPublisherParts {
@@ -43,8 +45,8 @@ export class ConditionalPublisher {
   }
 
   /**
-   * Throws `KEY_CHANGED` if the condition is false, the errors of a publish, and those of `QueueService`: only the
-   * owner of the topic's slot can decide.
+   * Throws `KEY_CHANGED` if the condition is false, `INVALID_ARGUMENT` if the idempotency key is that of another topic
+   * or key, the errors of a publish, and those of `QueueService`: only the owner of the topic's slot can decide.
    */
   async publish(author: string, request: ConditionalPublication): Promise<PublishIfResponse> {
     const { owner } = this.#parts;
@@ -54,6 +56,7 @@ export class ConditionalPublisher {
     const admitted = await this.#admit(author, request);
     const [accepted, refusal] = admitted instanceof GrapevineError ? [undefined, admitted] : [admitted, undefined];
     try {
+      if (request.hasGone()) throw new GrapevineError('DEADLINE_EXCEEDED', 'The caller has disconnected.');
       const condition = { group, key, newest: request.newest, author, idempotencyKey };
       const response = await owner.confirmed({ type: 'publish-if', ...condition, draft: accepted?.draft });
       if (response.type !== 'decided') throw new RangeError(`Expected a verdict, found ${response.type}.`);
@@ -83,8 +86,7 @@ export class ConditionalPublisher {
 
   #responseOf(verdict: Verdict, request: ConditionalPublication): PublishIfResponse {
     if (!('message' in verdict)) throw this.#errorOf(verdict.kind, request);
-    const { origin, seq, topic, contentType, headers } = verdict.message.entry;
-    requireRepeatable(request, topic, 0);
+    const { origin, seq, contentType, headers } = verdict.message.entry;
     const duplicate = verdict.kind === 'repeated';
     const heldBy = majorityOf(this.#parts.voters);
     return {
@@ -97,10 +99,21 @@ export class ConditionalPublisher {
 
   #errorOf(kind: Verdict['kind'], { message: { topic, key }, newest }: ConditionalPublication): GrapevineError {
     const name = JSON.stringify(key);
-    if (kind === 'changed') {
-      const detail = newest === null ? `The key ${name} exists.` : `The newest message of ${name} is not ${newest}.`;
+    if (kind === 'changed' || kind === 'changed-before') {
+      const now = newest === null ? `The key ${name} exists.` : `The newest message of ${name} is not ${newest}.`;
+      const before = `This condition on ${name} was false for an earlier attempt. Use a new idempotency key to try again.`;
+      const detail = kind === 'changed' ? now : before;
       const extensions = { key, consistencyToken: encodeToken(this.#parts.views.vector()) };
       return new GrapevineError('KEY_CHANGED', detail, { extensions });
+    }
+    if (kind === 'too-many-refusals') {
+      const detail = 'Too many conditional publishes of this caller were refused in the last minutes.';
+      return new GrapevineError('RATE_LIMITED', detail, { retryAfterSeconds: 1 });
+    }
+    if (kind === 'reused') {
+      // The caller may not be allowed to know that topic or key.
+      const found = 'This idempotency key was used for a message with another topic or key.';
+      return new GrapevineError('INVALID_ARGUMENT', `${found} Give each message an idempotency key of its own.`);
     }
     const detail =
       kind === 'ahead'
