@@ -8,7 +8,7 @@ secrets:
 
 node:
   dataDir: /data/node
-  # Removes the hashes of erased and expired messages after a week. Add it only when all nodes run 0.4.0 or later.
+  # Removes the hashes of erased and expired messages after a week.
   pruneAfterSeconds: 604800
   registry: {kind: dns, name: nodes, port: 7201, intervalMs: 5000}
 

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type MobileUnderTest, post, startMobile } from '../mobile.fixture.ts';
 import { overviewSchema } from './overview.ts';
 
@@ -102,15 +101,6 @@ test('the page of an end user ends before its messages exceed the limit', async 
     as('bob', ['messages:read:large/*', 'messages:post']),
   );
   assert.deepEqual([items.length, next], [count - 1, `large/${count - 2}`]);
-});
-
-test('while the nodes do not know the operation, the error names the release', async (t) => {
-  const [node] = mobile.cluster.nodes;
-  node.failure = new GrapevineError('NOT_FOUND', 'There is no resource at /v1/overview.');
-  t.after(() => {
-    node.failure = undefined;
-  });
-  assert.match((await json('/overview', post({}))).detail, /needs release 0\.5\.0/);
 });
 
 test('a sync starts at the token of a page, and errors tell it from the cursor', async () => {

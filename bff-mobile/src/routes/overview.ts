@@ -6,7 +6,6 @@ import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { selectionLimits } from '@grapevine/shared/contracts/messages/selection.ts';
 import { requireTopicPattern } from '@grapevine/shared/contracts/messages/topic-pattern.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
 import { z } from 'zod';
 import { requiredConsistency, tokenParameter } from '../contract/consistency-header.ts';
@@ -38,7 +37,7 @@ export const overviewEndpoints = [
     tag: 'topics',
     summary: 'Read the first screen',
     description:
-      'The topics that have messages and that the caller may read, in byte order of their names, each with its last message and its unread count. To get the next page, pass `next` as `after`, and the `token` of the first page as `Grapevine-Consistency`. It changes nothing: it is a POST because the tokens would not fit into a URL. `NOT_FOUND` means that the nodes are not upgraded yet.',
+      'The topics that have messages and that the caller may read, in byte order of their names, each with its last message and its unread count. To get the next page, pass `next` as `after`, and the `token` of the first page as `Grapevine-Consistency`. It changes nothing: it is a POST because the tokens would not fit into a URL.',
     scope: operations.readOverview.scope,
     parameters: [tokenParameter],
     query: namesQuerySchema,
@@ -71,20 +70,16 @@ export const overviewEndpoints = [
         headers: ['Grapevine-Consistency'],
       },
     ],
+    // Programs with generated clients can name the status of `NOT_FOUND`, so it stays in the document.
     errors: [...readErrors, ...bodyErrors, 'INVALID_TOPIC', 'INVALID_CURSOR', 'NOT_YET', 'NOT_FOUND'],
     async handle({ request, caller, query, body: { topics = ['*'], positions = [] } }, { cluster }) {
       requireTokens('positions', positions);
-      const overview = await cluster.find({ ...caller, signal: closeSignal(request.socket) }, 'readOverview', {
+      const overview = await cluster.call({ ...caller, signal: closeSignal(request.socket) }, 'readOverview', {
         ...query,
         topics: topics.map(requireTopicPattern),
         positions,
         consistency: requiredConsistency(request),
       });
-      if (overview === undefined) {
-        const detail =
-          'An overview needs release 0.5.0, which none of the nodes asked has yet. Use /topics and /unread.';
-        throw new GrapevineError('NOT_FOUND', detail);
-      }
       const items = overview.items.map(({ topic, last, unread: { count, exact } }) => ({
         topic,
         last: last && messageView(last),

@@ -135,20 +135,6 @@ Repeat any changes of schemas and groups among them. See docs/operate/forks.md.
   );
 });
 
-test('--adopt works with a BFF of release 0.4.0, and says that revocations and erasures may be missing', async () => {
-  const message = 'Cannot query field "rewritten" on type "SetAside".';
-  const setAside = { peer: 'node-2', folder: 'set-aside/x', firstSeq: 4, endSeq: 7, messages: [] };
-  const origins = [{ ...sound, state: 'adopted', fork, setAside }];
-  await using gateway = await fakeGateway(({ body }, response) =>
-    body.query.includes('rewritten')
-      ? sendJson(response, 400, { errors: [{ message, extensions: { code: 'INVALID_ARGUMENT' } }] })
-      : sendJson(response, 200, { data: { repair: { node: 'node-1', dryRun: false, complete: true, origins } } }),
-  );
-  const { code, stdout } = await runCommand(['repair', 'node-1', '--adopt', 'node-2', '--yes', ...gateway.target]);
-  assert.equal(code, 0);
-  assert.match(stdout, /earlier release: check the revocations and erasures among them/);
-});
-
 test('damage that remains is printed with the reason, and the exit code is 1', async () => {
   const left = { ...damaged, left: [{ ...range, endSeq: 4, why: 'Node node-2 does not have this segment.' }] };
   const { code, stdout } = await repair(damaged, left, ['--yes']);

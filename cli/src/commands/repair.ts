@@ -24,15 +24,13 @@ interface RepairOptions extends TargetOptions {
   readonly json?: boolean;
 }
 
-const mutationWith = (
-  newerFields: string,
-): string => `mutation ($node: ID!, $origin: ID, $from: ID, $adopt: ID, $dryRun: Boolean) {
+const mutation = `mutation ($node: ID!, $origin: ID, $from: ID, $adopt: ID, $dryRun: Boolean) {
   repair(node: $node, origin: $origin, from: $from, adopt: $adopt, dryRun: $dryRun) {
     node dryRun complete
     origins {
       origin state size checked damaged mended treeNodes
       left { firstSeq endSeq damage why } fork { seq own other peer }
-      setAside { peer folder firstSeq endSeq messages { seq id topic author } ${newerFields} }
+      setAside { peer folder firstSeq endSeq messages { seq id topic author } rewritten { revocations erasures } }
     }
   }
 }`;
@@ -75,14 +73,7 @@ Examples:
     const client = await gatewayFor(context, options);
     const call = async (isDry: boolean): Promise<RepairReport> => {
       const responseSchema = z.object({ repair: repairReportSchema });
-      const callWith = (newerFields: string) =>
-        client.graphql(responseSchema, mutationWith(newerFields), { node, origin, from, adopt, dryRun: isDry });
-      const { repair } = await callWith('rewritten { revocations erasures }').catch((error: unknown) => {
-        // A BFF of release 0.4.0 names the field that it does not know, and runs nothing.
-        if (error instanceof Error && error.message.includes('"rewritten"')) return callWith('');
-        throw error;
-      });
-      return repair;
+      return (await client.graphql(responseSchema, mutation, { node, origin, from, adopt, dryRun: isDry })).repair;
     };
     const print = (report: RepairReport): void => {
       context.stdout.write(`${json ? printableJson(report) : describe(report, adopt, context)}\n`);
@@ -194,9 +185,7 @@ function describeSetAside({ origin, setAside }: OriginRepair, node: string): str
     `${origin} now has the history of ${peer}. ${node} had different ${entries(firstSeq, endSeq - 1)}; they are kept in its data folder, in ${printableLine(folder)}:`,
     ...messages.map(({ seq, id, topic, author }) => `  ${seq}  ${id}  ${topic}  ${printableLine(author)}`),
     ...(hidden > 0 ? [`  and ${hidden} more`] : []),
-    rewritten === null
-      ? `${node} or the BFF is of an earlier release: check the revocations and erasures among them, and repeat those that are missing.`
-      : `${node} has written the revocations and erasures among them again, so they stay in force (revocations: ${rewritten.revocations}, erasures: ${rewritten.erasures}).`,
+    `${node} has written the revocations and erasures among them again, so they stay in force (revocations: ${rewritten.revocations}, erasures: ${rewritten.erasures}).`,
     'Repeat any changes of schemas and groups among them. See docs/operate/forks.md.',
   ];
 }

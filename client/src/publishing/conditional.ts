@@ -33,7 +33,6 @@ export async function publishDraftIf(
   } catch (error) {
     if (!(error instanceof GrapevineError)) throw error;
     if (error.consistencyToken) api.coverage.add(error.consistencyToken);
-    if (error.code === 'METHOD_NOT_ALLOWED') error.message = 'The server is too old for conditional publishes.';
     throw error;
   }
 }

@@ -101,17 +101,6 @@ test('a stack has the cause, and its frames also after a long message', async (t
   assert.match(settled()[0].stack, /^Error: x{1000}\n +at .*\nCaused by: RangeError: no ink\n +at /s);
 });
 
-test('a server that rejects stacks gets the settlements without them, and the worker continues', async (t) => {
-  const Settle = ({ settlements }) => (settlements[0].stack ? refusal(400, 'INVALID_ARGUMENT') : Response.json({}));
-  const { pass, calls } = workOn(t, ['a', 'b'], () => Promise.reject(new Error('no ink')), {}, { Settle });
-  await pass(2_000);
-  const accepted = calls.Settle.flatMap(({ settlements }) => settlements).filter(({ stack }) => stack === undefined);
-  assert.deepEqual(
-    accepted.map(({ receipt, reason }) => `${receipt}: ${reason}`),
-    ['a: no ink', 'b: no ink'],
-  );
-});
-
 test('a cancellation aborts its job only, and no later delivery of it', async (t) => {
   const cancellations = [
     { id: 'replayed', fencingToken: '9' },

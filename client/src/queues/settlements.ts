@@ -97,11 +97,7 @@ export class Settlements {
       await callQueues(this.#api, 'Settle', { group: this.#group, settlements }, { retryForMs: settleForMs, onRetry });
     } catch (error) {
       // After a long failure, the jobs go to other workers. This one continues when the connection is back.
-      if (!isRetryable(error)) {
-        // Servers before release 0.5.0 reject stacks.
-        if (settlements.some(({ stack }) => stack)) await this.#send(settlements.map(({ stack, ...others }) => others));
-        else this.#worker.onError(error);
-      }
+      if (!isRetryable(error)) this.#worker.onError(error);
     }
     this.#isRateLimited = false;
   }

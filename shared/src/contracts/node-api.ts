@@ -237,7 +237,6 @@ const memberSchema = z.object({
   quarantined: z.int().min(0).optional(),
   /** Damaged records of views that were rebuilt from the logs since the node started. */
   mendedViews: z.int().min(0).optional(),
-  /** Absent up to release 0.4.0. */
   damage: damageHistorySchema.optional(),
   /** The names of the first few objects of the archive that the node has found broken and could not repair. */
   brokenObjects: z.array(z.string()).optional(),
@@ -249,9 +248,8 @@ const memberSchema = z.object({
   disk: diskUsageSchema.optional(),
   /** Absent if the node does not prune. */
   pruning: pruningSchema.optional(),
-  /** Absent up to release 0.4.0. */
   agreement: agreementSchema.optional(),
-  /** Its `node.queues.voters`. Absent up to release 0.4.0. */
+  /** Its `node.queues.voters`. */
   voters: z.array(z.string()).readonly().optional(),
 });
 export type Member = z.infer<typeof memberSchema>;
@@ -262,9 +260,9 @@ export const membersResponseSchema = z.object({
   /** A later process with this node's name or origin, if there is one. This node then no longer accepts writes. */
   superseded: z.string().optional(),
   /** Origins that recently sent datagrams in protocol versions that this node does not support. */
-  incompatible: z.array(z.object({ origin: originSchema, version: z.int() })).default([]),
+  incompatible: z.array(z.object({ origin: originSchema, version: z.int() })),
   /** Nodes that an operator has told the cluster to forget, with the last base URLs of their HTTP APIs. */
-  forgotten: z.array(z.object({ name: z.string(), http: z.string() })).default([]),
+  forgotten: z.array(z.object({ name: z.string(), http: z.string() })),
 });
 export type MembersResponse = z.infer<typeof membersResponseSchema>;
 

@@ -103,7 +103,7 @@ const messageOperations = {
   },
   /**
    * Throws `KEY_CHANGED` unless `newest` is the newest message of the key. It also requires `messages:read` for the
-   * topic. Nodes of release 0.4.0, and those whose work queues are off, respond with `NOT_FOUND`.
+   * topic. Nodes whose work queues are off respond with `NOT_FOUND`.
    */
   publishIf: {
     method: 'POST',
@@ -114,7 +114,6 @@ const messageOperations = {
     response: publishIfResponseSchema,
     repeatable: true,
     node: 'owner',
-    addedIn: '0.5.0',
   },
   /** Messages in topic order, for both directions. */
   readPage: { ...ofTopic, path: '/v1/topics/:topic/messages', query: pageQuery, response: api.messagesResponseSchema },
@@ -147,10 +146,7 @@ const messageOperations = {
     response: api.topicsResponseSchema,
     node: 'lastWriter',
   },
-  /**
-   * Like `listTopics` for a selection, with the last message and the result of `countUnread` for each topic. Nodes of
-   * release 0.4.0 respond with `NOT_FOUND`, so that others are asked.
-   */
+  /** Like `listTopics` for a selection, with the last message and the result of `countUnread` for each topic. */
   readOverview: {
     method: 'POST',
     path: '/v1/overview',
@@ -302,7 +298,7 @@ const groupCommand = {
 /** JSON in a string takes up to twice its size. Stacks are smaller than results. */
 const settlementBytes = groupCommand.maxBytes + 2 * limits.leasedJobs * limits.resultBytes;
 const groupReaders = ['queues:work', 'cluster:inspect'] as const;
-const diagnosisRead = { ...groupCommand, scope: groupReaders, onlyReads: true, addedIn: '0.5.0' } as const;
+const diagnosisRead = { ...groupCommand, scope: groupReaders, onlyReads: true } as const;
 const partQuery = z.strictObject({ limit: limitParameter, after: textParameter.optional() });
 
 /** A node whose work queues are off responds to these with `NOT_FOUND`. */
@@ -438,7 +434,6 @@ export const queueOperations = {
     scope: groupReaders,
     query: partQuery,
     response: diagnosis.finishedJobsSchema,
-    addedIn: '0.5.0',
   },
   /** Counts dead letters by their reasons. The group is their topic. */
   summarizeDeadLetters: {

@@ -110,12 +110,3 @@ test('queues that were not checked are named as such', async () => {
   assert.equal((await readGroups(async () => endless)).unchecked, 'Only the first 5 queues were checked.');
   assert.match((await readGroups(() => Promise.reject(new Error('No node.')))).unchecked, /not be checked: No node/);
 });
-
-test('queues are checked through a bff-web of release 0.4.0, which does not count failures', async () => {
-  const old = { ...group, activity: { waitingWorkers: 0, idleMs: 0, doneLastMinute: 0 } };
-  const send = async (document) => {
-    if (document.includes('failing')) throw new Error('Cannot query field "failing" on type "GroupActivity".');
-    return { queueGroups: { nodes: [old], pageInfo: { hasNextPage: false, endCursor: null } } };
-  };
-  assert.deepEqual(await readGroups(send), { groups: [group], unchecked: undefined });
-});

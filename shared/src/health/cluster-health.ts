@@ -14,7 +14,6 @@ export interface ClusterFacts {
   readonly consistency: { readonly verdict: string; readonly pairs: readonly PairFacts[] };
   readonly finding: Finding;
   readonly services: readonly ServiceFacts[];
-  /** Empty if bff-web is of release 0.4.0. */
   readonly gateways: readonly GatewayFacts[];
   readonly groups: readonly GroupFacts[];
   /** Milliseconds since 1970. */

@@ -17,9 +17,8 @@ export const groupFactsSchema = z.object({
       waitingWorkers: z.number(),
       idleMs: z.number().nullable(),
       doneLastMinute: z.number(),
-      // Release 0.4.0 has neither.
-      failing: z.boolean().default(false),
-      failingShare: z.number().nullable().default(null),
+      failing: z.boolean(),
+      failingShare: z.number().nullable(),
     })
     .nullable(),
 });

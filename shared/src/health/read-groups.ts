@@ -3,11 +3,11 @@ import { type GroupFacts, groupFactsSchema } from './queue-problems.ts';
 
 type Send = (document: string, variables: object) => Promise<unknown>;
 
-const documentWith = (newerFields: string): string => `query GroupHealth($after: String) {
+const document = `query GroupHealth($after: String) {
   queueGroups(first: 100, after: $after, askOwners: true) {
     nodes {
       name owner paused depth oldestAt inFlight retrying deadLetters
-      activity { waitingWorkers idleMs doneLastMinute ${newerFields} }
+      activity { waitingWorkers idleMs doneLastMinute failing failingShare }
     }
     pageInfo { hasNextPage endCursor }
   }
@@ -49,10 +49,5 @@ export async function readGroups(send: Send): Promise<ReadGroups> {
 }
 
 async function readPage(send: Send, after: string | null): Promise<z.infer<typeof pageSchema>['queueGroups']> {
-  const data = await send(documentWith('failing failingShare'), { after }).catch((error: unknown) => {
-    // A BFF of release 0.4.0 names the first field that it does not know.
-    if (error instanceof Error && error.message.includes('"failing"')) return send(documentWith(''), { after });
-    throw error;
-  });
-  return pageSchema.parse(data).queueGroups;
+  return pageSchema.parse(await send(document, { after })).queueGroups;
 }

@@ -8,11 +8,3 @@ const text = JSON.stringify(payload);
 test('a subject that looks like JSON grants nothing', () => {
   assert.deepEqual(decodePayload(text), payload);
 });
-
-test('a payload of release 0.4.0 with three members for scopes grants all of them', () => {
-  const further = ['messages:post:boards/1', 'messages:share:boards/*'];
-  assert.deepEqual(decodePayload(`{"scp":[],"scp":${JSON.stringify(further)},${text.slice(1)}`), {
-    ...payload,
-    scp: [...payload.scp, ...further],
-  });
-});

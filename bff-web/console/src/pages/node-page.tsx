@@ -112,9 +112,8 @@ export function NodePage({ name, cluster, figures }: NodePageProps) {
   );
 }
 
-/** Nodes of release 0.4.0 count only the records of views, and only since their start. */
-function damageFacts({ damage, quarantined, mendedViews }: ClusterNode): Fact[] {
-  if (damage === null) return [['Repaired view records', orDash(mendedViews, count)]];
+function damageFacts({ damage, quarantined }: ClusterNode): Fact[] {
+  if (damage === null) return [];
   const { records, lastFoundAt } = damage;
   return [
     [

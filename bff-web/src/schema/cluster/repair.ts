@@ -77,12 +77,7 @@ const SetAsideType = builder.objectRef<SetAsideReport>('SetAside').implement({
       type: [SetAsideMessageType],
       description: `The first of these messages, at most ${maxMessagesListed}; the folder contains all of them.`,
     }),
-    rewritten: t.field({
-      type: RewrittenRecordsType,
-      nullable: true,
-      description: 'Null if the node does not report it. Repeat its revocations and erasures then.',
-      resolve: ({ rewritten }) => rewritten,
-    }),
+    rewritten: t.expose('rewritten', { type: RewrittenRecordsType }),
   }),
 });
 

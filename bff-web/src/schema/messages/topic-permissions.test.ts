@@ -269,7 +269,7 @@ test('an idempotency key does not return a message of another topic that the cal
       who,
     );
   const first = await publish(secret.topic, insider);
-  // These nodes return the id of the first message to every credential of its author, as those of release 0.4.0 do.
+  // Unlike real nodes, these return the id of the first message to every credential of its author.
   const scopes = ['messages:write:team-b/*', 'queues:work', 'messages:erase', 'messages:share'];
   const limited = { subject: insider.subject, scopes };
   const other = await publish('team-b/lobby', limited);

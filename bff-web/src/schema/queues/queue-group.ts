@@ -3,7 +3,7 @@ import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster
 import type { FieldRules } from '@grapevine/shared/bff/graphql/field-rules.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { failedAttempts, failingShare, isFailing } from '@grapevine/shared/contracts/queues/failing-share.ts';
+import { failingShare, isFailing } from '@grapevine/shared/contracts/queues/failing-share.ts';
 import type { Group, GroupActivity, ListPart, WorkerReport } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { groupNameSchema } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
@@ -33,9 +33,8 @@ const GroupActivityType = builder.objectRef<GroupActivity>('GroupActivity').impl
       description: 'Time since the last request of a worker; null if the owner has seen none.',
     }),
     doneLastMinute: t.exposeInt('doneLastMinute', { description: 'Jobs that workers have completed.' }),
-    failedLastMinute: t.int({
+    failedLastMinute: t.exposeInt('failedLastMinute', {
       description: 'Attempts that workers reported as failed, or whose lease ended.',
-      resolve: failedAttempts,
     }),
     failingShare: t.float({
       nullable: true,

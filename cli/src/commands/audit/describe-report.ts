@@ -75,6 +75,6 @@ function describe(finding: Finding): string {
     case 'disputed':
       return finding.reason;
     case 'unsigned':
-      return `${finding.node} returned no statement. While it or bff-web is of release 0.3.0 or earlier: --allow-unsigned`;
+      return `${finding.node} returned no statement. To pass without one: --allow-unsigned`;
   }
 }

@@ -107,7 +107,7 @@ Examples:
   });
 }
 
-/** Returns a line about the attempts that failed in the last minute; none if none did, or the server is older. */
+/** Returns a line about the attempts that failed in the last minute; none if none did, or bff-web does not tell. */
 async function failuresOf(client: GatewayClient, group: string): Promise<string> {
   const data = await client.graphql(activitySchema, activityQuery, { group }).catch(() => undefined);
   const { failedLastMinute = 0, failingShare } = data?.queueGroup.activity ?? {};

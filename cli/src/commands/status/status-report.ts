@@ -30,37 +30,33 @@ const reportSchema = z.object({
       reachable: z.boolean(),
       root: hashSchema.nullable(),
       messages: z.int().nullable(),
-      catchUp: catchUpSchema.nullable().default(null),
-      quarantined: z.int().nullable().default(null),
-      mendedViews: z.int().nullable().default(null),
-      damage: z.object({ records: z.int(), lastFoundAt: z.iso.datetime().nullable() }).nullable().default(null),
-      forks: z.int().nullable().default(null),
-      brokenObjects: z.array(z.string()).nullable().default(null),
-      trouble: z.string().nullable().default(null),
-      version: z.string().nullable().default(null),
-      commit: z.string().nullable().default(null),
+      catchUp: catchUpSchema.nullable(),
+      quarantined: z.int().nullable(),
+      mendedViews: z.int().nullable(),
+      damage: z.object({ records: z.int(), lastFoundAt: z.iso.datetime().nullable() }).nullable(),
+      forks: z.int().nullable(),
+      brokenObjects: z.array(z.string()).nullable(),
+      trouble: z.string().nullable(),
+      version: z.string().nullable(),
+      commit: z.string().nullable(),
       disk: nodeSpaceSchema.shape.disk,
       pruning: nodeSpaceSchema.shape.pruning,
       agreement: nodeSpaceSchema.shape.agreement,
-      voters: z.array(z.string()).nullable().default(null),
+      voters: z.array(z.string()).nullable(),
     }),
   ),
-  services: z
-    .array(
-      z.object({
-        kind: z.enum(['gateway', 'bff']),
-        name: z.string(),
-        url: z.string(),
-        version: z.string().nullable(),
-        commit: z.string().nullable(),
-        available: z.boolean(),
-        certificates: z.array(z.object({ option: z.string(), expiresAt: z.iso.datetime() })),
-      }),
-    )
-    .default([]),
-  gateways: z
-    .array(z.object({ name: z.string(), instances: z.array(instanceSchema), troubles: z.array(z.string()) }))
-    .default([]),
+  services: z.array(
+    z.object({
+      kind: z.enum(['gateway', 'bff']),
+      name: z.string(),
+      url: z.string(),
+      version: z.string().nullable(),
+      commit: z.string().nullable(),
+      available: z.boolean(),
+      certificates: z.array(z.object({ option: z.string(), expiresAt: z.iso.datetime() })),
+    }),
+  ),
+  gateways: z.array(z.object({ name: z.string(), instances: z.array(instanceSchema), troubles: z.array(z.string()) })),
   consistency: z.object({
     verdict: z.enum(['equal', 'behind', 'forked', 'unreachable']),
     pairs: z.array(z.object({ a: z.string(), b: z.string(), state: z.string(), by: z.int() })),
@@ -75,18 +71,12 @@ export interface Status extends Report, ReadGroups, Partial<CellList> {
   readonly nowMs: number;
 }
 
-/** The fields that a BFF of release 0.4.0 lacks. */
-const addedFields = {
-  ofNodes: `${agreementFields} damage { records lastFoundAt } voters`,
-  ofCluster: 'gateways { name troubles instances { upstream url state inUse reason } }',
-};
-
-const queryWith = ({ ofNodes = '', ofCluster = '' }): string => `{
+const query = `{
   cluster {
-    nodes { name origin state reachable root messages catchUp { from entries of bytesPerSecond } quarantined mendedViews forks trouble version commit brokenObjects ${nodeSpaceFields} ${ofNodes} }
+    nodes { name origin state reachable root messages catchUp { from entries of bytesPerSecond } quarantined mendedViews forks trouble version commit brokenObjects ${nodeSpaceFields} ${agreementFields} damage { records lastFoundAt } voters }
     services { kind name url version commit available certificates { option expiresAt } }
     consistency { verdict pairs { a b state by } }
-    ${ofCluster}
+    gateways { name troubles instances { upstream url state inUse reason } }
   }
 }`;
 
@@ -98,23 +88,12 @@ export function senderOf(client: GatewayClient): SendDocument {
 }
 
 export async function fetchStatus(client: GatewayClient, prover: AgreementProver): Promise<Status> {
-  const report = await fetchReport(client);
+  const { cluster: report } = await client.graphql(z.object({ cluster: reportSchema }), query);
   const cells = await client.cells();
   const groups = await readGroups(senderOf(client));
   const finding = await prove(prover, report);
   const proofAgeMs = finding.kind === 'proven' ? Math.round(elapsedMs() - finding.upToMs) : undefined;
   return { ...report, ...cells, ...groups, finding, proofAgeMs, nowMs: systemClock.wallMs() };
-}
-
-async function fetchReport(client: GatewayClient): Promise<Report> {
-  const schema = z.object({ cluster: reportSchema });
-  try {
-    return (await client.graphql(schema, queryWith(addedFields))).cluster;
-  } catch (error) {
-    // A BFF of release 0.4.0 names the first field that it does not know.
-    if (!(error instanceof Error && error.message.includes('"agreement"'))) throw error;
-    return (await client.graphql(schema, queryWith({}))).cluster;
-  }
 }
 
 /** Runs rounds until one has a result. That takes longest if a node lags. */

@@ -6,14 +6,19 @@ import { fakeGateway, runCommand, sendJson, sendProblem } from '../command.fixtu
 
 const root = '0123456789abcdef'.repeat(4);
 
+const unreported = {
+  ...{ catchUp: null, quarantined: null, mendedViews: null, damage: null, forks: null, brokenObjects: null },
+  ...{ trouble: null, version: null, commit: null, disk: null, pruning: null, agreement: null, voters: null },
+};
+
 const signers = () => new SigningNodes(['node-1', 'node-2']);
 
 function report(verdict: string, pairs: object[]) {
-  const node = { state: 'alive', reachable: true, root, messages: 12 };
+  const node = { ...unreported, state: 'alive', reachable: true, root, messages: 12 };
   const away = { ...node, name: 'node-2', state: 'suspect', reachable: false, root: null, messages: null };
   const second = verdict === 'unreachable' ? away : { ...node, name: 'node-2' };
   const nodes = [node, second].map((one, i) => ({ ...signers().shown[i], ...one }));
-  return { data: { cluster: { nodes, consistency: { verdict, pairs } } } };
+  return { data: { cluster: { nodes, services: [], gateways: [], consistency: { verdict, pairs } } } };
 }
 
 /** A gateway whose `respond` gets only the query of the report. Without `nodes`, it has no statements. */
@@ -146,13 +151,13 @@ test('shows the progress of a node that is catching up', async () => {
 test('damaged segments are reported, and do not change the verdict', async () => {
   const answer = report('equal', []);
   const [first, second] = answer.data.cluster.nodes;
-  Object.assign(first ?? {}, { quarantined: 1, mendedViews: 2 });
+  Object.assign(first ?? {}, { quarantined: 1, damage: { records: 2, lastFoundAt: new Date().toISOString() } });
   Object.assign(second ?? {}, { quarantined: 0 });
   const { code, stdout } = await status(answer);
   assert.equal(code, 0);
   assert.match(
     stdout,
-    /\n\nnode-1 has a damaged segment in quarantine and is fetching copies from its peers\nnode-1 has repaired 2 damaged records in its views since it started: check its disk and memory\n$/,
+    /\n\nnode-1 has a damaged segment in quarantine and is fetching copies from its peers\nnode-1 has found 2 damaged records so far, most recently at \S+: check its disk and memory\n\ndamaged records at node-1: 2 found, 1 repaired, last at \S+\n$/,
   );
   const json = JSON.parse((await status(answer, '--json')).stdout);
   assert.deepEqual([json.nodes[0].quarantined, json.nodes[1].quarantined], [1, 0]);
@@ -194,15 +199,10 @@ node-1 prunes after 7d (entries pruned: 5000000000)
   assert.partialDeepStrictEqual(nodes, [sampleSpace, { disk: null, pruning: null }]);
 });
 
-test('keeps the figures of disks with a BFF that does not know agreement yet', async () => {
-  const errors = [{ message: 'Cannot query field "agreement".', extensions: { code: 'INVALID_ARGUMENT' } }];
-  await using gateway = await gatewayOf(({ body }, response) => {
-    if (body?.query.includes('agreement')) return sendJson(response, 400, { errors });
-    const answer = report('equal', []);
-    if (body?.query.includes('pruning')) Object.assign(answer.data.cluster.nodes[0], sampleSpace);
-    return sendJson(response, 200, answer);
-  });
-  const { nodes } = JSON.parse((await runCommand(['status', '--json', ...gateway.target])).stdout);
+test('--json has the figures of disks', async () => {
+  const answer = report('equal', []);
+  Object.assign(answer.data.cluster.nodes[0], sampleSpace);
+  const { nodes } = JSON.parse((await status(answer, '--json')).stdout);
   assert.partialDeepStrictEqual(nodes[0], { ...sampleSpace, agreement: null });
 });
 

@@ -116,10 +116,9 @@ function senderOf({ request: { headers, socket } }: Exchange): Sender {
 
 /** The sender of a batch has a call for each of its requests, or none. */
 function batchSenderOf(exchange: Exchange, requests: number): Sender {
-  const { calls: first, signal } = senderOf(exchange);
+  const signal = closeSignal(exchange.request.socket);
   const header = exchange.request.headers[leaseCallsHeader];
-  // BFFs of release 0.4.0 name only the call of the first worker. If it is abandoned, the others must keep their jobs.
-  if (header === undefined) return { calls: requests === 1 ? first : undefined, signal };
+  if (header === undefined) return { calls: undefined, signal };
   const calls = String(header).split(',');
   if (calls.length !== requests) {
     throw new GrapevineError('INVALID_ARGUMENT', `${leaseCallsHeader}: expected an id for each request.`);

@@ -103,8 +103,12 @@ test('a call that can be abandoned never covers the jobs of other workers', asyn
   const headers = { 'content-type': 'application/json', ...vouched(), [leaseCallHeader]: call };
   const settlements = [{ outcome: 'done', receipt: `${'a'.repeat(32)}.1.1.1.1` }];
   const work = { identity: vouched()[identityHeader], group: 'jobs', request: { settlements } };
-  for (const works of [[work], [work, work]]) {
-    await (await fetch(`${node.url}/v1/works`, { method: 'POST', headers, body: JSON.stringify({ works }) })).text();
+  for (const [works, named] of [
+    [[work], { [leaseCallsHeader]: call }],
+    [[work, work], {}],
+  ]) {
+    const request = { method: 'POST', headers: { ...headers, ...named }, body: JSON.stringify({ works }) };
+    await (await fetch(`${node.url}/v1/works`, request)).text();
   }
   assert.deepEqual(
     lease.mock.calls.map(({ arguments: [, wait] }) => wait.calls.includes(call)),

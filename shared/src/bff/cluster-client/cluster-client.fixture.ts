@@ -85,7 +85,8 @@ export async function startScriptedNode(
     createServer((request, response) => {
       if (request.url === '/v1/members') {
         const members = [ownUrl() ?? server.url, ...others].map((url, i) => memberAt(url, i, dead.has(url)));
-        response.setHeader('content-type', 'application/json').end(JSON.stringify({ self: 'node-0', members }));
+        const report = { self: 'node-0', members, incompatible: [], forgotten: [] };
+        response.setHeader('content-type', 'application/json').end(JSON.stringify(report));
         return;
       }
       asked.push(request.url ?? '');

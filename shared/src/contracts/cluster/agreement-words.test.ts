@@ -54,8 +54,8 @@ test('other rules name the minority if there is one, with and without pruning', 
     'a, b and c do not have the same rules for retention or pruning, so nodes may show different messages',
   ]);
   assert.match(warnings(rules('a', 'b'), rules('b', 'a')).join('\n'), /^a and b do not have the same rules.*messages$/);
-  const earlier = ['b', 'c'].map((name) => node(name, null, { a: 'other-rules' }));
-  assert.deepEqual(warnings(...earlier), [`${minority} (meanwhile, pruning is held up)`]);
+  const heldUp = ['b', 'c'].map((name) => node(name, { otherRules: ['a'] }, { a: 'other-rules' }));
+  assert.deepEqual(warnings(...heldUp), [`${minority} (meanwhile, pruning is held up)`]);
 });
 
 test('a node with leftovers may show erased messages, instead of lacking messages', () => {

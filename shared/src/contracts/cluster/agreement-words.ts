@@ -84,7 +84,7 @@ function clockProblem(name: string, aheadSeconds: number): Problem {
 }
 
 function rulesProblem(nodes: readonly NodeFindings[]): Problem[] {
-  const reports = nodes.map((node) => ({ name: node.name, others: otherRulesOf(node) }));
+  const reports = nodes.map(({ name, agreement }) => ({ name, others: agreement?.otherRules ?? [] }));
   const differing = reports.filter(({ others }) => others.length > 0);
   const [fewest] = differing.map(({ others }) => others).sort((a, b) => a.length - b.length);
   if (fewest === undefined) return [];
@@ -101,12 +101,6 @@ function rulesProblem(nodes: readonly NodeFindings[]): Problem[] {
       causes: ({ reason }) => reason === 'other-rules',
     },
   ];
-}
-
-/** Release 0.4.0 reports other rules only as something that holds up pruning. */
-function otherRulesOf({ agreement, pruning }: NodeFindings): readonly string[] {
-  const holdUps = (pruning?.heldUpBy ?? []).filter(({ reason }) => reason === 'other-rules');
-  return agreement?.otherRules ?? holdUps.map(({ node }) => node);
 }
 
 function disputes(nodes: readonly NodeFindings[]): Problem[] {

@@ -47,9 +47,9 @@ export const nodeSpaceFields = `disk { ${Object.keys(diskUsageSchema.shape).join
 
 export const nodeSpaceSchema = z.object({
   name: z.string(),
-  disk: diskUsageSchema.nullable().default(null),
-  pruning: pruningSchema.nullable().default(null),
+  disk: diskUsageSchema.nullable(),
+  pruning: pruningSchema.nullable(),
   /** Can have the cause of what holds up pruning. */
-  agreement: agreementSchema.nullable().default(null),
+  agreement: agreementSchema.nullable(),
 });
 export type NodeSpace = z.infer<typeof nodeSpaceSchema>;

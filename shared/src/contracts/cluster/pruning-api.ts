@@ -15,12 +15,12 @@ export const pruningStateSchema = z.object({
   rules: z.string(),
   /** False while it may have messages whose erasure it has missed. */
   isReconciled: z.boolean(),
-  /** Whether it has compared all its messages, and waits only for votes on some. Release 0.4.0 does not say that. */
-  hasCompared: z.boolean().default(false),
+  /** Whether it has compared all its messages, and waits only for votes on some. */
+  hasCompared: z.boolean(),
   /** The node still has every erasure and every end of a key that was written after this time. */
   keptSinceMs: z.int().min(0),
-  /** The other members that it has not forgotten. Release 0.4.0 does not name them. */
-  members: z.array(z.string()).default([]),
+  /** The other members that it has not forgotten. */
+  members: z.array(z.string()),
 });
 export type PruningState = z.infer<typeof pruningStateSchema>;
 
@@ -42,9 +42,9 @@ export const holdingsSchema = z.object({
   /** The first entry that this response does not describe. The requested one if the node's log does not have it. */
   endSeq: seq,
   held: z.array(seq),
-  /** Entries that the node may lack by mistake, if it lacks them. Release 0.4.0 does not check that. */
+  /** Entries that the node may lack by mistake, if it lacks them. */
   unchecked: stretch.optional(),
-  /** Entries that it has pruned, or erased on request. Release 0.4.0 does not tell them from others that it lacks. */
-  final: z.array(stretch).optional(),
+  /** Entries that it has pruned, or erased on request. */
+  final: z.array(stretch),
 });
 export type Holdings = z.infer<typeof holdingsSchema>;

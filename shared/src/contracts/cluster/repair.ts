@@ -88,8 +88,7 @@ const setAsideSchema = z.object({
   messages: z
     .array(z.object({ seq: sizeSchema, id: hashSchema, topic: z.string(), author: z.string() }))
     .max(maxMessagesListed),
-  /** Null from nodes before release 0.5.0, which write nothing again. */
-  rewritten: rewrittenSchema.nullable().default(null),
+  rewritten: rewrittenSchema,
 });
 export type SetAsideReport = z.infer<typeof setAsideSchema>;
 

@@ -10,11 +10,7 @@ test('a group is failing from five failed attempts and a tenth of all', () => {
     [5, 95, 0.05, false],
     [47, 31, 47 / 78, true],
   ]) {
-    const activity = { failedLastMinute, doneLastMinute, workers: [] };
+    const activity = { failedLastMinute, doneLastMinute };
     assert.deepEqual([failingShare(activity), isFailing(activity)], expected);
   }
-});
-
-test('for an owner of release 0.4.0, the failures of its workers count', () => {
-  assert.equal(failingShare({ doneLastMinute: 5, workers: [{ failedLastMinute: 2 }, { failedLastMinute: 3 }] }), 0.5);
 });

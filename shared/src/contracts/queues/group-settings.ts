@@ -105,8 +105,8 @@ type KnownToAll =
 
 /**
  * The first release of each later setting. Any voter can become the owner of a group, so nodes list these settings in
- * their votes, and refuse to turn one on while a voter does not list it. Owners of release 0.4.0 look for
- * `orderAcrossAuthors` there.
+ * their votes, and refuse to turn one on while a voter does not list it. An entry stays while owners of the previous
+ * release look for it there.
  */
 export const addedSettings = {
   orderAcrossAuthors: '0.4.0',

@@ -64,7 +64,6 @@ export const leaseResponseSchema = z.object({ jobs: z.array(jobSchema) });
 export type LeaseResponse = z.infer<typeof leaseResponseSchema>;
 
 const reason = z.string().max(limits.failureReason).default('');
-/** Nodes of release 0.4.0 reject it. */
 const stack = z.string().max(limits.failureStack).optional();
 
 /** What a worker says about a job. */
@@ -168,8 +167,8 @@ const groupActivitySchema = z.object({
   /** Time since the last request of a worker; null if the owner has seen none. */
   idleMs: z.number().nullable(),
   doneLastMinute: count,
-  /** Attempts that workers reported as failed, and leases that ended. Nodes of release 0.4.0 do not send it. */
-  failedLastMinute: count.optional(),
+  /** Attempts that workers reported as failed, and leases that ended. */
+  failedLastMinute: count,
   /** Those with the newest requests, newest first. */
   workers: z.array(workerReportSchema),
 });

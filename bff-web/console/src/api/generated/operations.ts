@@ -393,7 +393,7 @@ export type RepairOperation = {
           readonly topic: string;
           readonly author: string;
         }>;
-        readonly rewritten: { readonly revocations: number; readonly erasures: number } | null;
+        readonly rewritten: { readonly revocations: number; readonly erasures: number };
       } | null;
     }>;
   };

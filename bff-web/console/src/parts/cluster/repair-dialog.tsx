@@ -119,10 +119,8 @@ function SetAside({ folder, firstSeq, endSeq, messages, rewritten }: SetAsideRep
           </li>
         ))}
       </ul>
-      {rewritten === null
-        ? 'This node is of an earlier release: repeat the revocations and erasures among these entries.'
-        : `Written again, so that they stay in force: revocations: ${count(rewritten.revocations)}, erasures: ${count(rewritten.erasures)}.`}{' '}
-      Repeat any changes of schemas and groups among them.
+      Written again, so that they stay in force: revocations: {count(rewritten.revocations)}, erasures:{' '}
+      {count(rewritten.erasures)}. Repeat any changes of schemas and groups among them.
     </li>
   );
 }

@@ -1,8 +1,8 @@
 import { usePolledQuery } from '../../api/use-query.ts';
 import { dateAndTime } from '../../format.ts';
 import { Body } from '../body.tsx';
+import { Problem } from '../problem.tsx';
 import { Untrusted } from '../untrusted.tsx';
-import { Unavailable } from './unavailable.tsx';
 
 interface FailedAttemptsProps {
   readonly group: string;
@@ -18,7 +18,7 @@ export function FailedAttempts({ group, id, hasFailed }: FailedAttemptsProps) {
   return (
     <section class="card" aria-labelledby="stacks-title">
       <h2 id="stacks-title">Stack traces</h2>
-      <Unavailable problem={problem} />
+      <Problem problem={problem} />
       {data?.failedAttempts.length === 0 && <p class="note">No worker has sent a stack trace for this job.</p>}
       {data?.failedAttempts.map(({ attempt, failedAt, worker, stack }, i) => (
         <details key={`${attempt} ${failedAt}`} class="attempt" open={i === 0}>

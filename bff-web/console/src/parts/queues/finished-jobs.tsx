@@ -5,10 +5,10 @@ import { usePolledQuery } from '../../api/use-query.ts';
 import { count, dateAndTime, excerpt } from '../../format.ts';
 import { type Column, DataTable } from '../data-table.tsx';
 import { Pager } from '../pager.tsx';
+import { Problem } from '../problem.tsx';
 import { JobBadge } from './job-badge.tsx';
 import { JobLink } from './job-link.tsx';
 import { shownCharacters } from './shown-characters.ts';
-import { Unavailable } from './unavailable.tsx';
 
 /** Lists the jobs of a group whose ending is recorded, newest first. */
 export function FinishedJobs({ group }: { readonly group: string }) {
@@ -18,7 +18,7 @@ export function FinishedJobs({ group }: { readonly group: string }) {
   const next = nextCursor(data?.finishedJobs.pageInfo);
   return (
     <>
-      <Unavailable problem={problem} />
+      <Problem problem={problem} />
       {jobs.length > 0 && (
         <DataTable
           caption="Finished jobs, newest first"

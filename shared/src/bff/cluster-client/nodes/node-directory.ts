@@ -30,7 +30,7 @@ const secondOpinionMs = 2_000;
 
 /**
  * The affinity of publishes, and of the feeds that wait for them. Other nodes then have no callers, and flush
- * less often. BFFs of release 0.4.0 use the same text.
+ * less often. BFFs of the previous release use the same text.
  */
 export const publishAffinity = 'keys';
 

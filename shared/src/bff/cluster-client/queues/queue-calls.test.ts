@@ -4,6 +4,7 @@ import { describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { partialFailureHeader } from '../../../contracts/headers.ts';
+import { operations } from '../../../contracts/operations.ts';
 import { errorHeaders } from '../../../contracts/problem.ts';
 import { leaseCallHeader } from '../../../contracts/queues/queue-api.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
@@ -159,35 +160,43 @@ test('an owner that cannot be reached is no reason for a gateway to reject other
   assert.deepEqual([error.extensions.group, errorHeaders(error)[partialFailureHeader]], ['jobs', '1']);
 });
 
-test('an owner of release 0.4.0 gets settlements without their stacks, and is not searched for what it lacks', async (t) => {
-  const settled = [];
-  await using node = await startScriptedNode(async (request, response) => {
-    if (request.url === '/healthz') return response.end('{}');
-    if (!request.url.endsWith('/settle')) return sendProblem(request, response, new GrapevineError('NOT_FOUND', 'No.'));
-    const { settlements } = await json(request);
-    if ('stack' in settlements[0]) return sendProblem(request, response, new GrapevineError('INVALID_ARGUMENT', 'No.'));
-    settled.push(...settlements);
-    return response.end('{"results":["settled"]}');
-  });
+const refusing = (error) => (request, response) =>
+  request.url === '/healthz' ? response.end('{}') : sendProblem(request, response, error);
+
+/** Treats an operation as one that the previous release lacks, until the test ends. */
+function markAsAdded(t, name) {
+  const operation = operations[name];
+  operations[name] = { ...operation, addedIn: '9.0.0' };
+  t.after(() => Object.assign(operations, { [name]: operation }));
+}
+
+test('without work queues, a conditional publish names the option that it needs', async (t) => {
+  await using node = await startScriptedNode(refusing(new GrapevineError('NOT_FOUND', 'No such path.')));
   const client = clientFor([node.url]);
   t.after(() => client.stop());
-  const failure = { outcome: 'retry', receipt: `${'0'.repeat(32)}.1.1.1.1`, reason: 'no ink' };
-  await client.call(ada, 'settle', { group: 'jobs', settlements: [{ ...failure, stack: 'at print' }] });
-  assert.deepEqual(settled, [failure]);
-  const summary = client.call(ada, 'summarizeDeadLetters', { group: 'jobs.dead' });
-  await assert.rejects(summary, { code: 'NOT_FOUND', message: /needs release 0\.5\.0/ });
+  const request = { message: { topic: 'seats', key: 'a1', body: 'ada', idempotencyKey: 'k' }, newest: null };
+  await assert.rejects(client.publishIf(ada, request), { code: 'UNAVAILABLE', message: /node\.queues\.voters/ });
+  await assert.rejects(client.call(ada, 'summarizeDeadLetters', { group: 'jobs.dead' }), { code: 'NO_QUORUM' });
 });
 
-test('a new node that names an owner of release 0.4.0 causes no search for what that lacks', async (t) => {
-  const refusing = (error) => (request, response) =>
-    request.url === '/healthz' ? response.end('{}') : sendProblem(request, response, error);
+test('nodes of the previous release are not searched for an operation that they lack', async (t) => {
+  markAsAdded(t, 'summarizeDeadLetters');
+  await using node = await startScriptedNode(refusing(new GrapevineError('NOT_FOUND', 'No such path.')));
+  const client = clientFor([node.url]);
+  t.after(() => client.stop());
+  const summary = client.call(ada, 'summarizeDeadLetters', { group: 'jobs.dead' });
+  await assert.rejects(summary, { code: 'NOT_FOUND', message: /needs release 9\.0\.0/ });
+});
+
+test('a new node that names an owner of the previous release causes no search for what that lacks', async (t) => {
+  markAsAdded(t, 'summarizeDeadLetters');
   const notOwner = new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner: 'node-1' } });
   await using old = await startScriptedNode(refusing(new GrapevineError('NOT_FOUND', 'No such path.')));
   await using other = await startScriptedNode(refusing(notOwner), [old.url]);
   const client = clientFor([other.url]);
   t.after(() => client.stop());
   const summary = client.call(ada, 'summarizeDeadLetters', { group: 'jobs.dead' });
-  await assert.rejects(summary, { code: 'NOT_FOUND', message: /needs release 0\.5\.0/ });
+  await assert.rejects(summary, { code: 'NOT_FOUND', message: /needs release 9\.0\.0/ });
 });
 
 test('a call with a short deadline follows the hint to the owner', async () => {

@@ -22,6 +22,7 @@ const searchMs = 250;
  * request waits because this process may be about to end, and the report would then be lost.
  */
 const reportMs = 1_000;
+const noQueues = 'None of the nodes has work queues.';
 
 /**
  * The members of requests for a group that decide how they are sent. Only requests for jobs have `count` and `waitMs`.
@@ -70,7 +71,7 @@ export class QueueCalls {
     try {
       return await this.#search(caller, topic, 'publishIf', request);
     } catch (error) {
-      const isUnknown = error instanceof GrapevineError && error.code === 'NOT_FOUND';
+      const isUnknown = error instanceof GrapevineError && (error.code === 'NOT_FOUND' || error.message === noQueues);
       throw namingGroup(isUnknown ? noConditions(topic) : error, topic);
     }
   }
@@ -97,9 +98,8 @@ export class QueueCalls {
       return { headers: { [leaseCallHeader]: call }, failed };
     };
     const leases = operation.method === 'POST' && operation.waits === 'forJobs';
-    const hasStacks = settlements.some(({ stack }) => stack !== undefined);
     // Results and stacks can be too large for a shared request.
-    const isLarge = hasStacks || settlements.some(({ result }) => result !== undefined);
+    const isLarge = settlements.some(({ result, stack }) => result !== undefined || stack !== undefined);
     const workGroup = name === 'work' && count === 1 && waitMs === 0 && !isLarge ? group : undefined;
     try {
       const { body } = await this.#search(caller, group, name, request, leases ? { beginAttempt, workGroup } : {});
@@ -107,11 +107,7 @@ export class QueueCalls {
       if (lostCall !== undefined) reported = this.#lost.report(caller, group, lostCall);
       return body;
     } catch (error) {
-      const isRejected = error instanceof GrapevineError && error.code === 'INVALID_ARGUMENT';
-      if (!hasStacks || !isRejected) throw namingGroup(error, group);
-      // Nodes of release 0.4.0 reject stacks.
-      const plain = { ...(request as object), settlements: settlements.map(({ stack: _stack, ...others }) => others) };
-      return await this.callOwner(caller, name, plain as unknown as RequestOf<Name>);
+      throw namingGroup(error, group);
     } finally {
       if (reported !== undefined && caller.signal?.aborted === true) {
         await Promise.race([reported, pause(reportMs, undefined)]);
@@ -169,13 +165,13 @@ export class QueueCalls {
   /** Adds a node without work queues to `avoid`. Throws `NO_QUORUM` if no other node is left. */
   #avoid(avoid: Set<string>, node: string): void {
     avoid.add(node);
-    if (!this.#calls.hasOthers(avoid)) throw new GrapevineError('NO_QUORUM', 'None of the nodes has work queues.');
+    if (!this.#calls.hasOthers(avoid)) throw new GrapevineError('NO_QUORUM', noQueues);
   }
 }
 
-/** A write can wait for the upgrade of its owner, and `NOT_FOUND` would seem to be about its key. */
+/** A write can wait for an owner, and `NOT_FOUND` would seem to be about its key. */
 function noConditions(topic: string): GrapevineError {
-  const detail = `Conditional publishes need node.queues.voters, and release 0.5.0 on the node that owns ${topic}.`;
+  const detail = `Conditional publishes need node.queues.voters, so that a node owns ${topic}.`;
   return new GrapevineError('UNAVAILABLE', detail, { retryAfterSeconds: 1 });
 }
 
