@@ -34,7 +34,7 @@ const saturating = [
   'test/e2e/http2/http2.long.test.ts',
   'test/e2e/end-users/nobody-stops-anybody.long.test.ts',
   'test/e2e/package/git-address.long.test.ts',
-  'test/e2e/previous-release/from-0.4.0.long.test.ts',
+  'test/e2e/previous-release/from-0.5.0.long.test.ts',
   'test/e2e/subscriptions/reconnection.long.test.ts',
 ];
 

@@ -84,7 +84,7 @@ async function assertPasses(logs: number, ...flags: string[]) {
   assert.deepEqual([report.ending, report.findings, report.logs], [0, [], logs]);
 }
 
-test('passes with nodes of the previous release on request, and after their restart with this one', async () => {
+test('passes with nodes that cannot sign on request, and after their restart with this one', async () => {
   await publishEverywhere();
   const { ending, kinds, unsigned } = await audit();
   assert.deepEqual([ending, new Set(kinds), unsigned], [2, new Set(['unsigned']), names]);
