@@ -5,6 +5,7 @@ import {
 } from '@grapevine/shared/contracts/cluster/repair.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
+import { withAddedField } from '../calls/added-field.ts';
 import { gatewayFor } from '../calls/gateway-client.ts';
 import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
@@ -25,10 +26,10 @@ interface RepairOptions extends TargetOptions {
 }
 
 const mutationWith = (
-  newerFields: string,
+  added: string,
 ): string => `mutation ($node: ID!, $origin: ID, $from: ID, $adopt: ID, $dryRun: Boolean) {
   repair(node: $node, origin: $origin, from: $from, adopt: $adopt, dryRun: $dryRun) {
-    node dryRun complete ${newerFields}
+    node dryRun complete ${added}
     origins {
       origin state size checked damaged mended treeNodes
       left { firstSeq endSeq damage why } fork { seq own other peer }
@@ -75,14 +76,9 @@ Examples:
     const client = await gatewayFor(context, options);
     const call = async (isDry: boolean): Promise<RepairReport> => {
       const responseSchema = z.object({ repair: repairReportSchema });
-      const callWith = (newerFields: string) =>
-        client.graphql(responseSchema, mutationWith(newerFields), { node, origin, from, adopt, dryRun: isDry });
-      const { repair } = await callWith('indexes').catch((error: unknown) => {
-        // A BFF of release 0.5.0 names the field that it does not know, and runs nothing.
-        if (error instanceof Error && error.message.includes('"indexes"')) return callWith('');
-        throw error;
-      });
-      return repair;
+      const variables = { node, origin, from, adopt, dryRun: isDry };
+      const send = (added: string) => client.graphql(responseSchema, mutationWith(added), variables);
+      return (await withAddedField('indexes', send)).repair;
     };
     const print = (report: RepairReport): void => {
       context.stdout.write(`${json ? printableJson(report) : describe(report, adopt, context)}\n`);
@@ -198,9 +194,7 @@ function describeSetAside({ origin, setAside }: OriginRepair, node: string): str
     `${origin} now has the history of ${peer}. ${node} had different ${entries(firstSeq, endSeq - 1)}; they are kept in its data folder, in ${printableLine(folder)}:`,
     ...messages.map(({ seq, id, topic, author }) => `  ${seq}  ${id}  ${topic}  ${printableLine(author)}`),
     ...(hidden > 0 ? [`  and ${hidden} more`] : []),
-    rewritten === null
-      ? `${node} or the BFF is of an earlier release: check the revocations and erasures among them, and repeat those that are missing.`
-      : `${node} has written the revocations and erasures among them again, so they stay in force (revocations: ${rewritten.revocations}, erasures: ${rewritten.erasures}).`,
+    `${node} has written the revocations and erasures among them again, so they stay in force (revocations: ${rewritten.revocations}, erasures: ${rewritten.erasures}).`,
     'Repeat any changes of schemas and groups among them. See docs/operate/forks.md.',
   ];
 }

@@ -119,15 +119,6 @@ test('queues that were not checked are named as such', async () => {
   assert.match((await readGroups(() => Promise.reject(new Error('No node.')))).unchecked, /not be checked: No node/);
 });
 
-test('queues are checked through a bff-web of release 0.4.0, which does not count failures', async () => {
-  const old = { ...group, activity: { waitingWorkers: 0, idleMs: 0, doneLastMinute: 0 } };
-  const send = async (document) => {
-    if (document.includes('failing')) throw new Error('Cannot query field "failing" on type "GroupActivity".');
-    return { queueGroups: { nodes: [old], pageInfo: { hasNextPage: false, endCursor: null } } };
-  };
-  assert.deepEqual(await readGroups(send), { groups: [group], unchecked: undefined });
-});
-
 test('different lists of voters are a problem, whatever the order of their names', () => {
   const problemsOf = (...lists) =>
     health({ nodes: lists.map((list, i) => node('abc'[i], { voters: [...list] })) }).problems;
