@@ -12,7 +12,6 @@ export interface NodeFacts extends NodeSpace, Omit<OwnerFacts, 'name'> {
   readonly trouble: string | null;
   readonly forks: number | null;
   readonly quarantined: number | null;
-  readonly mendedViews: number | null;
   readonly damage: { readonly records: number; readonly lastFoundAt: string | null } | null;
   readonly brokenObjects: readonly string[] | null;
 }
@@ -82,21 +81,14 @@ function quarantine({ name, quarantined }: NodeFacts): Found[] {
   return [{ sentence, runbook: 'docs/reference/runbooks.md#grapevinequarantine' }];
 }
 
-function recentDamage({ name, damage, mendedViews }: NodeFacts, nowMs: number): Found[] {
-  const found = (what: string): Found[] => [
-    {
-      sentence: `${name} has ${what}: check its disk and memory`,
-      runbook: 'docs/reference/runbooks.md#grapevinedatadamaged',
-    },
-  ];
-  // Release 0.4.0 reports only this count.
-  if (damage === null) {
-    return mendedViews ? found(`repaired ${counted(mendedViews, 'damaged record')} in its views since it started`) : [];
-  }
+function recentDamage({ name, damage }: NodeFacts, nowMs: number): Found[] {
+  if (damage === null) return [];
   const { records, lastFoundAt } = damage;
   // A node's clock may have been far ahead at that time, and the problem must still end.
   if (lastFoundAt === null || Math.abs(nowMs - Date.parse(lastFoundAt)) > recentDamageMs) return [];
-  return found(`found ${counted(records, 'damaged record')} so far, most recently at ${lastFoundAt}`);
+  const found = `${counted(records, 'damaged record')} so far, most recently at ${lastFoundAt}`;
+  const sentence = `${name} has found ${found}: check its disk and memory`;
+  return [{ sentence, runbook: 'docs/reference/runbooks.md#grapevinedatadamaged' }];
 }
 
 function brokenObjects(nodes: readonly NodeFacts[]): Problem[] {

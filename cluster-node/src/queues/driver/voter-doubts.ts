@@ -36,6 +36,11 @@ export class VoterDoubts {
     this.#failingSinceMs.getOrInsert(voter, nowMs);
   }
 
+  /** Whether the last request to a voter that has ended has failed. */
+  isFailing(voter: string): boolean {
+    return this.#failingSinceMs.has(voter);
+  }
+
   /** Whether the next response of a voter is likely to change something. */
   isInDoubt(voter: string): boolean {
     const doubts = this.#doubts.get(voter) ?? [];

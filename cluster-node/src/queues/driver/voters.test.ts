@@ -21,6 +21,7 @@ function votersWith(response, names = ['node-1', 'node-2'], rank = 'fit') {
     clock: { monotonicMs: () => timeMs },
     ask: async () => {
       other.questions++;
+      await other.delay;
       return response;
     },
     onResponse: () => {},
@@ -78,4 +79,29 @@ test('an unfit voter still takes part, and slots go to the voters of the best ra
 
 test('an unfit voter doubts itself, so that voters of release 0.5.0 take its slots', () => {
   assert.deepEqual(votersWith(vote, undefined, 'unfit').voters.standing(), { doubts: ['node-1'], rank: 'unfit' });
+});
+
+test('a voter that is too slow gets one request at a time, because each timeout costs it a connection', async () => {
+  const { voters, other, availableAt } = votersWith(vote);
+  const askTenTimes = async (fromMs) => {
+    const before = other.questions;
+    for (let i = 0; i < 10; i++) {
+      voters.ask(['node-2'], { requestId: i, claims: [] });
+      await availableAt(fromMs + 200 * i);
+    }
+    return other.questions - before;
+  };
+  await availableAt(0);
+  const late = Promise.withResolvers();
+  other.delay = late.promise;
+  assert.equal(await askTenTimes(0), 10);
+  const slow = Promise.withResolvers();
+  other.delay = slow.promise;
+  late.reject(new Error('timeout'));
+  await turn();
+  assert.equal(await askTenTimes(2_000), 1);
+  slow.resolve();
+  await turn();
+  other.delay = Promise.withResolvers().promise;
+  assert.equal(await askTenTimes(4_000), 10);
 });

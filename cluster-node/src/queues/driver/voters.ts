@@ -85,6 +85,8 @@ export class Voters {
   readonly #doubts: VoterDoubts;
   /** When the process of a voter was last asked. */
   readonly #asked = new Map<string, { readonly bootEpoch: number; readonly atMs: number }>();
+  /** The number of requests to each voter that have not ended. */
+  readonly #open = new Map<string, number>();
   /** Voters of which a request has ended, in whatever way. */
   readonly #tried = new Set<string>();
   /** Voters that are about to stop, with the start of their processes. */
@@ -236,30 +238,41 @@ export class Voters {
   }
 
   #ask(voter: MemberDigest, request: VoteRequest): void {
+    const { name, bootEpoch } = voter;
     const { clock } = this.#parts;
-    this.#asked.set(voter.name, { bootEpoch: voter.bootEpoch, atMs: clock.monotonicMs() });
+    const open = this.#open.get(name) ?? 0;
+    // A request that times out closes its connection. An overloaded voter would get new ones faster than it accepts
+    // them, and every other caller would wait behind these.
+    if (open > 0 && this.#doubts.isFailing(name)) return;
+    this.#open.set(name, open + 1);
+    this.#asked.set(name, { bootEpoch, atMs: clock.monotonicMs() });
+    const ended = (): void => {
+      this.#tried.add(name);
+      this.#open.set(name, (this.#open.get(name) ?? 1) - 1);
+    };
     this.#parts.ask(voter, request, timeoutMs).then(
       (response) => {
-        this.#tried.add(voter.name);
-        if (response === undefined) {
-          this.#incapable.set(voter.name, voter.bootEpoch);
-          return;
-        }
-        this.#capable.set(voter.name, voter.bootEpoch);
-        const { doubts, rank } = response;
-        this.#doubts.responded(voter.name, rank === undefined ? doubts : doubts.filter((name) => name !== voter.name));
-        if (rank === undefined) this.#ranks.delete(voter.name);
-        else this.#ranks.set(voter.name, rank);
-        if (response.isRecovering) this.#recovering.add(voter.name);
-        else this.#recovering.delete(voter.name);
-        this.#parts.onResponse(voter.name, response);
+        ended();
+        if (response === undefined) this.#incapable.set(name, bootEpoch);
+        else this.#responded(voter, response);
       },
       // No response is no vote.
       () => {
-        this.#tried.add(voter.name);
-        this.#asked.delete(voter.name);
-        this.#doubts.failed(voter.name, clock.monotonicMs());
+        ended();
+        this.#asked.delete(name);
+        this.#doubts.failed(name, clock.monotonicMs());
       },
     );
+  }
+
+  #responded({ name, bootEpoch }: MemberDigest, vote: Vote): void {
+    const { doubts, rank } = vote;
+    this.#capable.set(name, bootEpoch);
+    this.#doubts.responded(name, rank === undefined ? doubts : doubts.filter((doubted) => doubted !== name));
+    if (rank === undefined) this.#ranks.delete(name);
+    else this.#ranks.set(name, rank);
+    if (vote.isRecovering) this.#recovering.add(name);
+    else this.#recovering.delete(name);
+    this.#parts.onResponse(name, vote);
   }
 }
