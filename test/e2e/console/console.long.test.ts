@@ -73,8 +73,8 @@ test('the overview shows what takes the space, when a disk is full, and what hol
   const profile = await browser.newContext({ viewport: { width: 1_360, height: 900 } });
   t.after(() => profile.close());
   const nodes = [
-    { name: 'node-1', ...sampleSpace },
-    { name: 'node-2', disk: null, pruning: null },
+    { name: 'node-1', ...sampleSpace, agreement: null },
+    { name: 'node-2', disk: null, pruning: null, agreement: null },
   ];
   await profile.route('**/web/graphql', (route) =>
     route.request().postData()?.includes('query Space')
