@@ -4,7 +4,7 @@
  * stored as paused, and one that is ordered across authors with room for no job in flight. The true values are among
  * the added rules.
  *
- * A record with a field for each rule has to wait until no node of release 0.4.0 can be in the cluster. Such a node
+ * A record with a field for each rule has to wait until no node of release 0.5.0 can be in the cluster. Such a node
  * skips records with another version, an unknown kind or further bytes, and would deliver by outdated rules. One
  * release has to read the new record before the next one writes it. `fromStoredRules` then stays, for old logs.
  */

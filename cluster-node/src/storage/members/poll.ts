@@ -35,7 +35,7 @@ export class Poll {
     return this.#responses.map(({ holdings, held, ...member }) => ({
       ...member,
       copy: held.has(seq) ? 'kept' : absenceOf(seq, holdings, member.hasSameRules),
-      isFinal: holdings?.final?.some((stretch) => contains(stretch, seq)) ?? true,
+      isFinal: holdings?.final.some((stretch) => contains(stretch, seq)) ?? true,
     }));
   }
 }
