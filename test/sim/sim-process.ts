@@ -16,7 +16,7 @@ import { erasureRecord, withCopies } from '@grapevine/cluster-node/storage/views
 import type { IndexedLogStore } from '@grapevine/cluster-node/storage/views/indexed-log-store.ts';
 import type { PublishRequest } from '@grapevine/shared/contracts/messages/publish.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { createSweepers } from '../../cluster-node/src/start/start-sweepers.ts';
 import { type Bodies, localBodies } from '../../cluster-node/src/storage/archive/bodies.ts';
@@ -328,8 +328,15 @@ export class SimProcess {
     const simulatedClock: Clock = {
       wallMs: () => clock.now().wallMs,
       monotonicMs: () => clock.now().monotonicMs,
-      setTimer: () => {
-        throw new Error('the simulator schedules upkeep itself');
+      // Only for time limits: the simulator schedules upkeep itself.
+      setTimer: (callback, ms) => {
+        let isClosed = false;
+        this.#world.schedule(ms, () => void (isClosed || this.#isOver || callback()));
+        const close = (): void => {
+          isClosed = true;
+        };
+        const timer: Timer = { close, unref: () => timer };
+        return timer;
       },
     };
     const eraser = eraserOf(store, simulatedClock);

@@ -2,5 +2,8 @@ import type { KeyReader } from './conditions.ts';
 
 /** Requests can wait for their round while this node becomes unfit. The newest message of a key may then be a hole. */
 export function unlessUnfit(keys: KeyReader, mayDecide: () => boolean): KeyReader {
-  return { ...keys, newest: (topic, key) => (mayDecide() ? keys.newest(topic, key) : 'damaged') };
+  return {
+    first: (author, idempotencyKey) => keys.first(author, idempotencyKey),
+    newest: (topic, key) => (mayDecide() ? keys.newest(topic, key) : 'damaged'),
+  };
 }
