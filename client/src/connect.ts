@@ -14,10 +14,10 @@ import type { BodyFor, BodyOf, IfDeclared, JobPartOf } from './declared-types.ts
 import type { JobStatus, NarrowedJobStatus } from './queues/job-status.ts';
 import { endedBy } from './transport/when-aborted.ts';
 import { isBlob } from './json-text.ts';
-import { pause, retryForMs } from './transport/retry.ts';
+import { retryForMs } from './transport/retry.ts';
 import { draftOf, type Message, type PublishOptions, randomKey, readDraft, type UnsentMessage } from './message.ts';
 import { type AddOptions, type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queues/queue.ts';
-import { Api, type ApiOptions, type CallOptions } from './transport/api.ts';
+import { Api, type ApiOptions } from './transport/api.ts';
 import { type CountOptions, type MessageCount, readCount } from './reading/counts.ts';
 import { type FromOneEnd, type Page, type PageFilter, type PageOptions, readPage } from './reading/pages.ts';
 import { OwnReads } from './reading/own-reads.ts';
@@ -292,9 +292,8 @@ export class Grapevine {
   ): Promise<Published> {
     const draft = await readDraft(topic, body, options, this.#api.sealing);
     return this.#conditions.read(
-      (written, call) =>
-        publishDraftIf(this.#api, draft, { newest, written, hasOwnKey: !!options.idempotencyKey }, call),
-      this.#call(signal),
+      (written, call) => publishDraftIf(this.#api, draft, newest, written, !!options.idempotencyKey, call),
+      signal,
       'written',
     );
   }
@@ -316,14 +315,14 @@ export class Grapevine {
     options: UpdateOptions = {},
   ): Promise<Published> {
     const { signal } = options;
-    return updateKey(key, {
-      read: async (key) =>
-        (await this.messages<Body, Name>(topic, { last: 1, newestPerKey: true, filter: { key }, signal })).messages[0],
+    return updateKey(
+      key,
+      (key) => this.messages<Body, Name>(topic, { last: 1, newestPerKey: true, filter: { key }, signal }),
       change,
-      write: (key, body, newest) =>
+      (key, body, newest) =>
         this.publishIf(topic, body as BodyFor<Name>, { ...options, key, newest, idempotencyKey: randomKey() }),
-      pause: (ms) => pause(ms, signal),
-    });
+      signal,
+    );
   }
 
   /**
@@ -345,7 +344,7 @@ export class Grapevine {
     const drafts = await Promise.all(
       messages.map(({ topic, body, ...options }) => readDraft(topic, body, options, this.#api.sealing)),
     );
-    const results = await publishDrafts(this.#api, drafts, rest, this.#call(signal));
+    const results = await publishDrafts(this.#api, drafts, rest, { signal, retryForMs });
     return results.map((result) =>
       result.id === undefined
         ? { error: errorFrom(result.error, 'The message was refused.') }
@@ -417,7 +416,7 @@ export class Grapevine {
     warnOfUnknown(selection, 'first', 'after', 'last', 'before', 'filter', 'newestPerKey');
     return this.#reads.read(
       (consistencyToken, call) => readPage(this.#api, { ...selection, topic, consistencyToken }, call),
-      this.#call(signal),
+      signal,
     );
   }
 
@@ -432,7 +431,7 @@ export class Grapevine {
     warnOfUnknown(position, 'after', 'since');
     return this.#reads.read(
       (consistencyToken, call) => readCount(this.#api, { ...position, topic, consistencyToken }, call),
-      this.#call(signal),
+      signal,
     );
   }
 
@@ -600,7 +599,7 @@ export class Grapevine {
    * await grapevine.revoke({ subject: 'mallory' });
    */
   revoke(target: RevocationTarget, { signal }: Pick<PageOptions, 'signal'> = {}): Promise<Revoked> {
-    return revoke(this.#api, target, this.#call(signal));
+    return revoke(this.#api, target, { signal, retryForMs });
   }
 
   /**
@@ -610,7 +609,7 @@ export class Grapevine {
    * const { items } = await grapevine.revocations({ id: 'mallory' });
    */
   revocations({ id, signal }: { readonly id?: string; readonly signal?: AbortSignal } = {}): Promise<RevocationList> {
-    return listRevocations(this.#api, id, this.#call(signal));
+    return listRevocations(this.#api, id, { signal, retryForMs });
   }
 
   /**
@@ -648,11 +647,7 @@ export class Grapevine {
   #read<Data>(document: string, variables: object, signal: AbortSignal | undefined): Promise<Data> {
     return this.#reads.read(
       (required, call) => this.#api.graphql<Data>(document, variables, call, requiring(required)),
-      this.#call(signal),
+      signal,
     );
-  }
-
-  #call(signal: AbortSignal | undefined): CallOptions {
-    return { signal, retryForMs };
   }
 }

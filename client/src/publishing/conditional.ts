@@ -1,8 +1,9 @@
 import { GrapevineError } from '../client-error.ts';
 import type { Draft, Message } from '../message.ts';
 import { requiring } from '../reading/consistency.ts';
+import type { Page } from '../reading/pages.ts';
 import type { Api, CallOptions } from '../transport/api.ts';
-import { retryForMs } from '../transport/retry.ts';
+import { pause, retryForMs } from '../transport/retry.ts';
 import type { Published } from './publishing.ts';
 
 /**
@@ -12,22 +13,17 @@ import type { Published } from './publishing.ts';
 const firstPauseMs = 10;
 const lastPauseMs = 1_000;
 
-interface Condition {
-  readonly newest: string | null;
-  /** A token for the writes that the condition has to see. */
-  readonly written: string | undefined;
-  /** Whether the application has chosen the idempotency key. */
-  readonly hasOwnKey: boolean;
-}
-
 /**
  * Publishes a message if `newest` is the newest message of its key. Later reads of this client include the message, or
- * after `KEY_CHANGED`, the one that has prevented it.
+ * after `KEY_CHANGED`, the one that has prevented it. `written` is a token for the writes that the condition has to
+ * see. `hasOwnKey`: whether the application has chosen the idempotency key.
  */
 export async function publishDraftIf(
   api: Api,
   draft: Draft,
-  { newest, written, hasOwnKey }: Condition,
+  newest: string | null,
+  written: string | undefined,
+  hasOwnKey: boolean,
   options: CallOptions,
 ): Promise<Published> {
   const { topic, ...content } = draft;
@@ -45,25 +41,22 @@ export async function publishDraftIf(
     else api.coverage.add(token);
     return { id, heldBy, idMayChange };
   } catch (error) {
-    if (!(error instanceof GrapevineError)) throw error;
-    if (error.consistencyToken) api.coverage.add(error.consistencyToken);
+    if (error instanceof GrapevineError && error.consistencyToken) api.coverage.add(error.consistencyToken);
     throw error;
   }
 }
 
-/** The steps of `update`. */
-interface Update<Body> {
-  readonly read: (key: string) => Promise<Message<Body> | undefined>;
-  readonly change: (old: Message<Body> | undefined) => unknown;
-  readonly write: (key: string, body: unknown, newest: string | null) => Promise<Published>;
-  readonly pause: (ms: number) => Promise<void>;
-}
-
 /** Reads, changes and writes a key until no other write comes between, for up to `retryForMs`. */
-export async function updateKey<Body>(given: string, { read, change, write, pause }: Update<Body>): Promise<Published> {
+export async function updateKey<Body>(
+  given: string,
+  read: (key: string) => Promise<Page<Body>>,
+  change: (old: Message<Body> | undefined) => unknown,
+  write: (key: string, body: unknown, newest: string | null) => Promise<Published>,
+  signal: AbortSignal | undefined,
+): Promise<Published> {
   const lastRetryMs = Date.now() + retryForMs;
   for (let key = given, pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, lastPauseMs)) {
-    const old = await read(key);
+    const [old] = (await read(key)).messages;
     // Without its body, the message would count as absent, and be overwritten.
     if (old?.error) throw old.error;
     const body = await change(old);
@@ -73,7 +66,7 @@ export async function updateKey<Body>(given: string, { read, change, write, paus
       if (!(error instanceof GrapevineError) || error.code !== 'KEY_CHANGED' || Date.now() > lastRetryMs) throw error;
       // An end user's `card` is stored as `~ada~card`, unless keys are shared.
       key = error.key ?? key;
-      await pause(Math.random() * pauseMs);
+      await pause(Math.random() * pauseMs, signal);
     }
   }
 }

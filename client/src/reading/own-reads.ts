@@ -1,5 +1,6 @@
 import { GrapevineError } from '../client-error.ts';
 import type { CallOptions } from '../transport/api.ts';
+import { retryForMs } from '../transport/retry.ts';
 import type { Coverage } from './consistency.ts';
 
 type Read<Data> = (consistencyToken: string | undefined, options: CallOptions) => Promise<Data>;
@@ -21,23 +22,27 @@ export class OwnReads {
    * Calls `read` with the client's token. If no node has what it covers for `retryForMs`, one call throws `NOT_YET`
    * with the reason, and all others continue without these messages. A condition needs only the `part` `written`.
    */
-  async read<Data>(read: Read<Data>, options: CallOptions, part: 'token' | 'written' = 'token'): Promise<Data> {
+  async read<Data>(
+    read: Read<Data>,
+    signal: AbortSignal | undefined,
+    part: 'token' | 'written' = 'token',
+  ): Promise<Data> {
     const token = this.#coverage[part];
     const sinceMs = Date.now() - this.#waitedMs;
     const onRetry = (error: GrapevineError): void => {
       if (error.code !== 'NOT_YET') return;
       this.#waitedMs = Date.now() - sinceMs;
-      if (this.#waitedMs >= options.retryForMs) throw error;
+      if (this.#waitedMs >= retryForMs) throw error;
     };
     try {
-      const data = await read(token, { ...options, onRetry });
+      const data = await read(token, { signal, retryForMs, onRetry });
       this.#waitedMs = 0;
       return data;
     } catch (error) {
       this.#waitedMs &&= Date.now() - sinceMs;
       if (token === undefined || !(error instanceof GrapevineError) || error.code !== 'NOT_YET') throw error;
       this.#waitedMs = 0;
-      if (!this.#coverage.abandon(token)) return read(this.#coverage[part], options);
+      if (!this.#coverage.abandon(token)) return read(this.#coverage[part], { signal, retryForMs });
       throw new GrapevineError(
         'NOT_YET',
         'No reachable node has all messages that this client has seen. Their node is down, or they were lost with its disk. Further reads do not wait for them.',
