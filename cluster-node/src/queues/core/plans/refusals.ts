@@ -9,7 +9,7 @@ import type { RefusalsRecord, RefusedCall } from '../records/records.ts';
  * How long a refusal is kept at least, in milliseconds. Callers are promised ten minutes; the rest covers the wait for
  * the response, and the difference between right clocks.
  */
-export const refusalMs = 11 * 60_000;
+const refusalMs = 11 * 60_000;
 /** Refusals are forgotten together with the others of the same period, in milliseconds. */
 const periodMs = 30_000;
 /**
@@ -61,6 +61,11 @@ export class Refusals {
       period.endMs ??= monotonicMs + refusalMs;
       if (period.endMs <= monotonicMs) this.#periods.delete(untilMs);
     }
+  }
+
+  /** Whether a record can be erased. A node whose own clock is ahead would lack it after its next start. */
+  isObsolete({ atMs }: RefusalsRecord): boolean {
+    return this.#usualMs() > atMs + refusalMs;
   }
 
   has({ call }: RefusedCall): boolean {

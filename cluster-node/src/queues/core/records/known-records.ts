@@ -44,8 +44,7 @@ export class KnownRecords {
     if (record.kind === 'claim' || record.kind === 'accounted') return this.board.isObsolete(record.claim);
     if (record.kind === 'change') return this.marks.isObsolete(record);
     if (record.kind === 'release') return this.board.isObsolete(record.to);
-    // Only time ends a refusal.
-    if (record.kind === 'refusals') return false;
+    if (record.kind === 'refusals') return this.refusals.isObsolete(record);
     return this.groups.find(record.group)?.isReplaced(place) === true;
   }
 

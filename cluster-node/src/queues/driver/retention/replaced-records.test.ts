@@ -8,6 +8,7 @@ import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
 import { keepMs, RecordEraser } from '../../../storage/retention/record-eraser.ts';
 import { MemoryLogStore } from '../../../storage/views/memory-log-store.fixture.ts';
 import { refusalDrafts, refusedCall } from '../../core/plans/refusals.ts';
+import { KnownRecords } from '../../core/records/known-records.ts';
 import { encodeRecord } from '../../core/records/record-bytes.ts';
 import { readQueueRecords } from '../reading/stored-records.ts';
 import { replacedRecords } from './replaced-records.ts';
@@ -47,10 +48,12 @@ it('erases obsolete records after an hour, and nothing else', async () => {
   assert.equal(log.views.topic('jobs')?.count, 2);
 });
 
-it('refusals are obsolete only after their time, whatever the queues say', () => {
+it('refusals are obsolete only after their time, by the clocks of most members', () => {
   const atMs = 1_700_000_000_000;
   const [entry] = refusalDrafts([refusedCall('ada', [])], atMs, 'node-1');
-  const isObsolete = (minutes, isReplaced) =>
-    replacedRecords(() => isReplaced).isObsolete(entry, atMs + minutes * 60_000);
-  assert.deepEqual([isObsolete(10.5, true), isObsolete(12, false)], [false, true]);
+  const isObsolete = (usualMinutes, ownMinutes) => {
+    const known = new KnownRecords(() => atMs + usualMinutes * 60_000);
+    return replacedRecords((record) => known.isObsolete(record)).isObsolete(entry, atMs + ownMinutes * 60_000);
+  };
+  assert.deepEqual([isObsolete(10.5, 10.5), isObsolete(1, 120), isObsolete(12, 12)], [false, false, true]);
 });

@@ -1,6 +1,5 @@
 import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { ExpiringRecords } from '../../../storage/retention/record-eraser.ts';
-import { refusalMs } from '../../core/plans/refusals.ts';
 import { decodeRecord } from '../../core/records/record-bytes.ts';
 import type { PlacedRecord } from '../../core/records/records.ts';
 
@@ -12,9 +11,8 @@ export function replacedRecords(isReplaced: (record: PlacedRecord) => boolean): 
   return {
     name: 'queue records',
     topic: queuesTopic,
-    isObsolete: (entry, nowMs) => {
+    isObsolete: (entry) => {
       const record = entry.body && decodeRecord(entry.body);
-      if (record?.kind === 'refusals') return nowMs > record.atMs + refusalMs;
       return record !== undefined && isReplaced({ ...entry, record });
     },
     everyMs: 300_000,
