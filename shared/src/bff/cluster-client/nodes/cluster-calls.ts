@@ -80,7 +80,7 @@ export interface CallResponse<Body> {
  * A timeout counts against a node only if the caller's deadline left the node this many milliseconds. Otherwise one
  * client could choose very short deadlines, and make all others avoid a healthy node.
  */
-const fairTimeMs = 1_000;
+export const fairTimeMs = 1_000;
 
 /** The name under which streams count in a node's health, like an operation. */
 const streams = 'streams';

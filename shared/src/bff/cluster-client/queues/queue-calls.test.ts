@@ -247,3 +247,28 @@ test('a call with a short deadline follows the hint to the owner', async () => {
   const hurried = { ...ada, deadlineMs: calls.clock.monotonicMs() + 200 };
   assert.deepEqual(await new QueueCalls(calls).callOwner(hurried, 'removeGroup', { group: 'jobs' }), {});
 });
+
+test("one caller's short deadline does not make the calls of others go through another node", async (t) => {
+  const clock = new ManualClock();
+  await using owner = await startScriptedNode((_request, response) => response.end('{"results":["settled"]}'));
+  const notOwner = new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner: 'node-0' } });
+  await using other = await startScriptedNode(
+    (request, response) => {
+      if (request.headers[forwardHeader] === undefined) sendProblem(request, response, notOwner);
+      else response.end('{"results":["late"]}');
+    },
+    [],
+    () => owner.url,
+  );
+  for (const node of [owner, other]) node.others.push(other.url);
+  const client = clientFor([owner.url], 10_000, undefined, clock);
+  t.after(() => client.stop());
+  const settlements = [{ outcome: 'done', receipt: `${'0'.repeat(32)}.1.1.1.1` }];
+  const settle = async (caller) => (await client.call(caller, 'settle', { group: 'jobs', settlements })).results[0];
+  await until('the owner is known', async () => (await settle(ada)) === 'settled' && other.asked.length > 0);
+  await assert.rejects(settle({ ...ada, deadlineMs: clock.monotonicMs() }), { code: 'UPSTREAM_TIMEOUT' });
+  other.asked.length = 0;
+  const results = new Set();
+  await until('the owner is known again', async () => results.add(await settle(ada)) && other.asked.length > 0);
+  assert.deepEqual([...results], ['settled']);
+});

@@ -11,7 +11,7 @@ import { NodeFailure } from '../../../node-calls/node-failure.ts';
 import { pause } from '../../../resilience/pause.ts';
 import type { Caller } from '../caller.ts';
 import type { CallOptions } from '../nodes/call.ts';
-import type { CallResponse, ClusterCalls } from '../nodes/cluster-calls.ts';
+import { type CallResponse, type ClusterCalls, fairTimeMs } from '../nodes/cluster-calls.ts';
 import { LostLeases } from './lost-leases.ts';
 import { OwnerRoutes } from './owner-routes.ts';
 
@@ -146,6 +146,7 @@ export class QueueCalls {
       const sent = waitMs === 0 ? request : { ...(request as object), waitMs: leftMs };
       const target: CallOptions = owner === undefined ? { ...options, avoid } : this.#routes.to(owner, avoid, options);
       const isDirect = owner !== undefined && target.node === owner;
+      const isHurried = deadlineMs - clock.monotonicMs() < fairTimeMs;
       try {
         const response = await this.#calls.call({ ...caller, deadlineMs }, name, sent as RequestOf<Name>, target);
         const { node, status, body } = response;
@@ -155,7 +156,7 @@ export class QueueCalls {
         if (addedIn !== undefined && isLastChoice) break;
         this.#avoid(avoid, node);
       } catch (error) {
-        if (isDirect) this.#routes.failed(owner, error);
+        if (isDirect && !isHurried) this.#routes.failed(owner, error);
         const next = ownerIn(error);
         const isGone = owner !== undefined && next === undefined && isUnreachable(error);
         if (next === undefined && !isGone) throw error;
