@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import { sharedRules } from '../erasure-notes/shared-rules.ts';
 import { uncheckedHoles } from '../erasure-notes/unchecked-holes.ts';
 import { RetentionRules } from '../retention/rules.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
@@ -32,4 +34,38 @@ test('holes are checked when the time goes back, even if a member is listed befo
   peer = { rollCall: async () => ({ wallMs: clock.wallMs() - 3_600_000, state: 'refused' }) };
   await members.watch();
   assert.equal(uncheckedHoles.hasNew(log.flushed), true);
+});
+
+/** Starts a node whose roster has one other member. That gossips while `gossips` is set, and responds by `peer`. */
+async function startOneOfTwo(log) {
+  const clock = new ManualClock();
+  const [self, member] = ['self', 'other'].map((name) => ({ name, origin: new OriginLog(name).id }));
+  const other = { gossips: false, peer: undefined, lacking: new Map() };
+  const reachable = () => (other.gossips ? [member] : []);
+  const membership = { self, records: () => [self, member], reachable, forgotten: () => [] };
+  const members = new Members({
+    rules: new RetentionRules([]),
+    forgetAfterMs: 3_600_000,
+    store: log,
+    views: log.views,
+    replica: { membership, hasJoined: true, lackingOf: () => other.lacking },
+    clock,
+    peerNamed: () => other.peer,
+  });
+  const respondWith = (rules) => {
+    const state = { token: encodeToken(new Map()), rules, members: [] };
+    Object.assign(other, { gossips: true, peer: { rollCall: async () => ({ wallMs: clock.wallMs(), state }) } });
+  };
+  await members.watch();
+  return { members, clock, other, respondWith };
+}
+
+test('rules that no member has confirmed count as shared only until one contradicts them', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const { members, respondWith } = await startOneOfTwo(log);
+  assert.equal(members.hasSharedRules, true);
+  assert.equal(sharedRules(log.flushed), undefined);
+  respondWith('ab/never');
+  await members.watch();
+  assert.equal(members.hasSharedRules, false);
 });

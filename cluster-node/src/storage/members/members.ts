@@ -15,7 +15,7 @@ import { FirstResponses } from './first-responses.ts';
 import { OwnClock } from './own-clock.ts';
 import { RollCall, type RollCallParts, type Standing } from './roll-call.ts';
 import { Roster } from './roster.ts';
-import { otherVotersAmong, sharedRulesAmong } from './settings.ts';
+import { otherVotersAmong, retentionOf, sharedRulesAmong } from './settings.ts';
 import { isErasedEverywhere } from './verdicts.ts';
 
 export interface MembersParts extends Pick<RollCallParts, 'peerNamed' | 'views'> {
@@ -55,7 +55,7 @@ export class Members {
   readonly #ownClock: OwnClock;
   /** The digest of this node's retention rules, in hex. */
   readonly #retention: string;
-  /** The digest of the shared rules, in hex. */
+  /** The digest of the shared rules, in hex. Undefined until this node has found a majority. */
   #shared: string | undefined;
   readonly #first = new FirstResponses();
   /** Whether this node has joined, and has heard from the members that were reachable then or given up on them. */
@@ -108,8 +108,10 @@ export class Members {
     return !this.#first.hasAny && (this.#awaitsResponse() || (!hasTakenRoll && !this.isAlone));
   }
 
+  /** Until this node has found a majority, its own rules count unless a member contradicts them. */
   get hasSharedRules(): boolean {
-    return this.#shared === this.#retention || this.isAlone;
+    const counting = this.#shared === undefined ? retentionOf(this.#standings) : [this.#shared];
+    return counting.every((digest) => digest === this.#retention) || this.isAlone;
   }
 
   /** See `otherVotersAmong`. */

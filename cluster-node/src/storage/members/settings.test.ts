@@ -11,7 +11,7 @@ test('rules stay shared until a majority of all members has others', () => {
     ['new', ['new', 'old'], 'old', 'new'],
     ['old', ['new', 'new'], 'old', 'new'],
     ['new', [], 'old', 'new'],
-    ['new', [undefined], undefined, 'new'],
+    ['new', [undefined], undefined, undefined],
     ['new', ['old'], undefined, undefined],
   ]) {
     const standings = others.map((rules, i) => ({ rules: rules && `${rules}/${i}` }));

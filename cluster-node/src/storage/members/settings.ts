@@ -3,20 +3,21 @@ import { majorityOf } from '../../queues/core/ownership/voter.ts';
 import type { Standing } from './roll-call.ts';
 import { isMajority } from './verdicts.ts';
 
-/**
- * Returns the digest of the retention rules that a majority has. Without a majority, those from `before` stay. If there
- * are none, this node's `own` count unless a member contradicts them.
- */
+/** Returns the digest of the retention rules that a majority has. Without a majority, those from `before` stay. */
 export function sharedRulesAmong(
   own: string,
   standings: readonly Pick<Standing, 'rules'>[],
   before: string | undefined,
 ): string | undefined {
-  // The rest of `rules` is about pruning, which erases no message that a decision could need.
-  const digests = [own, ...standings.flatMap(({ rules }) => rules?.split('/', 1) ?? [])];
-  const groups = Map.groupBy(digests, (digest) => digest);
+  const groups = Map.groupBy([own, ...retentionOf(standings)], (digest) => digest);
   for (const [digest, { length }] of groups) if (isMajority(length, standings.length + 1)) return digest;
-  return before ?? (groups.size === 1 ? own : undefined);
+  return before;
+}
+
+/** The digests of the retention rules of the members that have responded. */
+export function retentionOf(standings: readonly Pick<Standing, 'rules'>[]): string[] {
+  // The rest of `rules` is about pruning, which erases no message that a decision could need.
+  return standings.flatMap(({ rules }) => rules?.split('/', 1) ?? []);
 }
 
 /**
