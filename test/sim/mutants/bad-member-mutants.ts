@@ -28,7 +28,7 @@ export const badMemberMutants: readonly Mutant[] = [
   mutant(
     'trusts what it has erased by an unconfirmed clock',
     'members/members.ts',
-    ['await store.maintain(uncheckAllHoles)', 'void 0'],
+    ['await store.maintain(goesBack ? uncheckAllHoles : noteUnconfirmedClock)', 'void 0'],
     scenarios,
   ),
   mutant(

@@ -90,7 +90,8 @@ export class Comparison {
   /** Whether this node has holes for which no other member has vouched yet. */
   get hasDoubtedHoles(): boolean {
     const { store, members } = this.#parts;
-    return (hadOtherRules(store.flushed, this.#rules) || !doubtedHoles.isEmpty(store.flushed)) && !members.isAlone;
+    const isAboutToDoubt = hadOtherRules(store.flushed, this.#rules) || members.isAboutToDoubt;
+    return (isAboutToDoubt || !doubtedHoles.isEmpty(store.flushed)) && !members.isAlone;
   }
 
   /** The stretch of a log in which this node may lack messages by mistake; undefined if there is none. */

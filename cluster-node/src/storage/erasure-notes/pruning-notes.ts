@@ -9,6 +9,7 @@
  * "pruning holes …"                                     see hole-notes.ts
  * "pruning doubts …"                                    see hole-notes.ts
  * "pruning shared rules"                                see shared-rules.ts
+ * "pruning unconfirmed clock"                           see unconfirmed-clock.ts
  * "pruning requested …"                                 see erased-on-request.ts
  * "pruning dead"                                        see dead-records.ts
  * ```

@@ -5,7 +5,7 @@ import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { sharedRules } from '../erasure-notes/shared-rules.ts';
-import { uncheckedHoles } from '../erasure-notes/unchecked-holes.ts';
+import { doubtedHoles, uncheckedHoles } from '../erasure-notes/unchecked-holes.ts';
 import { RetentionRules } from '../retention/rules.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { Members } from './members.ts';
@@ -68,4 +68,22 @@ test('rules that no member has confirmed count as shared only until one contradi
   respondWith('ab/never');
   await members.watch();
   assert.equal(members.hasSharedRules, false);
+});
+
+test('what a node has erased by its own clock is doubted once a member is back, also after a restart', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const kinds = [uncheckedHoles, doubtedHoles];
+  await log.maintain((batch) => kinds.map((notes) => notes.take(batch)));
+  const areNoted = () => kinds.map((notes) => !notes.isEmpty(log.flushed));
+  const cutOff = await startOneOfTwo(log);
+  cutOff.clock.advance(3_600_000);
+  await cutOff.members.watch();
+  assert.deepEqual([...areNoted(), cutOff.members.isAsking], [true, false, false]);
+  const { members, respondWith } = await startOneOfTwo(log);
+  respondWith(members.rulesDigest);
+  await members.watch();
+  assert.deepEqual(areNoted(), [true, true]);
+  await log.maintain((batch) => doubtedHoles.take(batch));
+  await members.watch();
+  assert.deepEqual(areNoted(), [true, false]);
 });

@@ -7,6 +7,7 @@ import { listForks } from '../../integrity/forks/fork-log.ts';
 import type { Replica } from '../../replication/core/replica.ts';
 import { noteSharedRules, sharedRules } from '../erasure-notes/shared-rules.ts';
 import { uncheckAllHoles } from '../erasure-notes/unchecked-holes.ts';
+import { endUnconfirmedClock, hasUnconfirmedClock, noteUnconfirmedClock } from '../erasure-notes/unconfirmed-clock.ts';
 import { endOtherRules } from '../retention/progress.ts';
 import type { RetentionRules } from '../retention/rules.ts';
 import type { LogStore } from '../store/log-store.ts';
@@ -114,6 +115,11 @@ export class Members {
     return counting.every((digest) => digest === this.#retention) || this.isAlone;
   }
 
+  /** Whether a member is back after this node has erased by its own clock, and `watch` has yet to note that. */
+  get isAboutToDoubt(): boolean {
+    return this.clock.hasHeardOthers && hasUnconfirmedClock(this.#parts.store.flushed);
+  }
+
   /** See `otherVotersAmong`. */
   get otherVoters(): string[] {
     return otherVotersAmong(this.voters, this.#standings);
@@ -157,7 +163,9 @@ export class Members {
     // the time goes back.
     const nowMs = clock.wallMs();
     const stopsWaiting = nowMs === 0 && clock.monotonicMs() >= this.#stopWaitingMs;
-    if (stopsWaiting || (nowMs > 0 && nowMs < this.#lastTimeMs - maxStepBackMs)) await store.maintain(uncheckAllHoles);
+    const goesBack = nowMs > 0 && nowMs < this.#lastTimeMs - maxStepBackMs;
+    if (stopsWaiting || goesBack) await store.maintain(goesBack ? uncheckAllHoles : noteUnconfirmedClock);
+    if (this.isAboutToDoubt) await store.maintain(endUnconfirmedClock);
     this.#hasStoppedWaiting ||= stopsWaiting;
     if (nowMs > 0) this.#lastTimeMs = nowMs;
   }
