@@ -87,3 +87,14 @@ test('what a node has erased by its own clock is doubted once a member is back, 
   await members.watch();
   assert.deepEqual(areNoted(), [true, false]);
 });
+
+test('a node to which no member responds is behind until it has copied what gossip reports', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const { members, other } = await startOneOfTwo(log);
+  other.gossips = true;
+  const aheadWith = (size) => {
+    other.lacking = new Map(size === 0 ? [] : [[new OriginLog('other').id, size]]);
+    return members.ahead;
+  };
+  assert.deepEqual([0, 10, 10, 0, 20].map(aheadWith), [[], ['other'], ['other'], [], []]);
+});

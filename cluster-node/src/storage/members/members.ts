@@ -1,5 +1,5 @@
 import type { MemberDifferences } from '@grapevine/shared/contracts/cluster/agreement.ts';
-import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
@@ -26,7 +26,7 @@ export interface MembersParts extends Pick<RollCallParts, 'peerNamed' | 'views'>
   readonly voters: readonly string[];
   readonly forgetAfterMs: number;
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
-  readonly replica: Pick<Replica, 'membership' | 'hasJoined'>;
+  readonly replica: Pick<Replica, 'membership' | 'hasJoined' | 'lackingOf'>;
   /** The clock of this machine. */
   readonly clock: Clock;
 }
@@ -61,6 +61,8 @@ export class Members {
   readonly #first = new FirstResponses();
   /** Whether this node has joined, and has heard from the members that were reachable then or given up on them. */
   #hasAsked = false;
+  /** Only the first lag counts, because under load a node keeps lacking the newest entries for a moment. */
+  #lagByGossip: 'none yet' | 'lasting' | 'over' = 'none yet';
   /** Roll calls in a row at which a reachable member has not responded. */
   #retries = 0;
   readonly #rollCall: RollCall;
@@ -127,6 +129,7 @@ export class Members {
 
   /** The reachable members that had entries at their first response which this node still lacks. */
   get ahead(): string[] {
+    if (!this.#first.hasAny) return this.#aheadByGossip();
     const ahead = this.#first.aheadOf(() => this.#ownVector());
     return ahead.length === 0 ? [] : this.#reachable().filter((name) => ahead.includes(name));
   }
@@ -222,6 +225,17 @@ export class Members {
       endOtherRules(batch, rules.digest(), this.clock.wallMs());
       noteSharedRules(batch, fromHex(shared));
     });
+  }
+
+  /** Requests can fail while gossip works: behind a firewall, with another clock, or to a member that starts slowly. */
+  #aheadByGossip(): string[] {
+    if (this.#lagByGossip === 'over') return [];
+    const { replica } = this.#parts;
+    const reachable = replica.membership.reachable();
+    const ahead = reachable.filter(({ origin }) => !covers(this.#ownVector(), replica.lackingOf(origin)));
+    if (ahead.length > 0) this.#lagByGossip = 'lasting';
+    else if (this.#lagByGossip === 'lasting' && reachable.length > 0) this.#lagByGossip = 'over';
+    return ahead.map(({ name }) => name);
   }
 
   #awaitsResponse(): boolean {
