@@ -62,10 +62,13 @@ async function startOneOfTwo(log) {
 
 test('rules that no member has confirmed count as shared only until one contradicts them', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
-  const { members, respondWith } = await startOneOfTwo(log);
+  const { members, other, respondWith } = await startOneOfTwo(log);
   assert.equal(members.hasSharedRules, true);
   assert.equal(sharedRules(log.flushed), undefined);
   respondWith('ab/never');
+  await members.watch();
+  assert.equal(members.hasSharedRules, false);
+  other.peer = undefined;
   await members.watch();
   assert.equal(members.hasSharedRules, false);
 });

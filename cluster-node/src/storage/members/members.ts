@@ -58,6 +58,7 @@ export class Members {
   readonly #retention: string;
   /** The digest of the shared rules, in hex. Undefined until this node has found a majority. */
   #shared: string | undefined;
+  #hasSeenOtherRules = false;
   readonly #first = new FirstResponses();
   /** Whether this node has joined, and has heard from the members that were reachable then or given up on them. */
   #hasAsked = false;
@@ -111,10 +112,9 @@ export class Members {
     return !this.#first.hasAny && (this.#awaitsResponse() || (!hasTakenRoll && !this.isAlone));
   }
 
-  /** Until this node has found a majority, its own rules count unless a member contradicts them. */
+  /** Until this node has found a majority, its own rules count unless a member has contradicted them. */
   get hasSharedRules(): boolean {
-    const counting = this.#shared === undefined ? retentionOf(this.#standings) : [this.#shared];
-    return counting.every((digest) => digest === this.#retention) || this.isAlone;
+    return (this.#shared === undefined ? !this.#hasSeenOtherRules : this.#shared === this.#retention) || this.isAlone;
   }
 
   /** Whether a member is back after this node has erased by its own clock, and `watch` has yet to note that. */
@@ -211,6 +211,7 @@ export class Members {
     );
     // Before it has joined, a node may not know that it has peers.
     if (hasJoined || standings.length > 0) this.#shared = sharedRulesAmong(this.#retention, standings, this.#shared);
+    this.#hasSeenOtherRules ||= retentionOf(standings).some((digest) => digest !== this.#retention);
     const isMissing = standings.some(({ name, hasToldTime }) => !hasToldTime && reachable.includes(name));
     this.#nextRollCallMs = clock.monotonicMs() + (isMissing ? backoffMs(retryMs, this.#retries) : rollCallMs);
     this.#retries = isMissing ? this.#retries + 1 : 0;
