@@ -72,12 +72,14 @@ export function startComparison(
   };
   repeat('leftovers', 'catching up with pruned logs', (stop) => comparison.removeLeftovers(stop));
   repeat('holes', 'fetching messages that were erased too early', (stop) => comparison.fillHoles(stop));
+  observeComparison(metrics, comparison, () => fetched);
+  // In insecure mode, no member can be asked, so every round would read the same holes in vain.
+  if (config.node.gossip.insecure) return comparison;
   const vouching = repeat('doubts', 'asking other members to vouch for holes', (stop) => comparison.vouch(stop));
   // Until these rounds end, the node's slots pause.
   const hurry = (): void => vouching.hurry(0);
   node.driver.events.on('membersChanged', hurry);
   node.driver.events.on('committed', (segments) => segments.some(({ segment }) => hasHoles(segment)) && hurry());
   hurry();
-  observeComparison(metrics, comparison, () => fetched);
   return comparison;
 }
