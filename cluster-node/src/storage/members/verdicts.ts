@@ -67,8 +67,8 @@ export function verdictOnHole(votes: readonly Vote[]): 'fetch' | 'leave' | 'unde
 }
 
 /**
- * Whether a node may take a hole for an absent message when it decides for the others: a member that could do so
- * itself has the same hole, or no member has the message.
+ * Whether a node may take a hole for an absent message when it decides for the others: a member with the same rules
+ * has the hole too, and not as unchecked; or all members respond, and none has the message.
  */
 export function isVouchedFor(votes: readonly Vote[]): boolean {
   return withCopy(votes, 'erased').length > 0 || votes.every(({ copy }) => copy !== 'kept' && copy !== 'unknown');
