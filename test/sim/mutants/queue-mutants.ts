@@ -38,8 +38,8 @@ export const queueMutants: readonly Mutant[] = [
   mutant(
     'starts without the settlements that a majority has',
     'ownership/ownership.ts',
-    "state === 'sampling' && this.#hasMajorityOfData(tenure)",
-    "state === 'sampling'",
+    'this.mayDecide && this.#hasMajorityOfData(tenure)',
+    'this.mayDecide',
   ),
   mutant(
     'delivers although no majority agreed to it lately',
