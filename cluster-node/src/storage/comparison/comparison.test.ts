@@ -5,7 +5,8 @@ import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { advanceKeptSince } from '../erasure-notes/kept-since.ts';
 import { beginComparison } from '../erasure-notes/missed-entries.ts';
-import { uncheckAllHoles, uncheckedHoles } from '../erasure-notes/unchecked-holes.ts';
+import { doubtedHoles, uncheckAllHoles, uncheckedHoles } from '../erasure-notes/unchecked-holes.ts';
+import { noteUnconfirmedClock } from '../erasure-notes/unconfirmed-clock.ts';
 import { resumeProgress } from '../retention/progress.ts';
 import { RetentionRules } from '../retention/rules.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
@@ -55,4 +56,18 @@ test('an interrupted comparison suspends the rules by size and by key only if it
   assert.deepEqual(stateAfterRestart(undefined), { continues: false, suspends: false });
   await advanceKeptSince(log, 100_000, 60_000);
   assert.deepEqual(stateAfterRestart(undefined), { continues: true, suspends: true });
+});
+
+test('a node does not vouch for what it may have erased by other rules or an unconfirmed clock', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const [earlier, later] = [1, 1_000].map((maxAgeSeconds) => new RetentionRules([{ topics: '*', maxAgeSeconds }]));
+  const members = { clock: new ManualClock(), newRollCall: () => undefined };
+  const written = new OriginLog('a').segment([{}]);
+  const { origin } = written.segment;
+  const doubtedWith = (rules) => new Comparison({ rules, store: log, members }).holdings(origin, 0).doubted;
+  await log.maintain((batch) => [doubtedHoles.take(batch), resumeProgress(batch, earlier.digest(), 1)]);
+  await log.commit([written]);
+  assert.deepEqual([earlier, later].map(doubtedWith), [null, { firstSeq: 0, endSeq: 1 }]);
+  await log.maintain(noteUnconfirmedClock);
+  assert.deepEqual(doubtedWith(earlier), { firstSeq: 0, endSeq: 1 });
 });

@@ -6,6 +6,7 @@ import type { Gap } from '../../replication/wire/segment.ts';
 import { hasEverPruned, keptSinceMs } from '../erasure-notes/kept-since.ts';
 import { hasMissed } from '../erasure-notes/missed-entries.ts';
 import { doubtedHoles, uncheckedHoles } from '../erasure-notes/unchecked-holes.ts';
+import { hasUnconfirmedClock } from '../erasure-notes/unconfirmed-clock.ts';
 import type { Members } from '../members/members.ts';
 import { endOtherRules, hadOtherRules } from '../retention/progress.ts';
 import { readHeads, sizeOf } from '../store/head-record.ts';
@@ -118,8 +119,10 @@ export class Comparison {
   /** Tells another member which entries of a log this node has not erased, from `from` on. Throws `DataDamage`. */
   holdings(origin: string, from: number): Holdings {
     const holdings = holdingsFrom(this.#parts.store.flushed, origin, from);
-    const unchecked = this.uncheckedIn(origin);
-    return { ...holdings, ...(unchecked && { unchecked: { firstSeq: unchecked.firstSeq, endSeq: unchecked.endSeq } }) };
+    const [unchecked, doubted] = [this.uncheckedIn(origin), this.#doubtedIn(origin)].map(
+      (stretch) => stretch && { firstSeq: stretch.firstSeq, endSeq: stretch.endSeq },
+    );
+    return { ...holdings, ...(unchecked && { unchecked }), doubted: doubted ?? null };
   }
 
   report(): Agreement {
@@ -166,6 +169,14 @@ export class Comparison {
     // Before it has joined, a node may not know that it has peers.
     if (replica.hasJoined && !doubtedHoles.isEmpty(store.flushed)) await askToVouch(this.#parts, tally, stop);
     return !tally.isEmpty;
+  }
+
+  /** The stretch of a log for whose holes this node cannot vouch; undefined if there is none. */
+  #doubtedIn(origin: string): Stretch | undefined {
+    const { flushed } = this.#parts.store;
+    const mayHaveErred = hadOtherRules(flushed, this.#rules) || hasUnconfirmedClock(flushed);
+    if (!mayHaveErred) return doubtedHoles.stretchIn(flushed, origin);
+    return { origin, firstSeq: 0, endSeq: sizeOf(flushed, origin) };
   }
 
   async #endOtherRules(): Promise<void> {

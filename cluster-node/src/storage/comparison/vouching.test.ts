@@ -27,9 +27,13 @@ async function storeWithHole() {
 }
 
 const lacking = { prunedFrom: 0, endSeq: 1, held: [], final: [] };
+const unchecked = { firstSeq: 0, endSeq: 1 };
 const responses = {
   erased: { hasSameRules: true, holdings: lacking },
-  unchecked: { hasSameRules: true, holdings: { ...lacking, unchecked: { firstSeq: 0, endSeq: 1 } } },
+  unchecked: { hasSameRules: true, holdings: { ...lacking, unchecked } },
+  doubted: { hasSameRules: true, holdings: { ...lacking, unchecked, doubted: unchecked } },
+  undoubted: { hasSameRules: true, holdings: { ...lacking, unchecked, doubted: null } },
+  undoubtedByOtherRules: { hasSameRules: false, holdings: { ...lacking, unchecked, doubted: null } },
   otherRules: { hasSameRules: false, holdings: lacking },
   keeps: { hasSameRules: true, holdings: { ...lacking, held: [0] } },
   down: { hasSameRules: false, holdings: undefined },
@@ -47,6 +51,9 @@ test('a copied hole is doubted until a sound member has it too, or no member kee
     [['keeps', 'unchecked'], true],
     [['keeps', 'otherRules'], true],
     [['down', 'unchecked'], true],
+    [['down', 'doubted'], true],
+    [['down', 'undoubtedByOtherRules'], true],
+    [['down', 'undoubted'], false],
     [['down', 'erased'], false],
     [['otherRules', 'unchecked'], false],
     [[], false],

@@ -3,7 +3,7 @@ import { contains } from '../store/quarantine.ts';
 import type { Vote } from './verdicts.ts';
 
 /** What one member has said about a part of a log. */
-export interface PollResponse extends Omit<Vote, 'copy' | 'isFinal'> {
+export interface PollResponse extends Omit<Vote, 'copy' | 'isFinal' | 'isUndoubted'> {
   /** Undefined if it has not responded. */
   readonly holdings: Holdings | undefined;
 }
@@ -36,6 +36,7 @@ export class Poll {
       ...member,
       copy: held.has(seq) ? 'kept' : absenceOf(seq, holdings, member.hasSameRules),
       isFinal: holdings?.final?.some((stretch) => contains(stretch, seq)) ?? true,
+      isUndoubted: holdings?.doubted === null || (holdings?.doubted !== undefined && !contains(holdings.doubted, seq)),
     }));
   }
 }

@@ -16,6 +16,8 @@ export interface Vote {
   readonly copy: 'kept' | 'erased' | 'hole' | 'not-received' | 'unknown';
   /** For a hole: whether the member has pruned the entry or erased it on request, or cannot rule that out. */
   readonly isFinal: boolean;
+  /** For a hole: whether the member says that it does not doubt it, although it may be unchecked. */
+  readonly isUndoubted: boolean;
   readonly hasSameRules: boolean;
   /** False while it may keep messages whose erasure it has missed. */
   readonly isReconciled: boolean;
@@ -68,10 +70,12 @@ export function verdictOnHole(votes: readonly Vote[]): 'fetch' | 'leave' | 'unde
 
 /**
  * Whether a node may take a hole for an absent message when it decides for the others: a member with the same rules
- * has the hole too, and not as unchecked; or all members respond, and none has the message.
+ * has the hole too, and does not doubt it; or all members respond, and none has the message.
  */
 export function isVouchedFor(votes: readonly Vote[]): boolean {
-  return withCopy(votes, 'erased').length > 0 || votes.every(({ copy }) => copy !== 'kept' && copy !== 'unknown');
+  const vouches = ({ copy, hasSameRules, isUndoubted }: Vote): boolean =>
+    copy === 'erased' || (copy === 'hole' && hasSameRules && isUndoubted);
+  return votes.some(vouches) || votes.every(({ copy }) => copy !== 'kept' && copy !== 'unknown');
 }
 
 /** Whether no other member can need the archive's copy of a message. */

@@ -46,6 +46,8 @@ export const holdingsSchema = z.object({
   held: z.array(seq),
   /** Entries that the node may lack by mistake, if it lacks them. Release 0.4.0 does not check that. */
   unchecked: stretch.optional(),
+  /** Unchecked entries outside this stretch are not doubted; null if none is. Release 0.5.0 does not say. */
+  doubted: stretch.nullable().optional(),
   /** Entries that it has pruned, or erased on request. Release 0.4.0 does not tell them from others that it lacks. */
   final: z.array(stretch).optional(),
 });
