@@ -284,7 +284,7 @@ test('a false gap over messages that a node has removes none of them', async () 
   await scenario.publish(a, topics.kept);
   await scenario.run(5_000);
   for (const liar of [a, b]) sendFalseGaps(liar, a.signer.origin);
-  a.process.comparison.holdings = () => ({ prunedFrom: 0, endSeq: 2, held: [] });
+  a.process.comparison.holdings = () => ({ prunedFrom: 0, endSeq: 2, held: [], final: [{ firstSeq: 0, endSeq: 3 }] });
   c.start();
   await scenario.run();
   assert.equal(c.replica.overtaken.size, 1);
@@ -304,7 +304,7 @@ test('a node does not prune the expired end of a log that a member can continue'
   const later = await scenario.publish(a, topics.kept);
   await scenario.run(5_000);
   for (const liar of [a, b]) sendFalseGaps(liar, origin);
-  a.process.comparison.holdings = () => ({ prunedFrom: 0, endSeq: 2, held: [] });
+  a.process.comparison.holdings = () => ({ prunedFrom: 0, endSeq: 2, held: [], final: [{ firstSeq: 0, endSeq: 3 }] });
   c.start();
   await scenario.run();
   assert.equal(shapeOf(c, origin), 'erased');
@@ -335,7 +335,7 @@ test('one member that claims to have erased everything takes nothing from a new 
   await scenario.publishExpiring(a, 2);
   const id = await scenario.publish(a, topics.kept);
   await scenario.run();
-  b.process.comparison.holdings = () => ({ prunedFrom: 0, endSeq: 3, held: [] });
+  b.process.comparison.holdings = () => ({ prunedFrom: 0, endSeq: 3, held: [], final: [{ firstSeq: 0, endSeq: 3 }] });
   await scenario.restart(c, () => c.loseData());
   await scenario.run();
   assert.ok(shows(c, id));

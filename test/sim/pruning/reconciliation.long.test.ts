@@ -37,7 +37,7 @@ test('one wrong member takes nothing from a node while the third is down', async
   const [a, b, c] = scenario.nodes;
   const kept = await scenario.publish(a, topics.kept);
   const restore = await eraseAfterBackup(scenario, await scenario.publish(a, topics.kept));
-  b.process.comparison.holdings = () => ({ prunedFrom: 0, endSeq: 2, held: [] });
+  b.process.comparison.holdings = () => ({ prunedFrom: 0, endSeq: 2, held: [], final: [{ firstSeq: 0, endSeq: 3 }] });
   a.crash(false);
   await scenario.restart(c, restore);
   await scenario.run();

@@ -1,5 +1,5 @@
 import type { MemberDifferences } from '@grapevine/shared/contracts/cluster/agreement.ts';
-import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
@@ -7,6 +7,7 @@ import { listForks } from '../../integrity/forks/fork-log.ts';
 import type { Replica } from '../../replication/core/replica.ts';
 import { noteSharedRules, sharedRules } from '../erasure-notes/shared-rules.ts';
 import { uncheckAllHoles } from '../erasure-notes/unchecked-holes.ts';
+import { endUnconfirmedClock, hasUnconfirmedClock, noteUnconfirmedClock } from '../erasure-notes/unconfirmed-clock.ts';
 import { endOtherRules } from '../retention/progress.ts';
 import type { RetentionRules } from '../retention/rules.ts';
 import type { LogStore } from '../store/log-store.ts';
@@ -15,7 +16,7 @@ import { FirstResponses } from './first-responses.ts';
 import { OwnClock } from './own-clock.ts';
 import { RollCall, type RollCallParts, type Standing } from './roll-call.ts';
 import { Roster } from './roster.ts';
-import { otherVotersAmong, sharedRulesAmong } from './settings.ts';
+import { otherVotersAmong, retentionOf, sharedRulesAmong } from './settings.ts';
 import { isErasedEverywhere } from './verdicts.ts';
 
 export interface MembersParts extends Pick<RollCallParts, 'peerNamed' | 'views'> {
@@ -25,7 +26,7 @@ export interface MembersParts extends Pick<RollCallParts, 'peerNamed' | 'views'>
   readonly voters: readonly string[];
   readonly forgetAfterMs: number;
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
-  readonly replica: Pick<Replica, 'membership' | 'hasJoined'>;
+  readonly replica: Pick<Replica, 'membership' | 'hasJoined' | 'lackingOf'>;
   /** The clock of this machine. */
   readonly clock: Clock;
 }
@@ -55,11 +56,14 @@ export class Members {
   readonly #ownClock: OwnClock;
   /** The digest of this node's retention rules, in hex. */
   readonly #retention: string;
-  /** The digest of the shared rules, in hex. */
+  /** The digest of the shared rules, in hex. Undefined until this node has found a majority. */
   #shared: string | undefined;
+  #hasSeenOtherRules = false;
   readonly #first = new FirstResponses();
   /** Whether this node has joined, and has heard from the members that were reachable then or given up on them. */
   #hasAsked = false;
+  /** Only the first lag counts, because under load a node keeps lacking the newest entries for a moment. */
+  #lagByGossip: 'none yet' | 'lasting' | 'over' = 'none yet';
   /** Roll calls in a row at which a reachable member has not responded. */
   #retries = 0;
   readonly #rollCall: RollCall;
@@ -108,8 +112,14 @@ export class Members {
     return !this.#first.hasAny && (this.#awaitsResponse() || (!hasTakenRoll && !this.isAlone));
   }
 
+  /** Until this node has found a majority, its own rules count unless a member has contradicted them. */
   get hasSharedRules(): boolean {
-    return this.#shared === this.#retention || this.isAlone;
+    return (this.#shared === undefined ? !this.#hasSeenOtherRules : this.#shared === this.#retention) || this.isAlone;
+  }
+
+  /** Whether a member is back after this node has erased by its own clock, and `watch` has yet to note that. */
+  get isAboutToDoubt(): boolean {
+    return this.clock.hasHeardOthers && hasUnconfirmedClock(this.#parts.store.flushed);
   }
 
   /** See `otherVotersAmong`. */
@@ -119,6 +129,7 @@ export class Members {
 
   /** The reachable members that had entries at their first response which this node still lacks. */
   get ahead(): string[] {
+    if (!this.#first.hasAny) return this.#aheadByGossip();
     const ahead = this.#first.aheadOf(() => this.#ownVector());
     return ahead.length === 0 ? [] : this.#reachable().filter((name) => ahead.includes(name));
   }
@@ -155,7 +166,9 @@ export class Members {
     // the time goes back.
     const nowMs = clock.wallMs();
     const stopsWaiting = nowMs === 0 && clock.monotonicMs() >= this.#stopWaitingMs;
-    if (stopsWaiting || (nowMs > 0 && nowMs < this.#lastTimeMs - maxStepBackMs)) await store.maintain(uncheckAllHoles);
+    const goesBack = nowMs > 0 && nowMs < this.#lastTimeMs - maxStepBackMs;
+    if (stopsWaiting || goesBack) await store.maintain(goesBack ? uncheckAllHoles : noteUnconfirmedClock);
+    if (this.isAboutToDoubt) await store.maintain(endUnconfirmedClock);
     this.#hasStoppedWaiting ||= stopsWaiting;
     if (nowMs > 0) this.#lastTimeMs = nowMs;
   }
@@ -198,6 +211,7 @@ export class Members {
     );
     // Before it has joined, a node may not know that it has peers.
     if (hasJoined || standings.length > 0) this.#shared = sharedRulesAmong(this.#retention, standings, this.#shared);
+    this.#hasSeenOtherRules ||= retentionOf(standings).some((digest) => digest !== this.#retention);
     const isMissing = standings.some(({ name, hasToldTime }) => !hasToldTime && reachable.includes(name));
     this.#nextRollCallMs = clock.monotonicMs() + (isMissing ? backoffMs(retryMs, this.#retries) : rollCallMs);
     this.#retries = isMissing ? this.#retries + 1 : 0;
@@ -212,6 +226,17 @@ export class Members {
       endOtherRules(batch, rules.digest(), this.clock.wallMs());
       noteSharedRules(batch, fromHex(shared));
     });
+  }
+
+  /** Requests can fail while gossip works: behind a firewall, with another clock, or to a member that starts slowly. */
+  #aheadByGossip(): string[] {
+    if (this.#lagByGossip === 'over') return [];
+    const { replica } = this.#parts;
+    const reachable = replica.membership.reachable();
+    const ahead = reachable.filter(({ origin }) => !covers(this.#ownVector(), replica.lackingOf(origin)));
+    if (ahead.length > 0) this.#lagByGossip = 'lasting';
+    else if (this.#lagByGossip === 'lasting' && reachable.length > 0) this.#lagByGossip = 'over';
+    return ahead.map(({ name }) => name);
   }
 
   #awaitsResponse(): boolean {
