@@ -7,7 +7,7 @@
  * `hidden` is the response for something that does not exist: an empty list, null, a silent stream or `NOT_FOUND`.
  * `unchanged` is a success that has no effect. Others are codes of errors.
  */
-export type Outcome = 'allowed' | 'hidden' | 'unchanged' | 'FORBIDDEN' | 'NODE_ALIVE';
+export type Outcome = 'allowed' | 'hidden' | 'unchanged' | 'FORBIDDEN' | 'INVALID_ARGUMENT' | 'NODE_ALIVE';
 
 export function allowedIf(condition: boolean): Outcome {
   return condition ? 'allowed' : 'FORBIDDEN';

@@ -94,8 +94,7 @@ export const writingRows: readonly Row[] = [
     ...publishingOnceIf,
     name: 'publish if a key is absent, with the idempotency key of a message in another topic',
     expected(may, topic) {
-      if (!may.read(topic) || !may.write(topic)) return allowedIf(may.read(topic) && may.post(topic));
-      return may.read('salaries') || may.publish('salaries') ? 'unchanged' : 'FORBIDDEN';
+      return may.read(topic) && may.write(topic) ? 'INVALID_ARGUMENT' : allowedIf(may.read(topic) && may.post(topic));
     },
     async prepare(stage) {
       const idempotencyKey = randomUUID();
