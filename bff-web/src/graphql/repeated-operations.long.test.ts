@@ -107,7 +107,6 @@ describe('repeated operations', () => {
     one: publish(input: { topic: "ordered", body: "1" }) { message { seq } }
     two: publish(input: { topic: "ordered", body: "2" }) { message { seq } }
   }`;
-    // More often than it takes until the document is compiled.
     for (let i = 0; i < 5; i++) assert.deepEqual((await web.graph(document)).errors, []);
     const { data } = await web.graph('{ messages(topic: "ordered", last: 20) { edges { node { body } } } }');
     const { edges = [] } = (data?.['messages'] ?? {}) as { edges?: { node: { body: string } }[] };
@@ -169,7 +168,7 @@ describe('repeated operations', () => {
     }
   });
 
-  test('a repeated operation gets the same response when it is compiled or cached', async () => {
+  test('a repeated operation gets the same response when it is cached', async () => {
     await publish('alike', 'grüße');
     const asked: readonly (readonly [string, Record<string, unknown>?])[] = [
       ['{ __typename }'],
@@ -221,10 +220,10 @@ describe('repeated operations', () => {
     'the default of a required variable': 'query ($n: Int! = 1) { topics(first: $n) { __typename } }',
     'the default of a time': 'query ($t: DateTime = "2026-01-01T00:00:00Z") { cluster { figures(since: $t) { at } } }',
     'a variable with the name of a method': 'query ($valueOf: Int) { topics(first: $valueOf) { __typename } }',
-    'a text that the compiler uses as a placeholder': `mutation {
+    'a text that graphql-jit uses as a placeholder': `mutation {
       publish(input: { topic: "inputs", body: "__MAGIC_DATE__33a9e76d_02e0_4128_8e92_3530ad3da74d0" }) { message { body } }
     }`,
-    'a name that the compiler uses as a placeholder': `{
+    'a name that graphql-jit uses as a placeholder': `{
       messages(topic: "inputs", filter: { headers: __MAGIC_DATE__33a9e76d_02e0_4128_8e92_3530ad3da74dx }) { totalCount }
     }`,
   };
@@ -285,7 +284,7 @@ describe('repeated operations', () => {
     assert.equal(pageCalls(), before);
   });
 
-  test('a compiled query returns the error of an overloaded cluster', async () => {
+  test('a repeated query returns the error of an overloaded cluster', async () => {
     for (const node of web.cluster.nodes)
       node.failure = new GrapevineError('OVERLOADED', 'Full.', { retryAfterSeconds: 7 });
     try {

@@ -20,7 +20,7 @@ interface Reply {
   readonly body: { readonly data?: unknown; readonly errors?: unknown };
 }
 
-/** Executions after which a query has been served by graphql-js, and by the cache or compiled code. */
+/** Executions after which a query has been served by graphql-js, and by the cache. */
 const repetitions = 4;
 
 /**

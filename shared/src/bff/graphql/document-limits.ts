@@ -99,7 +99,7 @@ function introspectionFieldsOf(document: DocumentNode): number {
 }
 
 /** Returns a function that counts the fields at all levels of a selection set, with each spread of a fragment. */
-export function expandedFieldsOf(document: DocumentNode): (set: SelectionSetNode) => number {
+function expandedFieldsOf(document: DocumentNode): (set: SelectionSetNode) => number {
   return folded(document, (_field, below) => 1 + below, add);
 }
 
