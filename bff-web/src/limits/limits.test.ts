@@ -83,6 +83,21 @@ test('limits the tokens of a document', async () => {
   assert.match(message, /at most 500 lexical tokens/);
 });
 
+test('limits the nesting of brackets, but not of those in texts', async () => {
+  assert.match(await refusal(`{ a(x: ${'['.repeat(300)}`), /at most 256 nested brackets/);
+  const inText = `{ messages(topic: "t", first: 1, filter: { key: "${'['.repeat(200)}" }) { totalCount } } # ${'['.repeat(99)}`;
+  assert.deepEqual((await web.graph(inText)).errors, []);
+});
+
+test('a document beyond a limit is refused before its fields are compared in pairs', async () => {
+  const conflicting = Array.from({ length: 31 }, (_, i) => `topic(name: "t${i}") { name }`).join(' ');
+  const { errors } = await web.graph(`{ ${conflicting} }`);
+  assert.deepEqual(
+    errors.map(({ message }) => message),
+    ['Expected at most 30 root fields, found 31.'],
+  );
+});
+
 test('limits the cost of a document, which depends on its page sizes', async () => {
   const page = (first: string) =>
     `{ topics(first: ${first}) { edges { cursor node { name count digest lastMessageAt } } } }`;

@@ -1,4 +1,14 @@
-import { type DocumentNode, GraphQLError, parse, type Source, specifiedRules, validate, visit } from 'graphql';
+import {
+  type DocumentNode,
+  GraphQLError,
+  Lexer,
+  parse,
+  Source,
+  specifiedRules,
+  TokenKind,
+  validate,
+  visit,
+} from 'graphql';
 import type { Plugin } from 'graphql-yoga';
 import { LRUCache } from 'lru-cache';
 import type { BffWebConfig } from '../../config/schema.ts';
@@ -17,12 +27,21 @@ const maxCharacters = 8 * 1024 * 1024;
  */
 const maxLocated = { characters: 32_768, lines: 1_000 };
 
+/** The parser and the rules recurse for each bracket, and a few hundred levels more would overflow the stack. */
+const maxNesting = 256;
+const nestingSteps = new Map<TokenKind, number>([
+  [TokenKind.BRACE_L, 1],
+  [TokenKind.BRACKET_L, 1],
+  [TokenKind.BRACE_R, -1],
+  [TokenKind.BRACKET_R, -1],
+]);
+
 /**
  * Parses and validates documents within their limits, and caches them. It replaces Yoga's cache, which limits only the
  * number of documents, whatever their size, and builds a key from the names of all validation rules for every request.
  */
 export function useDocuments(limits: DocumentLimits & Pick<BffWebConfig, 'maxTokens'>): Plugin {
-  const rules = [...specifiedRules, ...limitRules(limits)];
+  const ownRules = limitRules(limits);
   const parsed = new LRUCache<string, DocumentNode>({
     max: maxDocuments,
     maxSize: maxCharacters,
@@ -38,7 +57,10 @@ export function useDocuments(limits: DocumentLimits & Pick<BffWebConfig, 'maxTok
       if (valid.has(documentAST)) return setResult([]);
       // Each error can quote most of the document. So errors are not cached, and a long document gets only one.
       const maxErrors = documentAST.loc === undefined ? 1 : maxRequestErrors;
-      const errors = validate(schema, documentAST, rules, { maxErrors }).slice(0, maxErrors);
+      // The limits come first, because one of the specified rules takes quadratic time.
+      const exceeded = validate(schema, documentAST, ownRules, { maxErrors });
+      const found = exceeded.length > 0 ? exceeded : validate(schema, documentAST, specifiedRules, { maxErrors });
+      const errors = found.slice(0, maxErrors);
       if (errors.length === 0) valid.add(documentAST);
       setResult(errors);
     },
@@ -48,17 +70,27 @@ export function useDocuments(limits: DocumentLimits & Pick<BffWebConfig, 'maxTok
 function parseWithin(maxTokens: number, text: string): DocumentNode {
   const noLocation = text.length > maxLocated.characters || text.split(/\r\n|[\n\r]/).length > maxLocated.lines;
   try {
-    return withoutBlockStrings(parse(text, { maxTokens, noLocation }));
+    requireTokensWithin(maxTokens, text);
+    return withoutBlockStrings(parse(text, { noLocation }));
   } catch (error) {
-    if (!(error instanceof GraphQLError)) throw error;
-    if (error.message.includes('tokens. Parsing aborted')) {
-      const message = `Expected at most ${maxTokens} lexical tokens.`;
-      throw new GraphQLError(message, { extensions: { code: 'QUERY_TOO_COMPLEX' } });
-    }
     // Yoga adds this code only to errors of HTTP requests.
-    error.extensions['code'] = 'GRAPHQL_PARSE_FAILED' satisfies ErrorCode;
+    if (error instanceof GraphQLError) error.extensions['code'] ??= 'GRAPHQL_PARSE_FAILED' satisfies ErrorCode;
     throw error;
   }
+}
+
+/** Checks the number and the nesting of a document's tokens, without recursion. */
+function requireTokensWithin(maxTokens: number, text: string): void {
+  const lexer = new Lexer(new Source(text));
+  for (let [tokens, nesting] = [1, 0]; lexer.advance().kind !== TokenKind.EOF; tokens++) {
+    nesting += nestingSteps.get(lexer.token.kind) ?? 0;
+    if (tokens > maxTokens) throw tooComplex(`${maxTokens} lexical tokens`);
+    if (nesting > maxNesting) throw tooComplex(`${maxNesting} nested brackets`);
+  }
+}
+
+function tooComplex(limit: string): GraphQLError {
+  return new GraphQLError(`Expected at most ${limit}.`, { extensions: { code: 'QUERY_TOO_COMPLEX' } });
 }
 
 /**
