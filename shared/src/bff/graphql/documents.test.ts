@@ -37,3 +37,10 @@ test('validation ends after a few errors, each of which can quote the whole docu
   assert.equal(errorsOf(withKey('k'.repeat(40_000))).length, 1);
   assert.notEqual(errorsOf(withKey('k'))[0], errorsOf(withKey('k'))[0]);
 });
+
+test('two cycles of fragments are refused before their fragments are compared in pairs', () => {
+  const cycle = (name: string, length: number) =>
+    Array.from({ length }, (_, i) => `fragment ${name}${i} on Query { ...${name}${(i + 1) % length} }`).join(' ');
+  const [error] = errorsOf(parsed(`{ ...A0 ...B0 } ${cycle('A', 120)} ${cycle('B', 121)}`));
+  assert.match(error?.message ?? '', /^Cannot spread fragment "A0" within itself/);
+});

@@ -2,6 +2,7 @@ import {
   type DocumentNode,
   GraphQLError,
   Lexer,
+  NoFragmentCyclesRule,
   parse,
   Source,
   specifiedRules,
@@ -41,7 +42,8 @@ const nestingSteps = new Map<TokenKind, number>([
  * number of documents, whatever their size, and builds a key from the names of all validation rules for every request.
  */
 export function useDocuments(limits: DocumentLimits & Pick<BffWebConfig, 'maxTokens'>): Plugin {
-  const ownRules = limitRules(limits);
+  // One of the specified rules recurses for each pair of fragments in two cycles, which would overflow the stack.
+  const firstRules = [...limitRules(limits), NoFragmentCyclesRule];
   const parsed = new LRUCache<string, DocumentNode>({
     max: maxDocuments,
     maxSize: maxCharacters,
@@ -58,7 +60,7 @@ export function useDocuments(limits: DocumentLimits & Pick<BffWebConfig, 'maxTok
       // Each error can quote most of the document. So errors are not cached, and a long document gets only one.
       const maxErrors = documentAST.loc === undefined ? 1 : maxRequestErrors;
       // The limits come first, because one of the specified rules takes quadratic time.
-      const exceeded = validate(schema, documentAST, ownRules, { maxErrors });
+      const exceeded = validate(schema, documentAST, firstRules, { maxErrors });
       const found = exceeded.length > 0 ? exceeded : validate(schema, documentAST, specifiedRules, { maxErrors });
       const errors = found.slice(0, maxErrors);
       if (errors.length === 0) valid.add(documentAST);
