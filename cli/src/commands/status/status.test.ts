@@ -105,6 +105,16 @@ test('problems are counted in the first line and have a runbook; old damage is o
   );
 });
 
+test('works with a BFF of release 0.5.0, which reports no unfitness', async () => {
+  const message = 'Cannot query field "unfitness" on type "ClusterNode".';
+  const refusal = { errors: [{ message, extensions: { code: 'GRAPHQL_VALIDATION_FAILED' } }] };
+  const respond = ({ body }, response) =>
+    body.query.includes('unfitness') ? sendJson(response, 400, refusal) : sendJson(response, 200, report('equal', []));
+  await using gateway = await gatewayOf(respond, signers());
+  const { code, stdout } = await runCommand(['status', ...gateway.target]);
+  assert.deepEqual([code, stdout.split('\n')[0]], [0, 'equal: all 2 replicas agree']);
+});
+
 test('--json says so if the queues could not be checked', async () => {
   const { problems, unchecked } = JSON.parse((await statusWith(signers(), [{}], report('equal', []), '--json')).stdout);
   assert.deepEqual([problems, unchecked], [[], 'The queues could not be checked: The response is malformed.']);
