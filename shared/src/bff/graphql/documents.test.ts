@@ -4,7 +4,7 @@ import { buildSchema, type DocumentNode, execute, type GraphQLError, print } fro
 import { useDocuments } from './documents.ts';
 
 const schema = buildSchema('input Filter { key: String } type Query { echo(text: String, filter: Filter): String }');
-const plugin = useDocuments({ mode: 'production', maxDepth: 12, maxAliases: 30, maxTokens: 2_000 });
+const plugin = useDocuments({ mode: 'production', maxDepth: 12, maxAliases: 30, maxTokens: 100_000 });
 
 function parsed(text: string): DocumentNode {
   const documents: DocumentNode[] = [];
@@ -43,4 +43,16 @@ test('two cycles of fragments are refused before their fragments are compared in
     Array.from({ length }, (_, i) => `fragment ${name}${i} on Query { ...${name}${(i + 1) % length} }`).join(' ');
   const [error] = errorsOf(parsed(`{ ...A0 ...B0 } ${cycle('A', 120)} ${cycle('B', 121)}`));
   assert.match(error?.message ?? '', /^Cannot spread fragment "A0" within itself/);
+});
+
+test('a chain of fragments cannot overflow the stack, however many tokens are allowed', () => {
+  const chain = (length: number) => {
+    const links = Array.from({ length }, (_, i) => `fragment F${i} on Query { ...F${i + 1} }`);
+    return `{ ...F0 } ${links.join(' ')} fragment F${length} on Query { echo(filter: { key: "k" }) }`;
+  };
+  assert.throws(() => errorsOf(parsed(chain(10_000))), {
+    message: 'Expected at most 1000 selection sets.',
+    extensions: { code: 'QUERY_TOO_COMPLEX' },
+  });
+  assert.deepEqual(errorsOf(parsed(chain(998))), []);
 });

@@ -30,6 +30,11 @@ const maxLocated = { characters: 32_768, lines: 1_000 };
 
 /** The parser and the rules recurse for each bracket, and a few hundred levels more would overflow the stack. */
 const maxNesting = 256;
+/**
+ * Rules and executors also recurse through fragments, whose nesting no bracket shows. Only a document with more than
+ * the default of `maxTokens` can have this many selection sets.
+ */
+const maxSelectionSets = 1_000;
 const nestingSteps = new Map<TokenKind, number>([
   [TokenKind.BRACE_L, 1],
   [TokenKind.BRACKET_L, 1],
@@ -73,7 +78,9 @@ function parseWithin(maxTokens: number, text: string): DocumentNode {
   const noLocation = text.length > maxLocated.characters || text.split(/\r\n|[\n\r]/).length > maxLocated.lines;
   try {
     requireTokensWithin(maxTokens, text);
-    return withoutBlockStrings(parse(text, { noLocation }));
+    const document = parse(text, { noLocation });
+    requireFewSelectionSets(document);
+    return withoutBlockStrings(document);
   } catch (error) {
     // Yoga adds this code only to errors of HTTP requests.
     if (error instanceof GraphQLError) error.extensions['code'] ??= 'GRAPHQL_PARSE_FAILED' satisfies ErrorCode;
@@ -89,6 +96,15 @@ function requireTokensWithin(maxTokens: number, text: string): void {
     if (tokens > maxTokens) throw tooComplex(`${maxTokens} lexical tokens`);
     if (nesting > maxNesting) throw tooComplex(`${maxNesting} nested brackets`);
   }
+}
+
+function requireFewSelectionSets(document: DocumentNode): void {
+  let sets = 0;
+  visit(document, {
+    SelectionSet() {
+      if (++sets > maxSelectionSets) throw tooComplex(`${maxSelectionSets} selection sets`);
+    },
+  });
 }
 
 function tooComplex(limit: string): GraphQLError {
