@@ -41,8 +41,10 @@ test('validation ends after a few errors, each of which can quote the whole docu
 test('two cycles of fragments are refused before their fragments are compared in pairs', () => {
   const cycle = (name: string, length: number) =>
     Array.from({ length }, (_, i) => `fragment ${name}${i} on Query { ...${name}${(i + 1) % length} }`).join(' ');
-  const [error] = errorsOf(parsed(`{ ...A0 ...B0 } ${cycle('A', 120)} ${cycle('B', 121)}`));
-  assert.match(error?.message ?? '', /^Cannot spread fragment "A0" within itself/);
+  const firstError = (before: string) =>
+    errorsOf(parsed(`{ ...A0 ...B0 } ${before} ${cycle('A', 110)} ${cycle('B', 111)}`))[0]?.message ?? '';
+  assert.match(firstError(''), /^Cannot spread fragment "A0" within itself/);
+  assert.match(firstError('fragment A0 on Query { echo } fragment B0 on Query { echo }'), /only one fragment named/);
 });
 
 test('a chain of fragments cannot overflow the stack, however many tokens are allowed', () => {

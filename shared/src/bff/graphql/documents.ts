@@ -7,6 +7,7 @@ import {
   Source,
   specifiedRules,
   TokenKind,
+  UniqueFragmentNamesRule,
   validate,
   visit,
 } from 'graphql';
@@ -48,7 +49,8 @@ const nestingSteps = new Map<TokenKind, number>([
  */
 export function useDocuments(limits: DocumentLimits & Pick<BffWebConfig, 'maxTokens'>): Plugin {
   // One of the specified rules recurses for each pair of fragments in two cycles, which would overflow the stack.
-  const firstRules = [...limitRules(limits), NoFragmentCyclesRule];
+  // A second fragment of the same name can hide a cycle.
+  const firstRules = [...limitRules(limits), UniqueFragmentNamesRule, NoFragmentCyclesRule];
   const parsed = new LRUCache<string, DocumentNode>({
     max: maxDocuments,
     maxSize: maxCharacters,
