@@ -133,7 +133,9 @@ describe('nodes with small disks refuse, take a revocation and recover after a f
     await requireRevocation('reporter');
     await erase(ballast);
     await until('there is room', () => call('settle', { group, settlements: [refused] }), deadlineMs);
-    const statuses = (await call('readJobs', { group, ids: jobs.slice(0, 100) })).jobs;
+    // A full disk has made the group change its owner, and a new owner writes results again before it shows them.
+    const read = () => call('readJobs', { group, ids: jobs.slice(0, 100) });
+    const { jobs: statuses } = await until('there is room for the results', read, deadlineMs);
     assert.deepEqual(new Set(statuses.map(({ state }) => state)).difference(new Set(['waiting'])), new Set(['done']));
     await erase(jobs);
     await requireRecovery();
