@@ -5,7 +5,7 @@
  * "pruning unconfirmed clock"     no member has told its time since
  * ```
  *
- * Its holes are doubted only once a member is back. Until then, nobody could vouch for them, and the only voter of two
+ * Its holes are doubted only once a member is back. Until then, no node could vouch for them, and the only voter of two
  * nodes would decide nothing for as long as the other one is lost.
  */
 import type { Batch } from '../store/batch.ts';
