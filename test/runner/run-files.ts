@@ -1,5 +1,5 @@
 import type { FileReport } from './file-report.ts';
-import { replacesTime } from './replaces-time.ts';
+import { needsOwnProcess } from './own-process.ts';
 import { TestProcess } from './test-process.ts';
 
 export interface Tally {
@@ -28,7 +28,7 @@ export async function runTestFiles(
     using shared = new TestProcess();
     const next = (): string | undefined => lists.find((list) => list.length > 0)?.shift();
     for (let file = next(); file !== undefined; file = next()) {
-      using own = replacesTime(file) ? new TestProcess() : undefined;
+      using own = needsOwnProcess(file) ? new TestProcess() : undefined;
       const report = await (own ?? shared).run(file, timeoutMs);
       print(report.print());
       reports.push(report);

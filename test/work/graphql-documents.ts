@@ -1,0 +1,3 @@
+import type { WorstInput } from './worst-input.ts';
+
+export const graphqlDocuments: readonly WorstInput[] = [];
