@@ -1,6 +1,6 @@
 #!/bin/sh
 //bin/sh -c '(sh -c "kill -HUP \$\$") || exit 1' 2>/dev/null && export GRAPEVINE_HANGUP=ignored || unset GRAPEVINE_HANGUP
-//bin/sh -c :; runtime=$(readlink -f "$0" 2>/dev/null); runtime=${runtime%/*}/../node_modules/.bin/node; [ -x "$runtime" ] || runtime=node; export NODE_USE_SYSTEM_CA="${NODE_USE_SYSTEM_CA-1}"; exec "$runtime" "$0" "$@"
+//bin/sh -c :; runtime=$(readlink -f "$0" 2>/dev/null); runtime=${runtime%/*}/../node_modules/.bin/node; [ -x "$runtime" ] || runtime=node; export NODE_USE_SYSTEM_CA="${NODE_USE_SYSTEM_CA-1}"; exec "$runtime" --disallow-code-generation-from-strings "$0" "$@"
 /**
  * Entry point of the command line. The first lines are a shell script, and comments in JavaScript. The rest is a module
  * for any version of Node.
@@ -12,6 +12,9 @@
  *
  * Companies install their own certificate authorities in the system. Node trusts them only if this variable was set
  * when it started.
+ *
+ * The programs forbid generated code themselves, by starting Node again if necessary. Doing so before they are loaded
+ * saves most of that time, and the flag in the shell's command saves the rest.
  */
 import { spawn } from 'node:child_process';
 import { existsSync, realpathSync } from 'node:fs';
@@ -34,6 +37,7 @@ if (!existsSync(setup)) {
   process.stderr.write(`grapevine: not set up yet; run: node ${setup}\n`);
   process.exitCode = 1;
 } else if (realpathSync(process.execPath) === realpathSync(runtime)) {
+  (await import('../shared/src/process/generated-code.js')).forbidGeneratedCode(process);
   const isSingle = process.argv.includes('--single');
   if (isSingle) (await import('./single-process.js')).saveMemory();
   module.enableCompileCache(fileURLToPath(new URL('../node_modules/.cache/compile', import.meta.url)));

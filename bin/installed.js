@@ -25,6 +25,7 @@ export async function runInstalled() {
   const cache = cacheFolder();
   if (isRecentEnough(process.versions.node, version)) {
     requireBuilt();
+    (await import('../shared/src/process/generated-code.js')).forbidGeneratedCode(process);
     if (isSingle) (await import('./single-process.js')).saveMemory();
     if (cache !== undefined) {
       process.env.NODE_COMPILE_CACHE ??= join(cache, 'compiled');

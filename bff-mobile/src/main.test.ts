@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
+import { noGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { checkoutProgram } from '../../bin/package/checkout-programs.ts';
 
@@ -26,7 +27,9 @@ function start(name: string, bffMobile: Record<string, unknown>, edgeKey = 'edge
   const secrets = { edgeKeyFile: join(folder, edgeKey), clusterKeyFile: join(folder, 'cluster.key') };
   writeFileSync(file, JSON.stringify({ secrets, bffMobile: { seeds, ...bffMobile } }));
   const main = checkoutProgram('bff-mobile/src/main');
-  return spawn(process.execPath, [main, '--config', file], { stdio: ['ignore', 'pipe', 'pipe', 'ipc'] });
+  return spawn(process.execPath, [noGeneratedCode, main, '--config', file], {
+    stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+  });
 }
 
 async function failure(child: ChildProcess): Promise<string> {

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
+import { noGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { checkoutProgram } from '../../bin/package/checkout-programs.ts';
 
@@ -23,7 +24,9 @@ function start(name: string, bffWeb: Record<string, unknown>, edgeKey = 'edge.ke
   const secrets = { edgeKeyFile: join(folder, edgeKey), clusterKeyFile: join(folder, 'cluster.key') };
   writeFileSync(file, JSON.stringify({ secrets, bffWeb: { seeds, ...bffWeb } }));
   const main = checkoutProgram('bff-web/src/main');
-  return spawn(process.execPath, [main, '--config', file], { stdio: ['ignore', 'pipe', 'pipe', 'ipc'] });
+  return spawn(process.execPath, [noGeneratedCode, main, '--config', file], {
+    stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+  });
 }
 
 test('reports to its supervisor when it listens, handles requests, and stops on SIGTERM', async () => {

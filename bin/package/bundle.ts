@@ -68,7 +68,7 @@ export async function bundle({
       },
     ],
     onLog: (level, log) => {
-      // A library of lmdb evaluates its own code, on other platforms than Node.
+      // A library of lmdb calls `eval`, which `load-lmdb.ts` replaces meanwhile.
       if (level === 'warn' && log.code !== 'EVAL') throw new Error(`${Object.values(entries)}: ${log.message}`);
     },
   });

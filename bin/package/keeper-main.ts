@@ -15,7 +15,10 @@ import { decodeJwt } from 'jose';
 import { signToken } from '../../cli/src/tokens/sign-token.ts';
 import { systemClock } from '../../shared/src/ports/clock.ts';
 import { systemRandom } from '../../shared/src/ports/random.ts';
+import { forbidGeneratedCode } from '../../shared/src/process/generated-code.js';
 import type { KeeperRequest, KeeperResponse, Started, StartRequest, TokenOptions } from './keeper-messages.ts';
+
+forbidGeneratedCode(process);
 
 interface ReadyEvent {
   readonly gateway: string;

@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
+import { noGeneratedCode } from '../../shared/src/process/generated-code.js';
 import type { KeeperRequest, KeeperResponse } from './keeper-messages.ts';
 
 const program = new URL(import.meta.url.endsWith('.ts') ? './keeper-main.ts' : './keeper-main.js', import.meta.url);
@@ -18,7 +19,7 @@ export class Keeper {
 
   constructor() {
     const variables = Object.entries(process.env).filter(([name]) => !foreignVariables.test(name));
-    this.#child = spawn(process.execPath, [fileURLToPath(program)], {
+    this.#child = spawn(process.execPath, [noGeneratedCode, fileURLToPath(program)], {
       // Ctrl-C and test runners end a whole process group, and the keeper has to clean up after that.
       detached: true,
       // Node would pass on `NODE_V8_COVERAGE` if it were only left out.

@@ -1,5 +1,6 @@
 /** The command line with all services of a cluster, for `grapevine up --single`. */
 import { resolve } from 'node:path';
+import { forbidGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import type { Service } from '@grapevine/shared/run-service/run-service.ts';
 import { startMobileService } from '../../bff-mobile/src/service.ts';
 import { startRpcService } from '../../bff-service/src/service.ts';
@@ -12,6 +13,8 @@ import { runCommandLine } from './command-line.ts';
 import { InProcessPart } from './supervisor/in-process-part.ts';
 import type { CreatePart } from './supervisor/part.ts';
 import type { ServiceName } from './supervisor/plan.ts';
+
+forbidGeneratedCode(process);
 
 const services: Readonly<Record<ServiceName, Service['start']>> = {
   'cluster-node': startNode,

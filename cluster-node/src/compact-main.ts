@@ -3,7 +3,10 @@
  * (`compactionLineSchema`), or exits with 1 and a message.
  */
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { forbidGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import { compactFolder } from './storage/compaction/compact-folder.ts';
+
+forbidGeneratedCode(process);
 
 // Exiting at once would leave the unfinished copy on the disk until the node starts.
 const stopped = new AbortController();

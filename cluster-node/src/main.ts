@@ -1,6 +1,9 @@
 import { setFlagsFromString } from 'node:v8';
+import { forbidGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import { runService } from '@grapevine/shared/run-service/run-service.ts';
 import { startNode } from './start/start-node.ts';
+
+forbidGeneratedCode(process);
 
 // Collects the whole heap when it has doubled. By default, V8 does so whenever that takes only 3 % of the elapsed time,
 // which is a seventh of the CPU time of a node that mostly waits for its disk.

@@ -6,9 +6,12 @@
 import { parseArgs } from 'node:util';
 import { archive as archiveSchema } from '@grapevine/shared/config/archive-schema.ts';
 import type { MoveReport } from '@grapevine/shared/contracts/cluster/archive-move.ts';
+import { forbidGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import { moveToS3 } from './storage/archive/move-to-s3.ts';
 import { openNatsArchive } from './storage/archive/open-archive.ts';
 import { S3Bucket } from './storage/archive/s3-bucket.ts';
+
+forbidGeneratedCode(process);
 
 // The command has ended, and its user expects that the move has too.
 process.stdout.on('error', () => process.exit(1));

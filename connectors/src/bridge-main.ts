@@ -1,4 +1,7 @@
+import { forbidGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import { runService } from '@grapevine/shared/run-service/run-service.ts';
 import { serviceName, startBridge } from './bridge/service.ts';
+
+forbidGeneratedCode(process);
 
 await runService({ name: serviceName, start: startBridge }, process);

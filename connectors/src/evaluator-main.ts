@@ -4,8 +4,11 @@
  */
 import { once } from 'node:events';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
+import { forbidGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import { type Evaluation, limitSignals } from './expressions/evaluation.ts';
 import { Watched, watch } from './expressions/watchdog.ts';
+
+forbidGeneratedCode(process);
 
 if (isMainThread) {
   const watched = new Watched();

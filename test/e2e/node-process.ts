@@ -8,6 +8,7 @@ import process from 'node:process';
 import { text } from 'node:stream/consumers';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { noGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import { checkoutProgram } from '../../bin/package/checkout-programs.ts';
 import { familyPorts } from '../fixtures/free-base-port.ts';
 import { readIdentityKey } from '../fixtures/key-files.ts';
@@ -97,7 +98,7 @@ export class NodeFamily implements AsyncDisposable {
     );
     const log = openSync(this.#logFile(number), 'a');
     const wrapper = this.#options.wrapper?.(this.folder(number)) ?? [];
-    const [command = process.execPath, ...args] = [...wrapper, process.execPath, entryPoint];
+    const [command = process.execPath, ...args] = [...wrapper, process.execPath, noGeneratedCode, entryPoint];
     const child = spawn(command, args, {
       env: { ...Object.fromEntries(inherited), ...settings },
       stdio: ['ignore', log, stderr],

@@ -1,11 +1,13 @@
 import { fork } from 'node:child_process';
+import { noGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import { type Evaluation, limitSignals, maxMemoryMiB, type Verdict } from './evaluation.ts';
 
 /** TypeScript in a checkout, JavaScript in the package. */
 const path = import.meta.filename.endsWith('.ts') ? '../evaluator-main.ts' : '../evaluator-main.js';
 const program = new URL(path, import.meta.url);
 /** With a larger heap, the garbage of earlier messages could exceed the limit of the process. */
-const execArgv = [`--max-old-space-size=${maxMemoryMiB / 2}`, '--max-semi-space-size=4'];
+const heapSizes = [`--max-old-space-size=${maxMemoryMiB / 2}`, '--max-semi-space-size=4'];
+const execArgv = [noGeneratedCode, ...heapSizes];
 /**
  * Longest wait for a verdict, in milliseconds. The process limits its own CPU time, so this matters only if it
  * does not run.

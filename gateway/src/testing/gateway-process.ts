@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { noGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { z } from 'zod';
 import { checkoutProgram } from '../../../bin/package/checkout-programs.ts';
@@ -40,7 +41,7 @@ export interface GatewayProcess {
 
 /** Starts `main.ts` as a process with one worker, on free ports unless `environment` sets others. */
 export function startProcess(environment: Record<string, string>, args: readonly string[] = []): GatewayProcess {
-  const child = spawn(process.execPath, [main, ...args], {
+  const child = spawn(process.execPath, [noGeneratedCode, main, ...args], {
     env: {
       PATH: process.env['PATH'],
       // Halves the time that a start computes.

@@ -3,6 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { noGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import { z } from 'zod';
 import { keyFiles } from './bearers.ts';
 
@@ -28,6 +29,8 @@ export function startGateway(
 ): Promise<ProxyProcess> {
   const rate = JSON.stringify({ perSecond: 10_000_000, burst: 10_000_000 });
   return startNode('grapevine gateway', gatewayMain, [], join(folder, 'gateway.log'), {
+    // Without it, the gateway would start again and lose the channel on which it reports its port.
+    NODE_OPTIONS: `${process.env['NODE_OPTIONS'] ?? ''} ${noGeneratedCode}`,
     ...keyFiles(folder),
     GRAPEVINE_GATEWAY__PORT: '0',
     GRAPEVINE_GATEWAY__ADMIN_PORT: '0',

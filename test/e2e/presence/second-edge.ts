@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import process from 'node:process';
+import { noGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import { checkoutProgram } from '../../../bin/package/checkout-programs.ts';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { until } from '../../fixtures/until.ts';
@@ -25,7 +26,7 @@ export async function startSecondEdge(resources: AsyncDisposableStack, { dataDir
     GRAPEVINE_GATEWAY__UPSTREAMS__WEB: JSON.stringify([bff.url]),
     GRAPEVINE_GATEWAY__UPSTREAMS__MOBILE: JSON.stringify([`http://127.0.0.1:${await lastingPort()}`]),
   };
-  const child = spawn(process.execPath, [checkoutProgram('gateway/src/main')], {
+  const child = spawn(process.execPath, [noGeneratedCode, checkoutProgram('gateway/src/main')], {
     env,
     stdio: ['ignore', 'ignore', 'inherit'],
   });

@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import process from 'node:process';
+import { noGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import { z } from 'zod';
 import { checkoutProgram } from '../../../bin/package/checkout-programs.ts';
 
@@ -24,7 +25,7 @@ export class BffProcess implements AsyncDisposable {
 
   static async start(name: 'bff-web' | 'bff-mobile', options: BffOptions): Promise<BffProcess> {
     const section = name === 'bff-web' ? 'BFF_WEB' : 'BFF_MOBILE';
-    const child = spawn(process.execPath, [checkoutProgram(`${name}/src/main`)], {
+    const child = spawn(process.execPath, [noGeneratedCode, checkoutProgram(`${name}/src/main`)], {
       env: {
         PATH: process.env['PATH'],
         // Halves the CPU time of a start.

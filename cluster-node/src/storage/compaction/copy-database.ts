@@ -4,10 +4,11 @@
  */
 import type { CompactionProgress } from '@grapevine/shared/contracts/cluster/compaction.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { type Database, open, type RootDatabase } from 'lmdb';
+import type { Database, RootDatabase } from 'lmdb';
 import { z } from 'zod';
 import { damaged } from '../store/damage.ts';
 import { type Table, tables } from '../store/key-value.ts';
+import { open } from '../store/lmdb/load-lmdb.ts';
 
 type Records = Database<Buffer, Buffer>;
 type Batch = readonly { readonly key: Buffer; readonly value: Buffer }[];

@@ -1,7 +1,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { type Database as LmdbDatabase, open, type RangeOptions, type RootDatabase } from 'lmdb';
+import type { Database as LmdbDatabase, RangeOptions, RootDatabase } from 'lmdb';
 import { z } from 'zod';
 import { diskSpace, marginBytes, requireRoom, transactionSpace, usualSpace } from '../disk/disk-room.ts';
 import { diskTrouble } from '../disk/disk-trouble.ts';
@@ -15,6 +15,7 @@ import {
   tables,
 } from '../key-value.ts';
 import { metaKey } from '../keys.ts';
+import { open } from './load-lmdb.ts';
 import { carefulDeletion, type PackedFile, packingChanges } from './pack-pages.ts';
 import { type InTurn, type PageCounts, wipePages } from './wipe-pages.ts';
 

@@ -1,0 +1,34 @@
+// @ts-check
+/**
+ * No process of Grapevine turns text into code, so that a mistake in a library cannot let a caller run any. Plain
+ * JavaScript, because the entry point in `bin/` imports it before it loads a program, also in an installed package.
+ */
+
+/** A child needs it as an argument only if it does not inherit the environment. */
+export const noGeneratedCode = '--disallow-code-generation-from-strings';
+
+/**
+ * Makes `eval` and `new Function` throw in this process, in its threads, and in the children that inherit its
+ * environment. Every program calls it first. Libraries never do, because they run in the processes of users.
+ *
+ * Node reads the flag only at its start. A process that lacks it is therefore replaced by a new one with the same id
+ * and command, which has only the standard streams, and no channel for messages to its parent.
+ *
+ * @param {NodeJS.Process} host
+ */
+export function forbidGeneratedCode(host) {
+  const options = host.env['NODE_OPTIONS'] ?? '';
+  if (!options.includes(noGeneratedCode)) host.env['NODE_OPTIONS'] = `${options} ${noGeneratedCode}`.trim();
+  if (!canGenerateCode()) return;
+  if (host.execve === undefined) throw new Error(`Start Node with ${noGeneratedCode}.`);
+  host.execve(host.execPath, [host.execPath, ...host.execArgv, noGeneratedCode, ...host.argv.slice(1)], host.env);
+}
+
+function canGenerateCode() {
+  try {
+    new Function('');
+    return true;
+  } catch {
+    return false;
+  }
+}
