@@ -1,8 +1,7 @@
 import type { z } from 'zod';
 import { issueMessage } from '../contracts/input/zod-messages.ts';
 
-/** `jitless`: compiling the schemas takes several times as long as reading a file with them once. */
-const options = { error: issueMessage, jitless: true } as const;
+const options = { error: issueMessage } as const;
 
 /**
  * Decodes configuration that people wrote into a file or a variable. Unlike in requests, numbers and booleans may be

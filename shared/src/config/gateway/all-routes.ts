@@ -25,5 +25,5 @@ export function isLeftOut({ optional, upstream }: GatewayRouteConfig, upstreams:
 }
 
 export function replacesBuiltInRoutes({ routes }: RouteLists): boolean {
-  return !isDeepStrictEqual(routes, routeList.parse(builtInRoutes, { jitless: true }));
+  return !isDeepStrictEqual(routes, routeList.parse(builtInRoutes));
 }

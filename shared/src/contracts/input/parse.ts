@@ -1,7 +1,6 @@
 import type { z } from 'zod';
 import type { ErrorCode } from '../../errors/catalogue.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
-import { compiledIfBusy } from './compiled-schema.ts';
 import { safeParse } from './safe-parse.ts';
 import { issueMessage } from './zod-messages.ts';
 
@@ -22,7 +21,7 @@ export function parseInput<Schema extends z.ZodType>(
   what: string,
   code: ErrorCode | ((issues: readonly z.core.$ZodIssue[]) => ErrorCode) = 'INVALID_ARGUMENT',
 ): z.output<Schema> {
-  const parsed = safeParse(compiledIfBusy(schema), input, { error: issueMessage });
+  const parsed = safeParse(schema, input, { error: issueMessage });
   if (parsed.success) return parsed.data;
   const { issues } = parsed.error;
   throw new GrapevineError(typeof code === 'string' ? code : code(issues), `${what}: ${describeIssues(issues)}.`);

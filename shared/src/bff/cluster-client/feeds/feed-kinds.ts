@@ -1,6 +1,5 @@
 /** What differs between the feeds of messages, of states and of erasures. */
 
-import { compiledIfBusy } from '../../../contracts/input/compiled-schema.ts';
 import { limits } from '../../../contracts/limits.ts';
 import { type Message, messageSchema } from '../../../contracts/messages/message.ts';
 import { type MessageFilter, passesFilter } from '../../../contracts/messages/message-filter.ts';
@@ -36,7 +35,7 @@ export const messages: FeedKind<MessageEvent> = {
   event: 'message',
   streamQuery: {},
   syncQuery: {},
-  decode: (token, data) => ({ token, message: compiledIfBusy(messageSchema).parse(data) }),
+  decode: (token, data) => ({ token, message: messageSchema.parse(data) }),
   eventsOf({ items, token }, since) {
     const seen = new GrowingToken(withRoom(decodeToken(since), token));
     return items.map((message, i) => {

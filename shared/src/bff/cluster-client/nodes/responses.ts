@@ -1,5 +1,4 @@
 import { z } from 'zod';
-import { compiledIfBusy } from '../../../contracts/input/compiled-schema.ts';
 import { describeIssues } from '../../../contracts/input/parse.ts';
 import { errorFromProblem } from '../../../contracts/problem.ts';
 import type { ErrorCode } from '../../../errors/catalogue.ts';
@@ -42,7 +41,7 @@ export function readResponse(schema: z.ZodType = z.never(), response: ChannelRes
     if (refusal instanceof GrapevineError && refusal.code === 'NOT_FOUND') return refusal;
     throw refusal;
   }
-  const parsed = compiledIfBusy(schema).safeParse(response.body);
+  const parsed = schema.safeParse(response.body);
   if (parsed.success) return parsed.data;
   throw new NodeFailure('broken', `sent an invalid response: ${describeIssues(parsed.error.issues)}`);
 }

@@ -1,7 +1,6 @@
 import type { Readable } from 'node:stream';
 import { ZodError } from 'zod';
 import { encodeRequest } from '../../../contracts/encode-request.ts';
-import { compiledIfBusy } from '../../../contracts/input/compiled-schema.ts';
 import { tokenSchema } from '../../../contracts/input/identifiers.ts';
 import type { RequestOf } from '../../../contracts/operations.ts';
 import { expiredEvent } from '../../../contracts/positions/expired-history.ts';
@@ -109,7 +108,7 @@ export async function* eventsIn<Event>(
       if (expired !== undefined) onExpired?.(tokenSchema.parse(JSON.parse(expired.data)));
       yield batch
         .filter(({ event }) => event === name)
-        .map(({ id, data }) => decode(compiledIfBusy(tokenSchema).parse(id), JSON.parse(data)));
+        .map(({ id, data }) => decode(tokenSchema.parse(id), JSON.parse(data)));
     }
   } catch (error) {
     const isInvalid = error instanceof RangeError || error instanceof SyntaxError || error instanceof ZodError;
