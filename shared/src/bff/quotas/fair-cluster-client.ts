@@ -26,20 +26,17 @@ export class FairClusterClient extends ClusterClient {
     const [{ identity }, { messages }] = args;
     if (!isEndUser(identity)) return super.publish(...args);
     const bytes = messages.reduce((sum, message) => sum + messageBytes(message), 0);
-    return this.#quotas.operations
-      .take(identity.subject, messages.length)
-      .then(() => this.#quotas.store(identity.subject, bytes, () => super.publish(...args)));
+    return this.#quotas.publish(identity.subject, { messages: messages.length, bytes }, () => super.publish(...args));
   }
 
-  override async publishIf(...args: Parameters<ClusterClient['publishIf']>): ReturnType<ClusterClient['publishIf']> {
+  override publishIf(...args: Parameters<ClusterClient['publishIf']>): ReturnType<ClusterClient['publishIf']> {
     const [{ identity }, { message }] = args;
     if (!isEndUser(identity)) return super.publishIf(...args);
     const bytes = messageBytes(message);
     // A refusal makes the owner write an empty plan. After a failure, the next owner may store the message.
     const spent = ({ code, status }: GrapevineError): number =>
       code === 'RATE_LIMITED' ? 0 : status < 500 || code === 'QUEUE_FULL' ? overheadBytes : bytes;
-    await this.#quotas.operations.take(identity.subject, 1);
-    return this.#quotas.store(identity.subject, bytes, () => super.publishIf(...args), spent);
+    return this.#quotas.publish(identity.subject, { messages: 1, bytes }, () => super.publishIf(...args), spent);
   }
 
   override readonly call: ClusterClient['call'] = (caller, name, request) =>

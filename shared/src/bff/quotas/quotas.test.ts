@@ -111,3 +111,12 @@ test('a subscription that has received too much fails, and its token continues w
   await run();
   assert.equal(lettersOf(second), 'c');
 });
+
+test('a refused publish counts by its size, and a stored one by its messages', async (t) => {
+  const { quotas } = start(t, { operationsPerSecond: 100 });
+  const large = { messages: 1, bytes: 100 * 1_024 };
+  const refuse = () => Promise.reject(new GrapevineError('KEY_CHANGED', ''));
+  for (let i = 0; i < 5; i++) await quotas.publish('ada', large, async () => {});
+  await assert.rejects(quotas.publish('ada', large, refuse), { code: 'KEY_CHANGED' });
+  await assert.rejects(quotas.publish('ada', large, assert.fail), { code: 'RATE_LIMITED' });
+});

@@ -20,6 +20,12 @@ const maxRunningReads = 2;
  */
 const maxWaitMs = 5_000;
 
+/**
+ * Bytes of a refused publish that count as one message. A node takes up to 40 µs to read and check so many, and no
+ * stored bytes pay for that.
+ */
+const bytesPerOperation = 1_024;
+
 /** After these errors, the messages of a publish may be stored. */
 const mayBeStored: ReadonlySet<ErrorCode> = new Set([
   'INTERNAL',
@@ -65,6 +71,20 @@ export class Quotas {
     ];
     this.#subscriptions = new Quota('subscriptions (endUsers.maxSubscriptions)', config.maxSubscriptions);
     this.#reads = new Quota('waiting reads (endUsers.maxWaitingReads)', config.maxWaitingReads);
+  }
+
+  /** Runs a publish as `store` does, and counts its messages. Its size counts too, unless it succeeds. */
+  async publish<Result>(
+    principal: string,
+    { messages, bytes }: { readonly messages: number; readonly bytes: number },
+    publish: () => Promise<Result>,
+    spent?: (error: GrapevineError) => number,
+  ): Promise<Result> {
+    const deposit = Math.max(0, Math.floor(bytes / bytesPerOperation) - messages);
+    await this.operations.take(principal, messages + deposit);
+    const result = await this.store(principal, bytes, publish, spent);
+    if (deposit > 0) await this.operations.giveBack(principal, deposit);
+    return result;
   }
 
   /**
