@@ -245,7 +245,7 @@ describe('outbox', () => {
       return response.ok ? gist(outboxSchema.parse(body)) : response.status;
     };
     assert.deepEqual(await send(1, 0), ['FORBIDDEN', 'FORBIDDEN', 'new']);
-    assert.deepEqual(await send(1, 3_600), ['FORBIDDEN', 'RATE_LIMITED', 'RATE_LIMITED']);
+    assert.deepEqual(await send(1, 3_600), ['FORBIDDEN', 'FORBIDDEN', 'RATE_LIMITED']);
     assert.equal(await send(0, 0), 429);
   });
 
@@ -285,4 +285,26 @@ describe('outbox', () => {
     assert.deepEqual(gist(await deliver(items, '?acks=2&timeoutMs=1000')), ['new', 'new']);
     assert.deepEqual(await bodiesIn('later'), ['b1', 'b2']);
   });
+});
+
+test('an outbox learns all refusals from one request to a node, each with its own reason', async (t) => {
+  const mobile = await startMobile(1);
+  t.after(() => mobile.stop());
+  const publish = t.mock.method(ClusterClient.prototype, 'publish');
+  const send = async (scopes, kinds) => {
+    const items = kinds.map((kind, i) => ({ topic: 'a', body: '', idempotencyKey: `k${i}`, ...kind }));
+    const headers = { 'content-type': 'application/json', ...mobile.identity({ scopes }) };
+    const response = await mobile.call('/outbox', { method: 'POST', headers, body: JSON.stringify({ items }) });
+    return outboxSchema.parse(await response.json()).results.map(({ error }) => error?.detail);
+  };
+  const cron = { headers: { 'grapevine-cron': '61 * * * *' } };
+  assert.deepEqual(await send(['messages:post:a'], [{ topic: 'b' }, {}, { topic: 'c' }, cron]), [
+    'This requires the scope messages:write or messages:post for the topic b.',
+    undefined,
+    'This requires the scope messages:write or messages:post for the topic c.',
+    // The expression of an end user is never read.
+    'The header grapevine-cron requires the scope messages:write.',
+  ]);
+  assert.equal(publish.mock.callCount(), 2);
+  assert.deepEqual(await send(['messages:write'], [cron]), ['headers: grapevine-cron: Invalid value for minute: 61.']);
 });

@@ -1,6 +1,6 @@
 import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
-import { refusedMessages } from '@grapevine/shared/bff/cluster-client/refused-messages.ts';
+import { refusalsIn, refusedMessages } from '@grapevine/shared/bff/cluster-client/refused-messages.ts';
 import { atomicHeader, consistencyHeader, inOrderHeader } from '@grapevine/shared/contracts/headers.ts';
 import { expected } from '@grapevine/shared/contracts/input/expected.ts';
 import { hashSchema, originSchema, tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
@@ -21,8 +21,8 @@ import { endpoint, type Parameter } from '../endpoint.ts';
 export const maxOutboxItems = 100;
 
 /**
- * Waits of up to a second for an end user's quota, in one request. If a node refuses all items one after another, they
- * count as 5,050 messages, for which the default quota needs two waits.
+ * Waits of up to a second for an end user's quota, in one request. A node of release 0.5.0 refuses items one after
+ * another, so they can count as 5,050 messages, for which the default quota needs two waits.
  */
 const maxQuotaWaits = 4;
 
@@ -195,12 +195,14 @@ async function deliver(
         await pause(retryAfterSeconds * 1_000, undefined);
         continue;
       }
-      const named = hasUsedUpQuota ? [...open.keys()] : refusedMessages(error);
-      const holdsUpLater = isInOrder && code === 'QUEUE_FULL';
-      const rejected = holdsUpLater ? open.slice(Math.min(...named)) : named.flatMap((index) => open[index] ?? []);
-      if (rejected.length === 0) throw error;
-      for (const { place, item } of rejected) results[place] = errorResult(item.idempotencyKey, error);
-      open = open.filter((slot) => !rejected.includes(slot));
+      for (const refusal of isAtomic ? [error] : refusalsIn(error)) {
+        const named = hasUsedUpQuota ? [...open.keys()] : refusedMessages(refusal);
+        const holdsUpLater = isInOrder && code === 'QUEUE_FULL';
+        const rejected = holdsUpLater ? open.slice(Math.min(...named)) : named.flatMap((index) => open[index] ?? []);
+        if (rejected.length === 0) throw error;
+        for (const { place, item } of rejected) results[place] = errorResult(item.idempotencyKey, refusal);
+      }
+      open = open.filter(({ place }) => results[place] === undefined);
     }
   }
   return { results: results.filter((result) => result !== undefined), token };

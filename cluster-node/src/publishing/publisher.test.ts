@@ -105,3 +105,15 @@ test('the refusal of a message keeps its time for a retry', async () => {
   const { publish } = startPublisher(undefined, { requireMatch, withStoredType: (message) => message });
   await assert.rejects(publish('ann', { body: 'a' }), { retryAfterSeconds: 1, extensions: { message: 0 } });
 });
+
+test('one refusal names every message that is too large, also among those with the same key', async () => {
+  const { publish, steps } = startPublisher();
+  const large = { body: 'more than ten bytes', idempotencyKey: 'k' };
+  const { extensions } = await publish('ann', large, { body: 'a' }, large, large).catch((error) => error);
+  assert.equal(extensions.message, 0);
+  assert.deepEqual(
+    extensions.others.map(({ code, message }) => `${code} ${message}`),
+    ['PAYLOAD_TOO_LARGE 2', 'PAYLOAD_TOO_LARGE 3'],
+  );
+  assert.deepEqual(steps, []);
+});

@@ -12,6 +12,7 @@ import type { WriteKind } from '../storage/store/disk/reserve-shares.ts';
 import type { StoredEntry } from '../storage/views/stored-entry.ts';
 import type { Views } from '../storage/views/views.ts';
 import type { Admission, AdmittedDraft } from './admission.ts';
+import { mapMessages } from './map-messages.ts';
 
 type WriteEffect = Extract<ReplicaEffect, { type: 'settled' | 'rejected' }>;
 
@@ -203,30 +204,23 @@ export class Publisher {
     terms: Terms,
     draftOf: (message: Message, index: number) => EntryDraft,
   ): Plan {
-    const plan: Plan = { drafts: [], claims: new Map(), earlier: [], sources: [] };
-    const { drafts, claims, earlier, sources } = plan;
-    for (const [i, message] of messages.entries()) {
+    const { drafts, claims, earlier }: Omit<Plan, 'sources'> = { drafts: [], claims: new Map(), earlier: [] };
+    const sources = mapMessages(messages, (message, i): Plan['sources'][number] => {
       const { idempotencyKey } = message;
-      if (idempotencyKey !== undefined) {
-        const claim = claimOf(author, idempotencyKey);
+      const claim = idempotencyKey === undefined ? undefined : claimOf(author, idempotencyKey);
+      if (idempotencyKey !== undefined && claim !== undefined) {
         const index = claims.get(claim);
-        if (index !== undefined) {
-          sources.push({ list: 'drafts', index, duplicate: true });
-          continue;
-        }
+        if (index !== undefined) return { list: 'drafts', index, duplicate: true };
         // A stored message is still pending while its publish waits for other nodes. A retry must not wait for that.
         const owner = this.#stored(author, idempotencyKey, terms, i) ?? this.#pendingFor(claim, terms, i);
-        if (owner !== undefined) {
-          sources.push({ list: 'earlier', index: earlier.length, duplicate: true });
-          earlier.push(owner);
-          continue;
-        }
-        claims.set(claim, drafts.length);
+        if (owner !== undefined) return { list: 'earlier', index: earlier.push(owner) - 1, duplicate: true };
       }
-      sources.push({ list: 'drafts', index: drafts.length, duplicate: false });
-      drafts.push(draftOf(message, i));
-    }
-    return plan;
+      const index = drafts.push(draftOf(message, i)) - 1;
+      // A refused message claims nothing, so that a later one with its key is checked in the same request.
+      if (claim !== undefined) claims.set(claim, index);
+      return { list: 'drafts', index, duplicate: false };
+    });
+    return { drafts, claims, earlier, sources };
   }
 
   /**

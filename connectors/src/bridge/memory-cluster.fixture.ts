@@ -1,5 +1,6 @@
 import { GrapevineError, type PageOptions, type Publication, type PublishResult } from '@grapevine/client/connect.ts';
 import { draftSchema } from '@grapevine/shared/contracts/messages/message.ts';
+import { deliveryProblem } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
@@ -79,5 +80,6 @@ function refusalOf(message: Publication): GrapevineError | undefined {
     return new GrapevineError('SCHEMA_MISMATCH', 'not an order');
   }
   const { error } = draftSchema.safeParse({ ...message, body: '' });
-  return error && new GrapevineError('INVALID_ARGUMENT', error.message);
+  const problem = error?.message ?? deliveryProblem(message.headers ?? {});
+  return problem === undefined ? undefined : new GrapevineError('INVALID_ARGUMENT', problem);
 }

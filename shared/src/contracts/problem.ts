@@ -50,7 +50,7 @@ export function errorHeaders({ code, retryAfterSeconds, extensions }: GrapevineE
 
 /**
  * Returns the error in a problem document that another process sent; `undefined` if `body` is not one with a known
- * code.
+ * code. The refusals of further messages, `others`, become its cause, so that they do not reach clients unasked.
  */
 export function errorFromProblem(body: unknown, retryAfter?: string): GrapevineError | undefined {
   const parsed = problemSchema.safeParse(body);
@@ -62,11 +62,13 @@ export function errorFromProblem(body: unknown, retryAfter?: string): GrapevineE
     detail,
     code: _code,
     requestId: _id,
+    others,
     ...extensions
   } = parsed.data;
   const seconds = Number(retryAfter);
   return new GrapevineError(parsed.data.code as keyof typeof catalogue, detail, {
     extensions,
+    cause: Array.isArray(others) ? others.flatMap((other) => errorFromProblem(other, retryAfter) ?? []) : undefined,
     ...(Number.isInteger(seconds) && seconds >= 0 && retryAfter !== undefined ? { retryAfterSeconds: seconds } : {}),
   });
 }

@@ -4,7 +4,7 @@ import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
 import type { PublishRequest, PublishResponse } from '@grapevine/shared/contracts/messages/publish.ts';
 import type { PublishInBatch } from '@grapevine/shared/contracts/messages/publish-batch.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { repetitionOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { deliveryProblem, repetitionOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Identity, requireScope } from '@grapevine/shared/identity/identity.ts';
 import { draftAs, isSharedKey, usableTopics } from '@grapevine/shared/identity/publish-rules.ts';
@@ -12,6 +12,7 @@ import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { traced } from '@grapevine/shared/telemetry/tracing/current-span.ts';
 import type { NodeFacade } from '../../node/node-facade.ts';
 import { withoutForbiddenAuthor } from '../../publishing/job-author.ts';
+import { mapMessages } from '../../publishing/map-messages.ts';
 import type { ConditionalPublisher } from '../../queues/driver/requests/conditional-publisher.ts';
 import { keyOfTopic } from '../../storage/views/state-records.ts';
 import type { Views } from '../../storage/views/views.ts';
@@ -83,9 +84,15 @@ async function publish(
   return { status: acknowledged ? 201 : 202, body: { results: [...results], token } };
 }
 
-/** Applies the caller's permissions. Returns the messages as they are stored for it. */
+/** Applies the caller's permissions, and checks the headers of jobs. Returns the messages as they are stored for it. */
 function publicationAs(identity: Identity, drafts: readonly Draft[]) {
-  const messages = drafts.map((draft, index) => withoutForbiddenAuthor(identity, draftAs(identity, draft, index)));
+  const messages = mapMessages(drafts, (draft, index) => {
+    const allowed = draftAs(identity, draft, index);
+    // Reading a cron expression takes up to milliseconds, so it waits until the caller is known to be allowed one.
+    const problem = deliveryProblem(draft.headers);
+    if (problem === undefined) return withoutForbiddenAuthor(identity, allowed);
+    throw new GrapevineError('INVALID_ARGUMENT', `headers: ${problem}.`, { extensions: { message: index } });
+  });
   return { messages, mayRepeat: (topic: string): boolean => usableTopics(identity).allows(topic) };
 }
 
@@ -94,11 +101,11 @@ function publicationAs(identity: Identity, drafts: readonly Draft[]) {
  * only services may schedule jobs. A node can protect only the cron jobs that have reached it.
  */
 function requireNoCronKey(views: Pick<Views, 'earlierOfKey'>, identity: Identity, drafts: readonly Draft[]): void {
-  for (const [index, { topic, key }] of drafts.entries()) {
-    if (key === undefined || !isSharedKey(identity, topic, key)) continue;
+  mapMessages(drafts, ({ topic, key }, index) => {
+    if (key === undefined || !isSharedKey(identity, topic, key)) return;
     const [newest] = views.earlierOfKey(keyOfTopic(topic, key));
-    if (newest === undefined || repetitionOf(newest.entry.headers) === undefined) continue;
+    if (newest === undefined || repetitionOf(newest.entry.headers) === undefined) return;
     const detail = `The key ${JSON.stringify(key)} belongs to a cron job. Replacing it requires the scope messages:write.`;
     throw new GrapevineError('FORBIDDEN', detail, { extensions: { message: index } });
-  }
+  });
 }

@@ -12,3 +12,9 @@ export function refusedMessages(error: unknown): readonly number[] {
   const named = error instanceof GrapevineError ? extensionsSchema.safeParse(error.extensions).data : undefined;
   return named === undefined ? [] : (named.messages ?? [named.message]);
 }
+
+/** Returns `error`, and the node's reasons for refusing other messages of the same publish. */
+export function refusalsIn(error: GrapevineError): readonly GrapevineError[] {
+  const others: readonly unknown[] = Array.isArray(error.cause) ? error.cause : [];
+  return [error, ...others.filter((other) => other instanceof GrapevineError)];
+}

@@ -87,7 +87,7 @@ test('invalid publishes are rejected', () => {
   }
 });
 
-test('a header that is too long is refused without being interpreted', () => {
+test('a header that is too long is refused with its size', () => {
   const headers = { 'grapevine-cron': `${'1-0,'.repeat(300)}61 * * * *` };
   const { issues } = draftSchema.safeParse({ topic: 'a', body: '', headers }).error;
   assert.deepEqual(

@@ -4,7 +4,6 @@ import { entryLimits, headerName } from '../../log/entry.ts';
 import { expected } from '../input/expected.ts';
 import { fieldText } from '../input/field-text.ts';
 import { hashSchema, hlcSchema, originSchema, sizeSchema } from '../input/identifiers.ts';
-import { deliveryProblem } from '../queues/queue-headers.ts';
 import { defaultContentType, mediaTypeSchema } from './media-type.ts';
 import { topicNameSchema } from './topic-name.ts';
 
@@ -29,12 +28,6 @@ export const fewHeaders = z.custom<Record<string, unknown>>(
 
 const headersSchema = fewHeaders
   .pipe(z.record(z.string().regex(headerName, expected('a lower-case header name')), fieldText(0, maxHeaderValue)))
-  .superRefine((headers, context) => {
-    // zod also calls this after it has found a value that is too long. Reading that as cron would take seconds.
-    if (context.issues.length > 0) return;
-    const problem = deliveryProblem(headers);
-    if (problem !== undefined) context.addIssue({ code: 'custom', message: problem });
-  })
   .meta({
     type: 'object',
     maxProperties: maxHeaders,

@@ -1,0 +1,30 @@
+import { definedOnly } from '@grapevine/shared/contracts/input/defined-only.ts';
+import { problemOf } from '@grapevine/shared/contracts/problem.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+
+/**
+ * Applies a rule to each message of a publish, and throws the first refusal with the rest as its extension `others`.
+ * A sender that learnt of one at a time would send the remaining messages again for each.
+ */
+export function mapMessages<Message, Result>(
+  messages: readonly Message[],
+  rule: (message: Message, index: number) => Result,
+): Result[] {
+  const results: Result[] = [];
+  const refusals: GrapevineError[] = [];
+  for (const [index, message] of messages.entries()) {
+    try {
+      results.push(rule(message, index));
+    } catch (error) {
+      if (!(error instanceof GrapevineError && 'message' in error.extensions)) throw error;
+      refusals.push(error);
+    }
+  }
+  const [first, ...others] = refusals;
+  if (first === undefined) return results;
+  if (others.length === 0) throw first;
+  throw new GrapevineError(first.code, first.message, {
+    ...definedOnly({ retryAfterSeconds: first.retryAfterSeconds }),
+    extensions: { ...first.extensions, others: others.map((error) => problemOf(error)) },
+  });
+}
