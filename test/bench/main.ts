@@ -7,6 +7,7 @@ import { warnOfMissingPrograms } from '../programs/missing-programs.ts';
 import { append } from './append.ts';
 import { badInstance } from './bad-instance.ts';
 import { conditional } from './conditional.ts';
+import { costlyCaller } from './costly-caller.ts';
 import { fanOut } from './fan-out.ts';
 import { type Benchmark, measure, meetsTargets, printed, type Report } from './harness.ts';
 import { jobs } from './jobs.ts';
@@ -24,6 +25,7 @@ const benchmarks: readonly Benchmark[] = [
   append,
   badInstance,
   conditional,
+  costlyCaller,
   fanOut,
   jobs,
   live,

@@ -13,15 +13,15 @@ export interface TokenKey {
 export const benchKey: TokenKey = { kid: 'bench', secret: randomBytes(32) };
 
 /** Tokens of `count` principals, valid for an hour. They may read and write all messages. */
-export function bearerTokens(count: number, { kid, secret } = benchKey): readonly string[] {
-  const scope = 'messages:read messages:write';
+export function bearerTokens(count: number, key = benchKey): readonly string[] {
+  return Array.from({ length: count }, (_, i) => bearerToken(`caller-${i}`, 'messages:read messages:write', key));
+}
+
+export function bearerToken(sub: string, scope: string, { kid, secret }: TokenKey): string {
   const exp = Math.floor(Date.now() / 1_000) + 3_600;
-  const header = encoded({ alg: 'HS256', kid });
-  return Array.from({ length: count }, (_, i) => {
-    const claims = { iss: 'grapevine', aud: 'grapevine', sub: `caller-${i}`, exp, scope };
-    const text = `${header}.${encoded(claims)}`;
-    return `${text}.${createHmac('sha256', secret).update(text).digest('base64url')}`;
-  });
+  const claims = { iss: 'grapevine', aud: 'grapevine', sub, exp, scope };
+  const text = `${encoded({ alg: 'HS256', kid })}.${encoded(claims)}`;
+  return `${text}.${createHmac('sha256', secret).update(text).digest('base64url')}`;
 }
 
 /** Writes the key files and returns the settings that refer to them. */

@@ -21,11 +21,16 @@ export interface DefaultCluster extends Stack {
   readonly operatorToken: string;
 }
 
-/** Runs `grapevine up` of a checkout, with default settings apart from the rate limits. */
-export async function startDefaultCluster(name: string, dataDir: string, checkout?: string): Promise<DefaultCluster> {
+/** Runs `grapevine up` of a checkout, with default settings apart from `environment`. */
+export async function startDefaultCluster(
+  name: string,
+  dataDir: string,
+  checkout?: string,
+  environment: Record<string, string> = withoutRateLimits,
+): Promise<DefaultCluster> {
   const cluster = await startCluster({
     dataDir,
-    environment: withoutRateLimits,
+    environment,
     ...(checkout === undefined ? {} : { checkout }),
   });
   return {
