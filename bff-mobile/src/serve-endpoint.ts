@@ -1,10 +1,10 @@
 import { parse as parseQuery } from 'node:querystring';
 import type { Middleware } from '@grapevine/shared/bff/http/bff-server.ts';
+import { type JsonTerms, readChargedJson } from '@grapevine/shared/bff/http/charged-json.ts';
 import { deadlineOf } from '@grapevine/shared/bff/http/time-left.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
 import { requestIdOf } from '@grapevine/shared/http/problem-handler.ts';
-import { readJson } from '@grapevine/shared/http/read-json.ts';
 import { type IdentityVerifier, requireScope } from '@grapevine/shared/identity/identity.ts';
 import { verifyGateway } from '@grapevine/shared/identity/verify-gateway.ts';
 import { z } from 'zod';
@@ -12,10 +12,9 @@ import { withoutNullFields } from './contract/absent-fields.ts';
 import type { Endpoint, EndpointPorts, RequestBody } from './endpoint.ts';
 import { sendReply } from './reply.ts';
 
-export interface ServePorts extends EndpointPorts {
+export interface ServePorts extends EndpointPorts, JsonTerms {
   /** Verifies identity headers from the gateway. */
   readonly verifier: IdentityVerifier;
-  readonly maxRequestBytes: number;
 }
 
 export const noQuerySchema = z.strictObject({});
@@ -36,7 +35,7 @@ export function serveEndpoint(endpoint: Endpoint, ports: ServePorts): Middleware
       signal: method === 'get' ? closeSignal(request.socket) : undefined,
     };
     const query = parseInput(querySchema, queryOf(request.originalUrl), 'query');
-    const body = bodySchema && bodyOf(bodySchema, await readJson(request, ports.maxRequestBytes));
+    const body = bodySchema && bodyOf(bodySchema, await readChargedJson(request, identity, ports));
     sendReply(request, response, await endpoint.handle({ request, caller, query, body }, ports));
   };
 }

@@ -1,4 +1,5 @@
 import { fileURLToPath } from 'node:url';
+import { Documents } from '@grapevine/shared/bff/graphql/documents.ts';
 import { serveGraphQL } from '@grapevine/shared/bff/graphql/graphql-endpoint.ts';
 import type { ReportFor } from '@grapevine/shared/bff/graphql/graphql-errors.ts';
 import { createBffServer } from '@grapevine/shared/bff/http/bff-server.ts';
@@ -17,6 +18,7 @@ import { graphiqlPage } from './http/graphiql.ts';
 import type { OpenStreams } from './http/http-results.ts';
 import { PersistedOperations } from './limits/persisted-operations.ts';
 import { WebMetrics } from './metrics.ts';
+import { schema } from './schema/schema.ts';
 import { OldestMessages } from './subscriptions/oldest-messages.ts';
 import { WebSockets } from './subscriptions/web-sockets.ts';
 
@@ -50,12 +52,14 @@ export async function startWebServer(options: WebServerOptions, name: string): P
     if (cause !== undefined) logger.error({ err: cause, requestId }, 'a GraphQL request failed');
   };
   const persisted = new PersistedOperations({ file: config.persistedOperationsFile, only: config.persistedOnly });
+  const documents = new Documents(schema, config);
   const streams: OpenStreams = new Set();
   const oldestMessages = new OldestMessages(options, name);
-  const yoga = createGraphQLServer({ ...options, oldestMessages, persisted, streams, metrics, reportFor });
+  const yoga = createGraphQLServer({ ...options, oldestMessages, persisted, documents, streams, metrics, reportFor });
   const closing = new AbortController();
   const server = createBffServer(webRouter(options, yoga, closing.signal), logger, options.tls);
-  const sockets = new WebSockets({ ...config, yoga, persisted, quotas: options.quotas, reportFor, verifier, clock });
+  const { quotas } = options;
+  const sockets = new WebSockets({ ...config, yoga, persisted, documents, quotas, reportFor, verifier, clock });
   metrics.showSockets(() => sockets.count());
   sockets.take(server);
   const listening = await listen(server, {

@@ -28,7 +28,8 @@ export async function runTestFiles(
     using shared = new TestProcess();
     const next = (): string | undefined => lists.find((list) => list.length > 0)?.shift();
     for (let file = next(); file !== undefined; file = next()) {
-      using own = needsOwnProcess(file) ? new TestProcess() : undefined;
+      // Code from the compile cache has no counters for its steps.
+      using own = needsOwnProcess(file) ? new TestProcess({ NODE_DISABLE_COMPILE_CACHE: '1' }) : undefined;
       const report = await (own ?? shared).run(file, timeoutMs);
       print(report.print());
       reports.push(report);

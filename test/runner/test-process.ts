@@ -1,5 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
+import process from 'node:process';
 import { FileReport } from './file-report.ts';
 import { root } from './test-files.ts';
 import type { TestProcessMessage, TestProcessRequest } from './test-process-main.ts';
@@ -31,6 +32,11 @@ export class TestProcess implements Disposable {
   #silence: NodeJS.Timeout | undefined;
   /** Why the file fails, while its process is asked what it has open. */
   #hang: { readonly reason: string; readonly timer: NodeJS.Timeout } | undefined;
+  readonly #environment: NodeJS.ProcessEnv;
+
+  constructor(environment: NodeJS.ProcessEnv = {}) {
+    this.#environment = environment;
+  }
 
   async run(file: string, timeoutMs: number, closingMs = defaultClosingMs): Promise<FileReport> {
     const report = new FileReport(file);
@@ -64,6 +70,7 @@ export class TestProcess implements Disposable {
     const child = fork(join(import.meta.dirname, './test-process-main.ts'), {
       cwd: root,
       execArgv,
+      env: { ...process.env, ...this.#environment },
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       // Linux divides CPU time among sessions first (sched(7), autogroup). In one session, all tests together
       // would get as much time as one service of a cluster.

@@ -10,10 +10,12 @@ const kinds = { graphqlDocuments };
 async function growthOf({ size, prepare }) {
   // The first run fills what is computed only once.
   await prepare(Math.ceil(size / 10) + 1)();
+  const fixed = await countSteps(prepare(1));
   const small = await countSteps(prepare(Math.ceil(size / 10)));
   const large = await countSteps(prepare(size));
   assert.ok(small > 0, 'no step was counted');
-  return large / small;
+  // The steps that any input takes would hide some of the growth. A part of them stays, as a floor for tiny counts.
+  return (large - 0.8 * fixed) / Math.max(small - 0.8 * fixed, 0.2 * fixed);
 }
 
 for (const [kind, inputs] of Object.entries(kinds)) {

@@ -1,5 +1,5 @@
 import type { DocumentLimits } from '@grapevine/shared/bff/graphql/document-limits.ts';
-import { useDocuments } from '@grapevine/shared/bff/graphql/documents.ts';
+import { Documents, useDocuments } from '@grapevine/shared/bff/graphql/documents.ts';
 import { serveGraphQL } from '@grapevine/shared/bff/graphql/graphql-endpoint.ts';
 import { presentResult } from '@grapevine/shared/bff/graphql/graphql-errors.ts';
 import { useHttpParams } from '@grapevine/shared/bff/graphql/http-params.ts';
@@ -8,7 +8,6 @@ import { useResponseSize } from '@grapevine/shared/bff/graphql/response-size.ts'
 import type { HttpContext, Transport } from '@grapevine/shared/bff/graphql/transport.ts';
 import { yogaOptions } from '@grapevine/shared/bff/graphql/yoga-options.ts';
 import { compress } from '@grapevine/shared/bff/http/compress.ts';
-import type { Quotas } from '@grapevine/shared/bff/quotas/quotas.ts';
 import type { BffWebConfig } from '@grapevine/shared/config/schema.ts';
 import type { Router } from 'express';
 import { createYoga, isAsyncIterable, type Plugin } from 'graphql-yoga';
@@ -21,8 +20,7 @@ const graphqlPath = '/mobile/graphql';
 
 export interface GraphQLPorts {
   /** Both GraphQL APIs have the same limits. */
-  readonly graphqlLimits: DocumentLimits & Pick<BffWebConfig, 'maxTokens' | 'maxCost' | 'maxResponseBytes'>;
-  readonly quotas: Quotas;
+  readonly graphqlLimits: DocumentLimits & Pick<BffWebConfig, 'maxCost' | 'maxResponseBytes'>;
   readonly logger: Logger;
 }
 
@@ -35,8 +33,8 @@ export function routeGraphQL(router: Router, ports: ServePorts & GraphQLPorts): 
     graphqlEndpoint: graphqlPath,
     context: ({ transport }) => ({ ...transport, ports }),
     plugins: [
-      useHttpParams(ports.maxRequestBytes),
-      useDocuments(limits),
+      useHttpParams(ports.maxRequestBytes, ports.quotas),
+      useDocuments(new Documents(schema, limits), ports.quotas),
       useOperationChecks(limits.maxCost),
       useResponseSize(limits.maxResponseBytes, ports.quotas),
       useErrorCodes(ports.logger),

@@ -121,3 +121,18 @@ test('errors have the codes and limits of the web API', async () => {
   const mutation = new URLSearchParams({ query: 'mutation { sendOutbox(items: []) { token } }' });
   assert.equal((await fetch(`${url()}?${mutation}`, { headers: mobile.identity() })).status, 405);
 });
+
+test('an end user has one quota for parsing in REST and GraphQL', async () => {
+  const eve = mobile.identity({ subject: 'eve', scopes: ['messages:read:rooms/*', 'messages:post:rooms/*'] });
+  const rest = async () => (await mobile.call('/outbox', post({ items: Array(19_000).fill(1) }, eve))).text();
+  const graphql = async () => (await send(`{ __typename ${'#'.repeat(400_000)}\n unknown }`, {}, eve)).text();
+  // A new second may begin between two requests.
+  const responses = await Array.fromAsync({ length: 3 }, async () => [
+    await graphql(),
+    await rest(),
+    await graphql(),
+    await rest(),
+  ]);
+  assert.match(responses[0][0], /GRAPHQL_VALIDATION_FAILED/);
+  for (const place of [2, 3]) assert.match(responses.map((round) => round[place]).join(), /parsingPerSecond/);
+});

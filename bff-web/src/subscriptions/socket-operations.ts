@@ -1,7 +1,9 @@
 import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import type { Documents } from '@grapevine/shared/bff/graphql/documents.ts';
 import { graphQLErrorOf } from '@grapevine/shared/bff/graphql/graphql-errors.ts';
 import { type PlannedOperation, rootFieldsOf, rulesOf } from '@grapevine/shared/bff/graphql/operation-cost.ts';
 import type { Transport } from '@grapevine/shared/bff/graphql/transport.ts';
+import { spendOnJson } from '@grapevine/shared/bff/quotas/parsing-points.ts';
 import type { Quotas } from '@grapevine/shared/bff/quotas/quotas.ts';
 import { isEndUser } from '@grapevine/shared/end-users/end-user.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -14,7 +16,14 @@ import type { PersistedOperations } from '../limits/persisted-operations.ts';
 export interface OperationParts {
   readonly yoga: Yoga;
   readonly persisted: PersistedOperations;
+  readonly documents: Documents;
   readonly quotas: Quotas;
+}
+
+export interface OperationRequest {
+  readonly payload: SubscribePayload;
+  /** The whole message, as it was received. */
+  readonly json: string;
 }
 
 /**
@@ -22,8 +31,8 @@ export interface OperationParts {
  * result. `admitSubscription` throws to refuse a subscription.
  */
 export async function startOperation(
-  { yoga, persisted, quotas }: OperationParts,
-  payload: SubscribePayload,
+  { yoga, persisted, documents, quotas }: OperationParts,
+  { payload, json }: OperationRequest,
   caller: Caller,
   admitSubscription: () => void,
 ): Promise<ExecutionResult | AsyncIterable<ExecutionResult>> {
@@ -36,11 +45,13 @@ export async function startOperation(
   };
   try {
     if (isEndUser(caller.identity)) await quotas.operations.take(caller.identity.subject, 1);
-    const params = persisted.resolve(payload as GraphQLParams);
-    const { schema, parse, validate, contextFactory, execute, subscribe } = yoga.getEnveloped({ transport, params });
-    const document = parse(params.query);
-    const errors = validate(schema, document);
-    if (errors.length > 0) return { errors };
+    const { params, document } = await quotas.parse(caller.identity, (spend) => {
+      spendOnJson(spend, json);
+      const resolved = persisted.resolve(payload as GraphQLParams);
+      return { params: resolved, document: documents.read(resolved.query ?? '', spend) };
+    });
+    if ('errors' in document) return document;
+    const { schema, contextFactory, execute, subscribe } = yoga.getEnveloped({ transport, params });
     const operationName = params.operationName || undefined;
     const operation = getOperationAST(document, operationName);
     const isSubscription = operation == null || operation.operation === 'subscription';

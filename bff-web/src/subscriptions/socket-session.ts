@@ -6,18 +6,11 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { MessageBudget, messagesPerSecond, tryAgainLater } from '@grapevine/shared/web-sockets/message-budget.ts';
 import { type ExecutionResult, type GraphQLError, locatedError } from 'graphql';
-import {
-  CloseCode,
-  GRAPHQL_TRANSPORT_WS_PROTOCOL,
-  type Message,
-  MessageType,
-  parseMessage,
-  type SubscribePayload,
-} from 'graphql-ws';
+import { CloseCode, GRAPHQL_TRANSPORT_WS_PROTOCOL, type Message, MessageType, parseMessage } from 'graphql-ws';
 import { isAsyncIterable } from 'graphql-yoga';
 import type { ClientSocket, SocketListener } from './client-socket.ts';
 import type { EncodedResult } from './shared-results.ts';
-import { type OperationParts, startOperation } from './socket-operations.ts';
+import { type OperationParts, type OperationRequest, startOperation } from './socket-operations.ts';
 import { SocketWriter } from './socket-writer.ts';
 
 export interface SessionParts extends OperationParts {
@@ -111,11 +104,12 @@ export class SocketSession implements SocketListener {
   }
 
   onMessage(text: string): void {
-    const violation = this.#budget.take() ? this.#handle(messageIn(text)) : 'flooding';
+    const violation = this.#budget.take() ? this.#handle(text) : 'flooding';
     if (violation !== undefined) this.#close(violation);
   }
 
-  #handle(message: Message | undefined): Violation | undefined {
+  #handle(json: string): Violation | undefined {
+    const message = messageIn(json);
     const isAcknowledged = this.#initTimer === undefined;
     switch (message?.type) {
       case MessageType.ConnectionInit:
@@ -128,7 +122,7 @@ export class SocketSession implements SocketListener {
         if (!isAcknowledged) return 'beforeInit';
         if (message.id.length > maxIdLength) return 'invalidMessage';
         if (this.#operations.has(message.id)) return 'idInUse';
-        void this.#start(message.id, message.payload);
+        void this.#start(message.id, { payload: message.payload, json });
         return undefined;
       case MessageType.Complete:
         this.#end(message.id);
@@ -151,12 +145,12 @@ export class SocketSession implements SocketListener {
     this.#socket.close(code, reason);
   }
 
-  async #start(id: string, payload: SubscribePayload): Promise<void> {
+  async #start(id: string, request: OperationRequest): Promise<void> {
     const prefix = `{"id":${JSON.stringify(id)},"type":"next","payload":`;
     const operation: Operation = { id, prefix, ended: new AbortController(), results: undefined };
     this.#operations.set(id, operation);
     const caller = { ...this.#caller, signal: operation.ended.signal };
-    const outcome = await startOperation(this.#parts, payload, caller, () => this.#admitSubscription(operation));
+    const outcome = await startOperation(this.#parts, request, caller, () => this.#admitSubscription(operation));
     if (isAsyncIterable(outcome)) void this.#stream(operation, outcome[Symbol.asyncIterator]());
     // Only errors of fields have a path. Others mean that nothing was executed.
     else if (outcome.errors?.every(({ path }) => path === undefined)) this.#fail(operation, outcome.errors);

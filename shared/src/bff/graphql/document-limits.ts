@@ -14,7 +14,7 @@ import {
 } from 'graphql';
 import type { BffWebConfig } from '../../config/schema.ts';
 
-export type DocumentLimits = Pick<BffWebConfig, 'mode' | 'maxDepth' | 'maxAliases'>;
+export type DocumentLimits = Pick<BffWebConfig, 'mode' | 'maxDepth' | 'maxAliases' | 'maxTokens'>;
 
 /** Root fields of one document. Each causes at least one call to the cluster, and they run concurrently. */
 const maxRootFields = 30;
@@ -64,14 +64,13 @@ function atMost(what: string, limit: number, measure: (document: DocumentNode) =
   return (context) => ({
     Document(document) {
       const found = measure(document);
-      if (found <= limit) return;
-      context.reportError(
-        new GraphQLError(`Expected at most ${limit} ${what}, found ${found}.`, {
-          extensions: { code: 'QUERY_TOO_COMPLEX' },
-        }),
-      );
+      if (found > limit) context.reportError(tooComplex(`${limit} ${what}, found ${found}`));
     },
   });
+}
+
+export function tooComplex(limit: string): GraphQLError {
+  return new GraphQLError(`Expected at most ${limit}.`, { extensions: { code: 'QUERY_TOO_COMPLEX' } });
 }
 
 /**
@@ -89,7 +88,8 @@ function rootFieldsOf(document: DocumentNode): number {
   return operationsOf(document).reduce((most, set) => Math.max(most, count(set)), 0);
 }
 
-function introspectionFieldsOf(document: DocumentNode): number {
+/** Returns the largest number of fields of introspection in any operation. */
+export function introspectionFieldsOf(document: DocumentNode): number {
   const expanded = expandedFieldsOf(document);
   const fieldsBelow = (field: FieldNode): number =>
     isIntrospection(field) && field.selectionSet !== undefined ? expanded(field.selectionSet) : 0;

@@ -1,122 +1,132 @@
 import {
   type DocumentNode,
   GraphQLError,
-  Lexer,
+  type GraphQLSchema,
+  locatedError,
   NoFragmentCyclesRule,
-  parse,
-  Source,
   specifiedRules,
-  TokenKind,
   UniqueFragmentNamesRule,
+  type ValidationRule,
   validate,
-  visit,
 } from 'graphql';
-import type { Plugin } from 'graphql-yoga';
+import type { GraphQLParams, Plugin } from 'graphql-yoga';
 import { LRUCache } from 'lru-cache';
-import type { BffWebConfig } from '../../config/schema.ts';
-import type { ErrorCode } from '../../errors/catalogue.ts';
-import { type DocumentLimits, limitRules } from './document-limits.ts';
+import { points, type Spend } from '../quotas/parsing-points.ts';
+import type { Quotas } from '../quotas/quotas.ts';
+import { countComparedPairs } from './compared-pairs.ts';
+import { type DocumentLimits, introspectionFieldsOf, limitRules, tooComplex } from './document-limits.ts';
 import { maxRequestErrors } from './graphql-errors.ts';
+import { parseDocument } from './parse-document.ts';
+import type { HttpContext, Transport } from './transport.ts';
 
 /** Documents in the cache; an application has tens of them. */
 const maxDocuments = 1_000;
 /** Characters of all documents in the cache. Parsed, they take about 100 MiB. */
 const maxCharacters = 8 * 1024 * 1024;
+/** Compared pairs for each of `maxTokens`. So many take about as long as the other rules take for the tokens. */
+const pairsPerToken = 5;
+
+interface ValidDocument {
+  readonly document: DocumentNode;
+  /** The price of each use. Only introspection has one, because it has no cost. */
+  readonly pointsPerUse: number;
+}
+
+interface Refusal {
+  readonly errors: readonly GraphQLError[];
+}
 
 /**
- * Maximum size of a document whose errors have locations. Each location is found by counting lines from the start, and
- * one error can have hundreds.
+ * Parses and validates documents within their limits, and caches the valid ones. It replaces Yoga's cache, which limits
+ * only the number of documents, whatever their size, and builds a key from the names of all rules for every request.
  */
-const maxLocated = { characters: 32_768, lines: 1_000 };
-
-/** The parser and the rules recurse for each bracket, and a few hundred levels more would overflow the stack. */
-const maxNesting = 256;
-/**
- * Rules and executors also recurse through fragments, whose nesting no bracket shows. Only a document with more than
- * the default of `maxTokens` can have this many selection sets.
- */
-const maxSelectionSets = 1_000;
-const nestingSteps = new Map<TokenKind, number>([
-  [TokenKind.BRACE_L, 1],
-  [TokenKind.BRACKET_L, 1],
-  [TokenKind.BRACE_R, -1],
-  [TokenKind.BRACKET_R, -1],
-]);
-
-/**
- * Parses and validates documents within their limits, and caches them. It replaces Yoga's cache, which limits only the
- * number of documents, whatever their size, and builds a key from the names of all validation rules for every request.
- */
-export function useDocuments(limits: DocumentLimits & Pick<BffWebConfig, 'maxTokens'>): Plugin {
-  // One of the specified rules recurses for each pair of fragments in two cycles, which would overflow the stack.
-  // A second fragment of the same name can hide a cycle.
-  const firstRules = [...limitRules(limits), UniqueFragmentNamesRule, NoFragmentCyclesRule];
-  const parsed = new LRUCache<string, DocumentNode>({
+export class Documents {
+  readonly #schema: GraphQLSchema;
+  readonly #maxTokens: number;
+  readonly #firstRules: readonly ValidationRule[];
+  readonly #valid = new LRUCache<string, ValidDocument>({
     max: maxDocuments,
     maxSize: maxCharacters,
     sizeCalculation: (_document, text) => text.length,
-    memoMethod: (text) => parseWithin(limits.maxTokens, text),
   });
-  const valid = new WeakSet<DocumentNode>();
-  const parseCached = (source: string | Source): DocumentNode =>
-    parsed.memo(typeof source === 'string' ? source : source.body);
+
+  constructor(schema: GraphQLSchema, limits: DocumentLimits) {
+    this.#schema = schema;
+    this.#maxTokens = limits.maxTokens;
+    // One of the specified rules recurses for each pair of fragments in two cycles, which would overflow the stack.
+    // A second fragment of the same name can hide a cycle.
+    this.#firstRules = [...limitRules(limits), UniqueFragmentNamesRule, NoFragmentCyclesRule];
+  }
+
+  /** Whether `read` would spend nothing on a text. */
+  isFree(text: string): boolean {
+    return this.#valid.peek(text)?.pointsPerUse === 0;
+  }
+
+  /** Returns the valid document of a text, or its errors. These are not cached, because each can quote the text. */
+  read(text: string, spend: Spend): DocumentNode | Refusal {
+    const found = this.#valid.get(text) ?? this.#readNew(text, spend);
+    if ('errors' in found) return found;
+    if (found.pointsPerUse > 0) spend?.(found.pointsPerUse);
+    return found.document;
+  }
+
+  #readNew(text: string, spend: Spend): ValidDocument | Refusal {
+    try {
+      const document = parseDocument(text, this.#maxTokens, spend);
+      const errors = this.#validate(document, spend);
+      if (errors.length > 0) return { errors };
+      const valid = { document, pointsPerUse: introspectionFieldsOf(document) * points.introspectionField };
+      this.#valid.set(text, valid);
+      return valid;
+    } catch (error) {
+      if (error instanceof GraphQLError) return { errors: [error] };
+      throw error;
+    }
+  }
+
+  /** The limits come first, because one of the specified rules takes quadratic time. */
+  #validate(document: DocumentNode, spend: Spend): readonly GraphQLError[] {
+    // A document without locations is long, and each error can quote most of it.
+    const maxErrors = document.loc === undefined ? 1 : maxRequestErrors;
+    const errorsBy = (rules: readonly ValidationRule[]) =>
+      validate(this.#schema, document, rules, { maxErrors }).slice(0, maxErrors);
+    const exceeded = errorsBy(this.#firstRules);
+    if (exceeded.length > 0) return exceeded;
+    const maxPairs = pairsPerToken * this.#maxTokens;
+    const pairs = countComparedPairs(document, maxPairs);
+    if (pairs > maxPairs) {
+      return [
+        tooComplex(`${maxPairs} pairs of fields or fragments for the same place in the result; repeat them less`),
+      ];
+    }
+    spend?.(pairs * points.comparedPair);
+    return errorsBy(specifiedRules);
+  }
+}
+
+/** Gives Yoga the document of each HTTP request, within the caller's quota for parsing. */
+export function useDocuments(documents: Documents, quotas: Quotas): Plugin<Transport, HttpContext> {
+  const found = new WeakMap<GraphQLParams, DocumentNode>();
   return {
-    onParse: ({ setParseFn }) => setParseFn(parseCached),
-    onValidate({ params: { schema, documentAST }, setResult }) {
-      if (valid.has(documentAST)) return setResult([]);
-      // Each error can quote most of the document. So errors are not cached, and a long document gets only one.
-      const maxErrors = documentAST.loc === undefined ? 1 : maxRequestErrors;
-      // The limits come first, because one of the specified rules takes quadratic time.
-      const exceeded = validate(schema, documentAST, firstRules, { maxErrors });
-      const found = exceeded.length > 0 ? exceeded : validate(schema, documentAST, specifiedRules, { maxErrors });
-      const errors = found.slice(0, maxErrors);
-      if (errors.length === 0) valid.add(documentAST);
-      setResult(errors);
+    // Yoga calls the handler after it has checked the parameters, unless a plugin has the result already.
+    onParams({ paramsHandler, setParamsHandler, context: { transport } }) {
+      setParamsHandler(async (payload) => {
+        const { query = '' } = payload.params;
+        const read = (spend: Spend) => documents.read(query, spend);
+        try {
+          const document = documents.isFree(query)
+            ? read(undefined)
+            : await quotas.parse(transport.caller.identity, read);
+          if ('errors' in document) return document;
+          found.set(payload.params, document);
+        } catch (error) {
+          return { errors: [locatedError(error, undefined)] };
+        }
+        return paramsHandler(payload);
+      });
     },
+    onParse: ({ context, setParseFn }) => setParseFn(() => found.get(context.params)),
+    onValidate: ({ setResult }) => setResult([]),
   };
-}
-
-function parseWithin(maxTokens: number, text: string): DocumentNode {
-  const noLocation = text.length > maxLocated.characters || text.split(/\r\n|[\n\r]/).length > maxLocated.lines;
-  try {
-    requireTokensWithin(maxTokens, text);
-    const document = parse(text, { noLocation });
-    requireFewSelectionSets(document);
-    return withoutBlockStrings(document);
-  } catch (error) {
-    // Yoga adds this code only to errors of HTTP requests.
-    if (error instanceof GraphQLError) error.extensions['code'] ??= 'GRAPHQL_PARSE_FAILED' satisfies ErrorCode;
-    throw error;
-  }
-}
-
-/** Checks the number and the nesting of a document's tokens, without recursion. */
-function requireTokensWithin(maxTokens: number, text: string): void {
-  const lexer = new Lexer(new Source(text));
-  for (let [tokens, nesting] = [1, 0]; lexer.advance().kind !== TokenKind.EOF; tokens++) {
-    nesting += nestingSteps.get(lexer.token.kind) ?? 0;
-    if (tokens > maxTokens) throw tooComplex(`${maxTokens} lexical tokens`);
-    if (nesting > maxNesting) throw tooComplex(`${maxNesting} nested brackets`);
-  }
-}
-
-function requireFewSelectionSets(document: DocumentNode): void {
-  let sets = 0;
-  visit(document, {
-    SelectionSet() {
-      if (++sets > maxSelectionSets) throw tooComplex(`${maxSelectionSets} selection sets`);
-    },
-  });
-}
-
-function tooComplex(limit: string): GraphQLError {
-  return new GraphQLError(`Expected at most ${limit}.`, { extensions: { code: 'QUERY_TOO_COMPLEX' } });
-}
-
-/**
- * Makes block strings ordinary ones with the same value. Error messages and keys of subscriptions print parts of a
- * document, which would indent each line of a block string by its depth.
- */
-function withoutBlockStrings(document: DocumentNode): DocumentNode {
-  return visit(document, { StringValue: (node) => (node.block === true ? { ...node, block: false } : undefined) });
 }

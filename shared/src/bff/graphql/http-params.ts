@@ -1,27 +1,31 @@
-import type { IncomingMessage } from 'node:http';
 import type { GraphQLParams, Plugin } from 'graphql-yoga';
 import { consistencyHeader } from '../../contracts/headers.ts';
 import { requireToken } from '../../contracts/positions/client-positions.ts';
 import { problemHeaders, problemOf } from '../../contracts/problem.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
-import { readJson } from '../../http/read-json.ts';
+import type { Identity } from '../../identity/identity.ts';
+import { chargeJson, readChargedJson } from '../http/charged-json.ts';
+import type { Quotas } from '../quotas/quotas.ts';
 import { eventStream } from './accepted-types.ts';
 import type { HttpContext, Transport } from './transport.ts';
 
 const mediaTypes = ['application/json', 'application/graphql+json'];
 
 /**
- * Reads the body of a POST as `readJson` does, and checks the consistency header. A request that is not GraphQL over
- * HTTP gets a problem document. A client of event streams gets the error as an event instead, because it would retry a
- * request with an error status.
+ * Reads the body of a POST as `readChargedJson` does, and checks the consistency header. A request that is not GraphQL
+ * over HTTP gets a problem document. A client of event streams gets the error as an event instead, because it would
+ * retry a request with an error status.
  */
-export function useHttpParams(maxBytes: number): Plugin<Transport, HttpContext> {
+export function useHttpParams(maxRequestBytes: number, quotas: Quotas): Plugin<Transport, HttpContext> {
+  const terms = { maxRequestBytes, quotas, mediaTypes };
   return {
     onRequestParse({ requestParser, setRequestParser, serverContext: { req, transport }, fetchAPI }) {
       setRequestParser(async (request) => {
         let body: object | undefined;
         try {
-          if (request.method === 'POST') body = await readRequest(req, maxBytes);
+          const { identity } = transport.caller;
+          if (request.method === 'POST') body = requestIn(await readChargedJson(req, identity, terms));
+          else await chargeUrl(quotas, identity, request.url);
           if (transport.consistency !== undefined) requireToken(consistencyHeader, transport.consistency);
         } catch (error) {
           if (!(error instanceof GrapevineError) || transport.resultType === eventStream) throw error;
@@ -34,8 +38,13 @@ export function useHttpParams(maxBytes: number): Plugin<Transport, HttpContext> 
   };
 }
 
-async function readRequest(request: IncomingMessage, maxBytes: number): Promise<object> {
-  const body = await readJson(request, maxBytes, mediaTypes);
+/** Yoga parses these two parameters of a GET as JSON. */
+async function chargeUrl(quotas: Quotas, identity: Identity, url: string): Promise<void> {
+  const parameters = new URLSearchParams(url.slice(url.indexOf('?') + 1));
+  for (const name of ['variables', 'extensions']) await chargeJson(quotas, identity, parameters.get(name) ?? '');
+}
+
+function requestIn(body: unknown): object {
   if (typeof body === 'object' && body !== null && ('query' in body || 'extensions' in body)) return body;
   throw new GrapevineError(
     'BAD_REQUEST',

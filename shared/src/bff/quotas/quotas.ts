@@ -8,6 +8,7 @@ import type { Identity } from '../../identity/identity.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { Turns } from '../../resilience/turns.ts';
 import { Allowance } from './allowance.ts';
+import type { Spend } from './parsing-points.ts';
 
 /**
  * Reads of one end user that run at nodes at the same time. Their size and cost are known only afterwards, and a node
@@ -44,6 +45,9 @@ export class Quotas {
    */
   readonly catchUps = new Turns(maxRunningReads);
   readonly #storedBytes: readonly Allowance[];
+  readonly #parsing: Allowance;
+  /** Each text is counted before the next one of its user is admitted. */
+  readonly #parsingTurns = new Turns(1);
   readonly #subscriptions: Quota;
   readonly #reads: Quota;
   readonly #turns = new Turns(maxRunningReads);
@@ -59,6 +63,7 @@ export class Quotas {
       );
     this.responseBytes = allowance('responseBytesPer10Seconds', 'bytes of responses to one user in 10 s', 10);
     this.operations = allowance('operationsPerSecond', 'messages and operations of one user a second', 1);
+    this.#parsing = allowance('parsingPerSecond', 'points for parsing the requests of one user a second', 1);
     this.#storedBytes = [
       allowance('storedBytesPerHour', 'bytes of messages from one user in an hour', 3_600),
       allowance('storedBytesPerDay', 'bytes of messages from one user in a day', 86_400),
@@ -104,6 +109,18 @@ export class Quotas {
         return result;
       })
       .finally(release);
+  }
+
+  /**
+   * Runs `work`, which parses or validates input of any caller, and says what it spends. That counts even if it throws.
+   * The calls for one caller run in their order.
+   */
+  parse<Result>(identity: Identity, work: (spend: Spend) => Result): Result | Promise<Result> {
+    if (!isEndUser(identity)) return work(undefined);
+    return this.#parsingTurns.run(identity.subject, async () => {
+      await this.#parsing.take(identity.subject, 0);
+      return work((points) => void this.#parsing.add(identity.subject, Math.ceil(points)));
+    });
   }
 
   /** Counts a subscription until the returned function is called, once. */
