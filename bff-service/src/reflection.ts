@@ -2,6 +2,8 @@ import { type DescFile, type DescService, type MessageInitShape, toBinary } from
 import { nestedTypes } from '@bufbuild/protobuf/reflect';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import { Code, type ServiceImpl } from '@connectrpc/connect';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
+import { Turns } from '@grapevine/shared/resilience/turns.ts';
 import type {
   ServerReflection,
   ServerReflectionRequest,
@@ -9,6 +11,12 @@ import type {
 } from './generated/grpc/reflection/v1/reflection_pb.ts';
 
 type MessageResponse = NonNullable<MessageInitShape<typeof ServerReflectionResponseSchema>['messageResponse']>;
+
+/**
+ * Milliseconds between two lookups of all callers together. One takes up to a millisecond, and a stream can ask for any
+ * number without a token. A tool needs a few dozen.
+ */
+const lookupGapMs = 10;
 
 /** `grpc.reflection`: returns the schema of `services` to tools such as grpcurl. */
 export function reflectionService(services: readonly DescService[]): ServiceImpl<typeof ServerReflection> {
@@ -42,9 +50,12 @@ export function reflectionService(services: readonly DescService[]): ServiceImpl
         return notFound('such extension');
     }
   };
+  const lookups = new Turns(1);
   return {
-    async *serverReflectionInfo(requests) {
+    async *serverReflectionInfo(requests, { signal }) {
       for await (const request of requests) {
+        await lookups.run('all', () => pause(lookupGapMs, signal));
+        if (signal.aborted) return;
         yield { validHost: request.host, originalRequest: request, messageResponse: respond(request) };
       }
     },

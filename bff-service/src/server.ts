@@ -2,6 +2,7 @@ import type { RequestListener, Server } from 'node:http';
 import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
 import { gatewayEndpoints } from '@grapevine/shared/bff/http/gateway-endpoints.ts';
 import type { Presence } from '@grapevine/shared/bff/presence/presence.ts';
+import type { Quotas } from '@grapevine/shared/bff/quotas/quotas.ts';
 import { maxForwardedHeaderBytes } from '@grapevine/shared/contracts/headers.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import { offeredProtocols } from '@grapevine/shared/http/offer-http2.ts';
@@ -43,6 +44,7 @@ export interface ServerLimits extends Pick<StreamPorts, 'heartbeatMs' | 'slowRea
 export interface ServerPorts {
   readonly cluster: ClusterClient;
   readonly presence: Presence;
+  readonly quotas: Quotas;
   /** Verifies identity headers from the gateway. */
   readonly verifier: IdentityVerifier;
   readonly clock: Clock;
@@ -62,6 +64,9 @@ export interface ServerPorts {
  * Longer than the gateway keeps an idle connection: if this side closed first, a request could meet a closed socket.
  */
 const keepAliveTimeoutMs = 65_000;
+
+/** Anybody may call the public services, and has no quota. Their requests have at most two names. */
+const publicLimits = { readMaxBytes: 2_048 };
 
 export interface RpcServer {
   /** Not started yet. */
@@ -85,8 +90,8 @@ export function createRpcServer(ports: ServerPorts): RpcServer {
         .service(Revocations, revocationsService(cluster))
         .service(Audit, auditService(cluster))
         .service(Cluster, clusterService(cluster))
-        .service(Health, healthService({ ...ports, services }))
-        .service(ServerReflection, reflectionService([...ownServices, Health, ServerReflection]));
+        .service(Health, healthService({ ...ports, services }), publicLimits)
+        .service(ServerReflection, reflectionService([...ownServices, Health, ServerReflection]), publicLimits);
     },
     publicServices,
     // Many tools still ask for the earlier version. It differs only in its name.
@@ -96,6 +101,7 @@ export function createRpcServer(ports: ServerPorts): RpcServer {
     },
     verifier,
     clock,
+    quotas: ports.quotas,
     maxRequestBytes: limits.maxRequestBytes,
     observe: observeCalls(logger, clock, registry),
   });

@@ -1,6 +1,9 @@
 /** Starts the service for tests, with a cluster of in-memory nodes. */
 import { type Client, createClient, type Interceptor, type Transport } from '@connectrpc/connect';
 import { createConnectTransport, createGrpcTransport, createGrpcWebTransport } from '@connectrpc/connect-node';
+import { Quotas } from '@grapevine/shared/bff/quotas/quotas.ts';
+import { endUsersSchema } from '@grapevine/shared/config/end-users-schema.ts';
+import { LimitedPrincipals } from '@grapevine/shared/end-users/limited-principals.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
@@ -40,6 +43,7 @@ export async function startServiceUnderTest(nodes = 3, limits: Partial<ServerLim
     ...parts,
     logger: parts.log,
     cluster: parts.client,
+    quotas: new Quotas(endUsersSchema.parse({}), new LimitedPrincipals(parts.registry, parts.clock), parts.clock),
     random: new SeededRandom(1),
     limits: { maxRequestBytes, heartbeatMs: 100, slowReaderMs: 2_000, requestTimeoutMs: 30_000, ...limits },
     closing: closing.signal,

@@ -36,3 +36,6 @@ test('a stream delivers its messages while it is open', () => call('Subscribe', 
 
 test('a body that is not Base64 is an invalid argument', () =>
   call('List', '{"a": 1}', /Base64.*grpc-status: 3|grpc-status: 3.*Base64/s));
+
+test('a body that is padded after every byte is refused', () =>
+  call('List', btoa('\0\0\0\x10\0') + btoa('a').repeat(4_096), /at%20most%201000%20padded%20parts/));

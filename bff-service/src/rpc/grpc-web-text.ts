@@ -4,6 +4,8 @@ import type { UniversalServerRequest, UniversalServerResponse } from '@connectrp
 type Handler = (request: UniversalServerRequest) => Promise<UniversalServerResponse>;
 
 const textType = /^application\/grpc-web-text(?=$|[+;\s])/i;
+/** Each part is decoded by itself. A request of gRPC-Web has one message, which clients write in one or two parts. */
+const maxPaddings = 1_000;
 
 /**
  * Adds `application/grpc-web-text` to a handler: gRPC-Web with both bodies in Base64. The library of Connect lacks it,
@@ -25,11 +27,16 @@ export function withGrpcWebText(handle: Handler): Handler {
 /** Senders pad each part that they write, so padding can also be in the middle. */
 async function* decoded(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
   let rest = '';
+  let paddings = 0;
   for await (const chunk of chunks) {
     const text = rest + Buffer.from(chunk).toString('latin1').replace(/\s+/g, '');
     const end = text.length - (text.length % 4);
     rest = text.slice(end);
-    const parts = text.slice(0, end).split(/(?<==)(?!=)/);
+    const parts = text.slice(0, end).split(/(?<==)(?!=)/, maxPaddings + 2);
+    paddings += Math.max(0, parts.length - 1);
+    if (paddings > maxPaddings) {
+      throw new ConnectError(`Expected at most ${maxPaddings} padded parts of Base64.`, Code.InvalidArgument);
+    }
     yield Buffer.concat(parts.map(bytesOf));
   }
   yield bytesOf(rest);

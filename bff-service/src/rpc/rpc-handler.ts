@@ -6,19 +6,17 @@ import {
   createContextValues,
   type HandlerContext,
 } from '@connectrpc/connect';
-import type { UniversalHandler } from '@connectrpc/connect/protocol';
-import {
-  compressionBrotli,
-  compressionGzip,
-  universalRequestFromNodeRequest,
-  universalResponseToNodeResponse,
-} from '@connectrpc/connect-node';
+import type { UniversalHandler, UniversalServerRequest } from '@connectrpc/connect/protocol';
+import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from '@connectrpc/connect-node';
 import { deadlineOf } from '@grapevine/shared/bff/http/time-left.ts';
+import type { Quotas } from '@grapevine/shared/bff/quotas/quotas.ts';
+import { isEndUser } from '@grapevine/shared/end-users/end-user.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { requestIdOf, sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { verifyGateway } from '@grapevine/shared/identity/verify-gateway.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { type ChargedCall, chargedBody, chargeQuery, compressions } from './charge-messages.ts';
 import { withGrpcWebText } from './grpc-web-text.ts';
 import { joinChunks } from './join-chunks.ts';
 import { presentErrors } from './present-errors.ts';
@@ -34,6 +32,7 @@ export interface RpcHandlerOptions {
   readonly aliases: Readonly<Record<string, string>>;
   readonly verifier: IdentityVerifier;
   readonly clock: Clock;
+  readonly quotas: Quotas;
   /** Largest message of a client, in bytes. */
   readonly maxRequestBytes: number;
   /** Called for every call of a method, such as `grapevine.v1.Messages/Publish`. */
@@ -50,10 +49,12 @@ const compressMinBytes = 1_536;
  * gateway's signature before it reads the body, and its errors for unsuitable requests say what is wrong.
  */
 export function rpcHandler(options: RpcHandlerOptions): (request: IncomingMessage, response: ServerResponse) => void {
-  const { verifier, clock } = options;
+  const { verifier, clock, quotas, maxRequestBytes } = options;
   const requests = new WeakMap<RpcCall, IncomingMessage>();
+  /** The calls of end users, from their admission on. */
+  const charged = new WeakMap<RpcCall, ChargedCall>();
 
-  const admit = (context: HandlerContext): void => {
+  const admit = async (context: HandlerContext): Promise<void> => {
     const call = context.values.get(callKey);
     const { requestId } = call;
     context.signal.addEventListener('abort', () => {
@@ -79,15 +80,20 @@ export function rpcHandler(options: RpcHandlerOptions): (request: IncomingMessag
         deadlineMs: isStream || deadlines.length === 0 ? undefined : Math.min(...deadlines),
         signal: context.signal,
       };
+      const { identity } = call.caller;
+      if (!isEndUser(identity)) return;
+      const terms = { quotas, identity, maxRequestBytes, method: context.method, signal: context.signal };
+      charged.set(call, terms);
+      if (context.requestMethod === 'GET') await chargeQuery(terms, context.url);
     } catch (error) {
       throw connectErrorOf(error, requestId);
     }
   };
 
   const router = createConnectRouter({
-    acceptCompression: [compressionGzip, compressionBrotli],
+    acceptCompression: compressions,
     compressMinBytes,
-    readMaxBytes: options.maxRequestBytes,
+    readMaxBytes: maxRequestBytes,
     // A misspelt field, such as an idempotency key, must not be ignored. Scripts find every field, also with its
     // default value.
     jsonOptions: { ignoreUnknownFields: false, alwaysEmitImplicit: true },
@@ -102,6 +108,16 @@ export function rpcHandler(options: RpcHandlerOptions): (request: IncomingMessag
     if (handler !== undefined) handlers.set(alias, handler);
   }
 
+  /** Connect begins to read a body only after `admit`, so the caller is known by then. */
+  async function* bodyOf(call: RpcCall, { header, body }: UniversalServerRequest): AsyncGenerator<Uint8Array, void> {
+    const [terms, chunks] = [charged.get(call), body as AsyncIterable<Uint8Array>];
+    try {
+      yield* terms === undefined ? chunks : chargedBody(terms, header, chunks);
+    } catch (error) {
+      throw error instanceof GrapevineError ? connectErrorOf(error, call.requestId) : error;
+    }
+  }
+
   const serve = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const [path = ''] = (request.url ?? '').split('?', 1);
     const handler = handlers.get(path);
@@ -113,7 +129,7 @@ export function rpcHandler(options: RpcHandlerOptions): (request: IncomingMessag
     options.observe(path.slice(1), call, request, response);
     const values = createContextValues().set(callKey, call);
     const respond = withGrpcWebText(async (received) => {
-      const result = await handler(received);
+      const result = await handler({ ...received, body: bodyOf(call, received) });
       if (result.status >= 400 && result.body === undefined) {
         if (result.status === 405) response.setHeader('allow', handler.allowedMethods.join(', '));
         const error = unsuitable(request, handler);

@@ -15,30 +15,43 @@ export const points = {
   comparedPair: 1 / 2,
   /** Each is resolved for many types or fields of the schema. */
   introspectionField: 50,
+  /** Each gets a response or an error of its own, and is no request for the gateway's rate. */
+  streamedMessage: 8,
 } as const;
 
 /** Shorter JSON takes less time than the rest of its request, which the gateway's rate limits. */
 export const freeJsonCharacters = 1_000;
 
-/** Values in the JSON of one request. The largest batch of messages, each with all its headers, has half as many. */
-const maxJsonValues = 20_000;
+/** Values in one request. The largest batch of messages, each with all its headers, has half as many. */
+const maxValues = 20_000;
 
 const [quote, backslash, comma, bracket, brace] = Buffer.from('"\\,[{');
 
 /** Charges for a JSON text and for checking its values. Throws `PAYLOAD_TOO_LARGE` if there are too many. */
 export function spendOnJson(spend: Spend, text: string): void {
   if (spend === undefined || text.length < freeJsonCharacters) return;
-  const values = countValues(text);
-  spend(text.length * points.jsonCharacter + values * points.jsonValue);
-  if (values <= maxJsonValues) return;
-  throw new GrapevineError('PAYLOAD_TOO_LARGE', `Expected at most ${maxJsonValues} values in the JSON of an end user.`);
+  spendOnValues(spend, text.length, () => countValues(text));
+}
+
+/** The same for any format, such as protobuf. `count` may stop above its argument, or throw. */
+export function spendOnValues(spend: Spend, length: number, count: (limit: number) => number): void {
+  if (spend === undefined) return;
+  // The price if counting fails.
+  let values = Math.min(length, maxValues);
+  try {
+    values = count(maxValues);
+  } finally {
+    spend(length * points.jsonCharacter + values * points.jsonValue);
+  }
+  if (values <= maxValues) return;
+  throw new GrapevineError('PAYLOAD_TOO_LARGE', `Expected at most ${maxValues} values in a request of an end user.`);
 }
 
 /** Every value but the outermost follows a comma or an opening bracket. Stops counting above the limit. */
 function countValues(text: string): number {
   let values = 1;
   let isInString = false;
-  for (let i = 0; i < text.length && values <= maxJsonValues; i++) {
+  for (let i = 0; i < text.length && values <= maxValues; i++) {
     const code = text.charCodeAt(i);
     if (code === quote) isInString = !isInString;
     else if (isInString) i += code === backslash ? 1 : 0;
