@@ -3,8 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { countSteps } from '../fixtures/count-steps.ts';
 import { graphqlDocuments } from './graphql-documents.ts';
+import { jsonBodies } from './json-bodies.ts';
+import { protobufMessages } from './protobuf-messages.ts';
+import { publishes } from './publishes.ts';
+import { readParameters } from './read-parameters.ts';
 
-const kinds = { graphqlDocuments };
+const kinds = { graphqlDocuments, jsonBodies, protobufMessages, publishes, readParameters };
 
 /** How many times the steps ten times the input takes. */
 async function growthOf({ size, prepare }) {
