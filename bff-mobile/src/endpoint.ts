@@ -3,6 +3,7 @@ import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster
 import type { TopicChanges } from '@grapevine/shared/bff/cluster-client/streams/topic-changes.ts';
 import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
 import type { Presence } from '@grapevine/shared/bff/presence/presence.ts';
+import type { Quotas } from '@grapevine/shared/bff/quotas/quotas.ts';
 import type { Scope } from '@grapevine/shared/contracts/scopes.ts';
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
@@ -55,6 +56,7 @@ export interface Call<Query, Body> {
 }
 
 export interface EndpointPorts {
+  readonly quotas: Quotas;
   readonly cluster: ClusterClient;
   readonly presence: Presence;
   /** Wakes long polls. */

@@ -21,12 +21,14 @@ const cluster = {
   },
 };
 
+const quotas = { parse: (_identity: Identity, work: () => unknown) => work() };
+
 function outbox(what: string, scopes: Identity['scopes'], fieldsOf: (index: number) => object): WorstInput {
   const prepare = (count: number) => {
     const items = listOf(count, (i) => ({ topic: 'a', body: '', idempotencyKey: `k${i}`, ...fieldsOf(i) }));
     const caller = { identity: { subject: 'eve', scopes } };
     const call = { request: { headers: {} }, caller, query: {}, body: { items } };
-    return () => outboxEndpoints[0]?.handle(call as never, { cluster } as never);
+    return () => outboxEndpoints[0]?.handle(call as never, { cluster, quotas } as never);
   };
   return { what: `an outbox ${what}`, size: maxOutboxItems, prepare };
 }
@@ -43,6 +45,7 @@ const never = { headers: { 'grapevine-cron': '0 0 31 2 *' } };
 const twice = { type: 'array', items: { $ref: '#' } };
 
 export const publishes: readonly WorstInput[] = [
+  outbox('of invalid items', ['messages:post:a'], () => ({ topic: 1 })),
   outbox('for forbidden topics', ['messages:post:a'], (i) => ({ topic: `b${i}` })),
   outbox('with the keys of others', ['messages:post:a'], (i) => ({ key: `~ada~${i}` })),
   outbox('with cron jobs of an end user', ['messages:post:a'], () => never),

@@ -308,3 +308,13 @@ test('an outbox learns all refusals from one request to a node, each with its ow
   assert.equal(publish.mock.callCount(), 2);
   assert.deepEqual(await send(['messages:write'], [cron]), ['headers: grapevine-cron: Invalid value for minute: 61.']);
 });
+
+test('invalid items of a short outbox use up the quota for parsing', async (t) => {
+  const mobile = await startMobile(1);
+  t.after(() => mobile.stop());
+  t.mock.method(Date, 'now', () => 1_800_000_000_000);
+  const request = post({ items: Array(100).fill({}) }, mobile.identity({ scopes: ['messages:post:a'] }));
+  const statuses = [];
+  for (let i = 0; i < 9; i++) statuses.push((await mobile.call('/outbox', request)).status);
+  assert.deepEqual(statuses, [...Array(8).fill(200), 429]);
+});

@@ -1,6 +1,7 @@
 import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
 import { refusalsIn, refusedMessages } from '@grapevine/shared/bff/cluster-client/refused-messages.ts';
+import { points, type Spend } from '@grapevine/shared/bff/quotas/parsing-points.ts';
 import { atomicHeader, consistencyHeader, inOrderHeader } from '@grapevine/shared/contracts/headers.ts';
 import { expected } from '@grapevine/shared/contracts/input/expected.ts';
 import { hashSchema, originSchema, tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
@@ -122,11 +123,12 @@ export const outboxEndpoints = [
       },
     ],
     errors: [...publishErrors, 'INVALID_CURSOR', 'TOO_FEW_COPIES'],
-    async handle({ request, caller, query, body }, { cluster }) {
+    async handle({ request, caller, query, body }, { cluster, quotas }) {
       const joined = tokenJoiner(request);
       const isSet = (name: string): boolean => parseInput(flagHeaderSchema, request.headers[name], name);
       const mode = { isInOrder: isSet(inOrderHeader), isAtomic: isSet(atomicHeader) };
-      const { results, token: written } = await deliver(cluster, caller, body.items.map(slotOf), query, mode);
+      const slots = await quotas.parse(caller.identity, (spend) => body.items.map((item) => slotOf(item, spend)));
+      const { results, token: written } = await deliver(cluster, caller, slots, query, mode);
       if (written === undefined) return { body: { results } };
       const token = joined(written);
       return { headers: { [consistencyHeader]: token }, body: { results, token } };
@@ -137,10 +139,11 @@ export const outboxEndpoints = [
 /**
  * An error does not name the item's position: its result has that, and callers of the library never see the requests.
  */
-function slotOf(input: unknown): Slot {
+function slotOf(input: unknown, spend: Spend): Slot {
   try {
     return { item: parseInput(outboxItemSchema, input, 'message', codeOf) };
   } catch (error) {
+    spend?.(points.invalidItem);
     return { rejected: errorResult(keyOf(input), error) };
   }
 }
@@ -215,9 +218,10 @@ function errorResult(idempotencyKey: string | undefined, error: unknown): Result
   return { idempotencyKey, error: details };
 }
 
+/** Without the pipe, zod would also compare the `length` of an object, which can throw. */
+const keyedSchema = z.object({ idempotencyKey: z.string().pipe(z.string().max(128)) });
+
 /** Returns the key of an invalid item, if it has one, so that the client can recognize the item. */
 function keyOf(input: unknown): string | undefined {
-  // Without the pipe, zod would also compare the `length` of an object, which can throw.
-  const parsed = z.object({ idempotencyKey: z.string().pipe(z.string().max(128)) }).safeParse(input);
-  return parsed.success ? parsed.data.idempotencyKey : undefined;
+  return keyedSchema.safeParse(input).data?.idempotencyKey;
 }

@@ -75,8 +75,8 @@ async function charge(call: ChargedCall, sent: Uint8Array, { isJson, compression
   const packing = compressions.find(({ name }) => name === compression);
   const isStreamed = method.methodKind === 'client_streaming' || method.methodKind === 'bidi_streaming';
   if (!isStreamed && packing === undefined && sent.length < freeJsonCharacters) return;
-  const spendOnMessage = (): Promise<void> | void =>
-    quotas.parse(identity, async (spend) => {
+  const spendOnMessage = async (): Promise<void> =>
+    await quotas.parse(identity, async (spend) => {
       if (isStreamed) spend?.(points.streamedMessage);
       const bytes = await (packing?.decompress(sent, call.maxRequestBytes) ?? Promise.resolve(sent)).catch((error) => {
         // It may have failed at its very end.

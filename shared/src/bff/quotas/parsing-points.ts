@@ -17,6 +17,8 @@ export const points = {
   introspectionField: 50,
   /** Each gets a response or an error of its own, and is no request for the gateway's rate. */
   streamedMessage: 8,
+  /** An item of an outbox gets an error of its own, which takes long to build even for `{}`. */
+  invalidItem: 40,
 } as const;
 
 /** Shorter JSON takes less time than the rest of its request, which the gateway's rate limits. */
