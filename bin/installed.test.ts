@@ -13,7 +13,13 @@ import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 /** Puts a package without `dist/` into the project in `folder`, and returns its `bin/`. */
 async function installUnbuilt(folder: string): Promise<string> {
   const bin = join(folder, 'node_modules/grapevine/bin');
-  for (const file of ['../package.json', 'grapevine.js', 'installed.js', 'runtime/package.json']) {
+  for (const file of [
+    '../package.json',
+    'grapevine.js',
+    'installed.js',
+    'runtime/package.json',
+    '../shared/src/process/generated-code.js',
+  ]) {
     await cp(join(import.meta.dirname, file), join(bin, file));
   }
   await writeFile(join(folder, 'package.json'), '{}');
