@@ -56,7 +56,7 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   const app: EdgeApp = (request, response) => current.handle(request, response);
   const instancesOf = (name: string): readonly UpstreamInstance[] => current.parts.upstreams.instancesOf(name);
   const shared = createSharedParts(dependencies, certificates.upstreams, app, instancesOf);
-  const { pipelining, drain, fleet, revocations } = shared;
+  const { pipelining, drain, fleet, revocations, warnClosed } = shared;
   opened.defer(() => fleet.close());
   let current = await openGeneration(config, dependencies, shared);
   opened.defer(() => current.retire());
@@ -68,13 +68,15 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   exposeCache(metrics, () => current.parts.cache.status());
 
   const perAddress = { connections: new AddressLimit(config), requests: new AddressLimit(config) };
-  const http2 = config.http2 ? new Http2Connections(app, problemSender(logger), perAddress.requests) : undefined;
+  const http2 = config.http2
+    ? new Http2Connections(app, problemSender(logger), perAddress.requests, warnClosed)
+    : undefined;
   opened.defer(() => http2?.close());
   const server = createEdgeServer(app, config, certificates.edge, http2);
   const graceMs = Math.min(idleGraceMs, config.drainMs / 2);
   handleUpgrades(server, app);
   handleProtocolErrors(server, pipelining, logger);
-  exposeLoad(metrics, () => current.parts.load.status(), limitConnections(server, perAddress.connections));
+  exposeLoad(metrics, () => current.parts.load.status(), limitConnections(server, perAddress.connections, warnClosed));
   await revocations.follow(current.parts.clusters);
   const http = await listen(server, {
     name: 'gateway',

@@ -12,6 +12,7 @@ import { type SignIn, signInRotateAfterMs } from './identify/sign-in/open-sign-i
 import type { StreamWatch, Verifiers } from './identify/stream-watch.ts';
 import type { FetchedKeys } from './identify/tokens/jwks-url.ts';
 import type { ApiKeyRates } from './limit/api-key-rates.ts';
+import { closedConnectionWarnings } from './limit/closed-connections.ts';
 import type { LoadLimits } from './limit/load-limits.ts';
 import type { KeyedRateLimiter } from './limit/rate-limiter.ts';
 import { WaitingSockets } from './limit/waiting-sockets.ts';
@@ -40,8 +41,10 @@ export function createSharedParts(
   currentApp: EdgeApp,
   currentInstances: FleetPorts['currentInstances'],
 ) {
+  const warnClosed = closedConnectionWarnings(logger, clock);
   return {
-    pipelining: new Pipelining(),
+    warnClosed,
+    pipelining: new Pipelining(warnClosed),
     drain: new Drain(),
     waitingSockets: new WaitingSockets(),
     currentApp,

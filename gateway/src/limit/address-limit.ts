@@ -24,11 +24,14 @@ export class AddressLimit {
     this.#trusted = new AddressList(ipAccess.trustedProxies);
   }
 
+  isTrusted(remoteAddress: string | undefined): boolean {
+    return this.#trusted.contains(addressOf(remoteAddress));
+  }
+
   /** Returns a function to call when it is closed; undefined if the address already has the maximum. */
   open(remoteAddress: string | undefined): (() => void) | undefined {
-    const address = addressOf(remoteAddress);
-    if (this.#trusted.contains(address)) return nothing;
-    const key = rateKeyOf(address);
+    if (this.isTrusted(remoteAddress)) return nothing;
+    const key = rateKeyOf(addressOf(remoteAddress));
     if (this.#open.of(key) >= this.#max) return undefined;
     this.#open.add(key, 1);
     return () => this.#open.add(key, -1);

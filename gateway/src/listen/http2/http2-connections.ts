@@ -3,6 +3,7 @@ import { constants, createServer, type Http2Server, type ServerHttp2Session, typ
 import type { Socket } from 'node:net';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { AddressLimit } from '../../limit/address-limit.ts';
+import type { WarnClosed } from '../../limit/closed-connections.ts';
 import { rpcProtocolOf } from '../../rpc/rpc-protocol.ts';
 import type { EdgeApp, ErrorHandler } from '../edge-app.ts';
 import { Http2Request, Http2Response } from './http2-exchange.ts';
@@ -35,9 +36,24 @@ const limits = {
   /** Entries of one SETTINGS frame. There are fewer than ten kinds. */
   maxSettings: 32,
 };
+/** The largest value that Node takes for its limits. */
+const unlimited = 2 ** 32 - 1;
+/**
+ * A trusted proxy sends the requests of many clients over one connection. What one of them can use up is lifted there,
+ * or it could cut off all others. The limit of concurrent requests stays, because proxies then open another connection.
+ */
+const proxyLimits = {
+  ...limits,
+  maxSessionMemory: unlimited,
+  streamResetBurst: unlimited,
+  streamResetRate: unlimited,
+  maxSessionInvalidFrames: unlimited,
+  maxSessionRejectedStreams: unlimited,
+};
 /**
  * PING and SETTINGS frames that a client may send at once, and in the long run per second. Each needs a response, but
  * rate limits count only requests. Clients of gRPC send a PING for every round trip while they measure the bandwidth.
+ * Trusted proxies have no limit, because some send a PING with each cancelled request.
  */
 const controlFrameBurst = 20_000;
 const controlFrameRate = 5_000;
@@ -48,6 +64,8 @@ const discardMs = 5_000;
 /** How much of a request may be on its way. Node's default of 64 KB would limit uploads from far away to 1 MB/s. */
 const connectionWindowBytes = 1024 * 1024;
 const streamWindowBytes = 256 * 1024;
+/** A proxy's connection has room for 64 uploads at full speed, instead of four. */
+const proxyWindowBytes = 64 * streamWindowBytes;
 
 /** Time until no worker accepts connections any more. Clients that are sent away before that could come back. */
 const portClosedMs = 100;
@@ -89,7 +107,9 @@ class Connection {
 
 /** Serves the connections of clients that speak HTTP/2. It does not listen, because HTTP/1.1 uses the same port. */
 export class Http2Connections {
-  readonly #server: Http2Server;
+  readonly #forClients: Http2Server;
+  readonly #forProxies: Http2Server;
+  readonly #warnClosed: WarnClosed;
   readonly #app: EdgeApp;
   readonly #onError: ErrorHandler;
   /** With HTTP/1.1, the limit for connections also limits the open requests of an address. */
@@ -99,12 +119,14 @@ export class Http2Connections {
   #timers: readonly NodeJS.Timeout[] = [];
   #isDraining = false;
 
-  constructor(app: EdgeApp, onError: ErrorHandler, requests: AddressLimit) {
+  constructor(app: EdgeApp, onError: ErrorHandler, requests: AddressLimit, warnClosed: WarnClosed) {
     this.#app = app;
     this.#onError = onError;
     this.#requests = requests;
+    this.#warnClosed = warnClosed;
     const settings = { ...limits.settings, initialWindowSize: streamWindowBytes };
-    this.#server = createServer({ ...limits, settings, strictSingleValueFields: false });
+    this.#forClients = createServer({ ...limits, settings, strictSingleValueFields: false });
+    this.#forProxies = createServer({ ...proxyLimits, settings, strictSingleValueFields: false });
   }
 
   /** Starts to close idle connections and to reject slow requests. */
@@ -117,8 +139,10 @@ export class Http2Connections {
   serve(socket: Socket): void {
     // Requests by HTTP/2 end separately, so a client that closes its side has disconnected.
     socket.once('end', () => socket.destroy());
-    this.#server.once('session', (session) => this.#open(session, new Connection(socket)));
-    this.#server.emit('connection', socket);
+    const isProxy = this.#requests.isTrusted(socket.remoteAddress);
+    const server = isProxy ? this.#forProxies : this.#forClients;
+    server.once('session', (session) => this.#open(session, new Connection(socket), isProxy));
+    server.emit('connection', socket);
   }
 
   /**
@@ -145,15 +169,20 @@ export class Http2Connections {
     for (const { socket } of this.#connections.values()) socket.destroy();
   }
 
-  #open(session: ServerHttp2Session, connection: Connection): void {
+  #open(session: ServerHttp2Session, connection: Connection, isProxy: boolean): void {
+    const { remoteAddress } = connection.socket;
     this.#connections.set(session, connection);
     session.once('close', () => this.#connections.delete(session));
-    session.setLocalWindowSize(connectionWindowBytes);
+    session.on('error', ({ code }: NodeJS.ErrnoException) => {
+      // Node does not say which of its limits was exceeded.
+      if (code !== 'ERR_HTTP2_ERROR' && code !== 'ERR_HTTP2_TOO_MANY_INVALID_FRAMES') return;
+      this.#warnClosed('cancelled requests or invalid frames of HTTP/2', remoteAddress);
+    });
+    session.setLocalWindowSize(isProxy ? proxyWindowBytes : connectionWindowBytes);
     const countFrame = (): void => {
-      connection.controlFrames++;
-      if (connection.controlFrames > controlFrameBurst) {
-        session.destroy(new Error('too many control frames'), constants.NGHTTP2_ENHANCE_YOUR_CALM);
-      }
+      if (isProxy || ++connection.controlFrames <= controlFrameBurst) return;
+      this.#warnClosed('PING and SETTINGS frames', remoteAddress);
+      session.destroy(new Error('too many control frames'), constants.NGHTTP2_ENHANCE_YOUR_CALM);
     };
     session.on('ping', countFrame);
     session.on('remoteSettings', countFrame);

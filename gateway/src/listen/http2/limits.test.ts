@@ -36,6 +36,7 @@ test('a client that starts and cancels requests without end is disconnected', as
     socket.write(frame(frameTypes.reset, cancel, stream));
   }
   assert.notEqual(await closed, constants.NGHTTP2_NO_ERROR);
+  await until('a warning', () => gateway.logs.some(({ limit }) => String(limit).includes('cancelled requests')));
 });
 
 test('a request that expects 100 Continue may be reset at once, with any code', async () => {
@@ -77,6 +78,7 @@ for (const [name, one] of floods) {
     // Waits for responses, because Node itself disconnects clients that do not read them.
     socket.on('data', () => socket.write(some));
     assert.equal(await closed, calm);
+    await until('a warning', () => gateway.logs.some(({ limit }) => limit === 'PING and SETTINGS frames'));
   });
 }
 

@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import type { WarnClosed } from '../../limit/closed-connections.ts';
 import type { EdgeRequest, EdgeResponse, Step } from '../../request/request-context.ts';
 
 /**
@@ -23,6 +24,11 @@ export interface PipelinedRequest {
  */
 export class Pipelining {
   readonly #latest = new WeakMap<Duplex, PipelinedRequest>();
+  readonly #warnClosed: WarnClosed;
+
+  constructor(warnClosed: WarnClosed) {
+    this.#warnClosed = warnClosed;
+  }
 
   readonly step: Step = (request, response, next) => {
     // Requests by HTTP/2 are independent of each other, and their number is limited.
@@ -38,7 +44,10 @@ export class Pipelining {
       if (socket.writable && previous.response.shouldKeepAlive) next();
     };
     if (current.started) return start();
-    if (++queue.waiting > maxWaiting) return void socket.destroy();
+    if (++queue.waiting > maxWaiting) {
+      this.#warnClosed('pipelined requests', socket.remoteAddress);
+      return void socket.destroy();
+    }
     previous.response.once('close', () => {
       queue.waiting--;
       current.started = true;
