@@ -14,9 +14,7 @@ import { StreamWatch } from './identify/stream-watch.ts';
 import { TokenVerifier } from './identify/tokens/token-verifier.ts';
 import { AddressRates } from './limit/address-rates.ts';
 import { ApiKeyRates } from './limit/api-key-rates.ts';
-import { LoadLimits } from './limit/load-limits.ts';
 import { KeyedRateLimiter, type RateStatus } from './limit/rate-limiter.ts';
-import { endUserQuotas } from './limit/steps/end-user-quotas.ts';
 import { type Readiness, readinessOf } from './observe/readiness.ts';
 import { pipeline } from './pipeline.ts';
 import { Generation } from './reload/generation.ts';
@@ -65,7 +63,7 @@ export async function openGeneration(
   const routes = new RouteTable(config, { development });
   const opened = await openUpstreams(config, { ...dependencies, ...shared }, resources);
   const { upstreams, upstreamsId, signIdentity, clusters } = opened;
-  const { maxKeys, endUsers } = rateLimit;
+  const { maxKeys } = rateLimit;
   const limiter = (name: string, rate: Rate): KeyedRateLimiter =>
     kept(shared.limiters, [name, rate, maxKeys], () => new KeyedRateLimiter(name, rate, maxKeys, openPoints));
   const addressLimiter = limiter('address', rateLimit.address);
@@ -93,20 +91,18 @@ export async function openGeneration(
   // Cached responses remain valid only while routes and upstreams stay the same.
   const cacheKey = JSON.stringify([config.cache, allRoutes(config), upstreamsId]);
   const cache = kept(shared.caches, cacheKey, () => new ResponseCache(config.cache, clock, notifyWorkers));
-  const load = kept(shared.loads, config.load, () => new LoadLimits(config.load, shared.limited));
-  const quotas = kept(shared.quotas, endUsers, () => endUserQuotas(endUsers, shared.limited));
 
   const readiness = (): Readiness => readinessOf(upstreams.status(), shared.revocations.loading);
   const app = pipeline(config, dependencies, shared, {
     routes,
     cells,
     identify: { ...identify, signIn: signInParts },
-    limit: { byAddress, byPrincipal, byApiKey, byRoute, quotas, load },
+    limit: { byAddress, byPrincipal, byApiKey, byRoute },
     cache,
     upstreams: opened,
     forwarder,
     readiness,
   });
-  const parts = { routes: routes.routes, upstreams, clusters, rates, readiness, load, cache, credentials };
+  const parts = { routes: routes.routes, upstreams, clusters, rates, readiness, cache, credentials };
   return new Generation(parts, app, resources.move());
 }

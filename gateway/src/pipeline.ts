@@ -11,7 +11,6 @@ import { identityKeys } from './identify/steps/identity-keys.ts';
 import { serveSignIn } from './identify/steps/sign-in.ts';
 import type { AddressRates } from './limit/address-rates.ts';
 import type { ApiKeyRates } from './limit/api-key-rates.ts';
-import type { LoadLimits } from './limit/load-limits.ts';
 import type { KeyedRateLimiter } from './limit/rate-limiter.ts';
 import { bodyLimit } from './limit/steps/body-limit.ts';
 import { ipAccess } from './limit/steps/ip-access.ts';
@@ -30,7 +29,6 @@ import { health } from './observe/steps/health.ts';
 import { listCells } from './observe/steps/list-cells.ts';
 import { traceRequest } from './observe/steps/trace-request.ts';
 import type { Cell } from './request/cell.ts';
-import type { Step } from './request/request-context.ts';
 import type { Route } from './routes/route.ts';
 import type { RouteTable } from './routes/route-table.ts';
 import type { Authentication, SharedParts } from './shared-parts.ts';
@@ -51,8 +49,6 @@ interface PipelineParts {
     readonly byPrincipal: KeyedRateLimiter;
     readonly byApiKey: ApiKeyRates;
     readonly byRoute: ReadonlyMap<Route, KeyedRateLimiter>;
-    readonly quotas: Step;
-    readonly load: LoadLimits;
   };
   readonly cache: ResponseCache;
   readonly upstreams: OpenUpstreams;
@@ -64,7 +60,7 @@ interface PipelineParts {
 export function pipeline(
   config: GatewayConfig,
   { clock, random, logger, tracing, edgeKeys }: GatewayDependencies,
-  { pipelining, drain, requestMetrics, limited, waitingSockets, currentApp }: SharedParts,
+  { pipelining, drain, requestMetrics, limited, waitingSockets, currentApp, currentCache, quotas, load }: SharedParts,
   { routes, cells, identify, limit, cache, upstreams, forwarder, readiness }: PipelineParts,
 ): EdgeApp {
   const onError = problemSender(logger);
@@ -85,11 +81,11 @@ export function pipeline(
     bodyLimit(config.maxBodyBytes),
     ...identification,
     authorize(),
-    limit.quotas,
-    shedLoad(limit.load, random),
+    quotas.step,
+    shedLoad(load, random),
     ...rates,
   ];
-  const forwarding = [cacheResponses(cache, forwarder, clock), forward(forwarder, clock)];
+  const forwarding = [cacheResponses(cache, currentCache, forwarder, clock), forward(forwarder, clock)];
   // The parts of a composed route pass the same steps as a client's request, except those about its connection.
   const partApp = createEdgeApp([trace, log, match, confinePart(), ...admission, ...forwarding], onError);
   // A WebSocket that has waited for its `connectionParams` continues here.

@@ -55,8 +55,10 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   watchCertificateExpiry(metrics, certificates.shown, { clock: dependencies.clock, logger });
   const app: EdgeApp = (request, response) => current.handle(request, response);
   const instancesOf = (name: string): readonly UpstreamInstance[] => current.parts.upstreams.instancesOf(name);
-  const shared = createSharedParts(dependencies, certificates.upstreams, app, instancesOf);
-  const { pipelining, drain, fleet, revocations, warnClosed } = shared;
+  const currentCache = (): ResponseCache => current.parts.cache;
+  const shared = createSharedParts(dependencies, certificates.upstreams, app, instancesOf, currentCache);
+  const { pipelining, drain, fleet, revocations, warnClosed, load } = shared;
+  opened.defer(() => load.stop());
   opened.defer(() => fleet.close());
   let current = await openGeneration(config, dependencies, shared);
   opened.defer(() => current.retire());
@@ -76,7 +78,7 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   const graceMs = Math.min(idleGraceMs, config.drainMs / 2);
   handleUpgrades(server, app);
   handleProtocolErrors(server, pipelining, logger);
-  exposeLoad(metrics, () => current.parts.load.status(), limitConnections(server, perAddress.connections, warnClosed));
+  exposeLoad(metrics, () => load.status(), limitConnections(server, perAddress.connections, warnClosed));
   await revocations.follow(current.parts.clusters);
   const http = await listen(server, {
     name: 'gateway',
@@ -92,7 +94,7 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
     name: 'gateway',
     port: http.port,
     status: () => {
-      const { upstreams, rates, load, cache } = current.parts;
+      const { upstreams, rates, cache } = current.parts;
       return {
         upstreams: upstreams.status(),
         rates: rates(),
@@ -102,7 +104,7 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
       };
     },
     readiness: () => (drain.draining ? { status: 'draining' } : current.parts.readiness()),
-    cache: () => current.parts.cache,
+    cache: currentCache,
     reloadFiles: async () => {
       const sources = [certificates.edge, certificates.upstreams, current.parts.credentials, shared.cellKeys];
       await Promise.all(sources.map((source) => source?.reload()));
@@ -117,8 +119,12 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
           void revocations.follow(current.parts.clusters);
           setRequestTimeouts(server, next);
           for (const limit of Object.values(perAddress)) limit.trust(next);
-          // Writes and purges no longer reach it, but a stream can keep it until a reload returns to it.
-          if (before.parts.cache !== current.parts.cache) before.parts.cache.purge({ all: 'true' });
+          load.configure(next.load);
+          shared.quotas.configure(next.rateLimit.endUsers);
+          // Writes and purges reach only the current cache, and a stream can keep another until a reload returns to it.
+          if (before.parts.cache !== current.parts.cache) {
+            for (const { parts } of [before, current]) parts.cache.purge({ all: 'true' });
+          }
           before.retire();
         },
         abort: () => generation.retire(),

@@ -13,14 +13,14 @@ import type { StreamWatch, Verifiers } from './identify/stream-watch.ts';
 import type { FetchedKeys } from './identify/tokens/jwks-url.ts';
 import type { ApiKeyRates } from './limit/api-key-rates.ts';
 import { closedConnectionWarnings } from './limit/closed-connections.ts';
-import type { LoadLimits } from './limit/load-limits.ts';
+import { LoadLimits } from './limit/load-limits.ts';
 import type { KeyedRateLimiter } from './limit/rate-limiter.ts';
+import { endUserQuotas } from './limit/steps/end-user-quotas.ts';
 import { WaitingSockets } from './limit/waiting-sockets.ts';
 import type { EdgeApp } from './listen/edge-app.ts';
 import { Drain } from './listen/steps/drain.ts';
 import { Pipelining } from './listen/steps/pipelining.ts';
 import { GatewayMetrics } from './observe/gateway-metrics.ts';
-import type { Step } from './request/request-context.ts';
 import { Discovery } from './upstreams/choice/discovery.ts';
 import { type FleetPorts, UpstreamFleet } from './upstreams/choice/upstream-fleet.ts';
 
@@ -34,20 +34,29 @@ export interface Authentication extends Verifiers {
   readonly close: () => Promise<void>;
 }
 
-/** Creates the parts that all generations share. `currentApp` passes a request to the newest one. */
+/**
+ * Creates the parts that all generations share. `currentApp` passes a request to the newest one.
+ *
+ * Whatever counts open things exists once, and gets new limits when a generation is committed. What is only learned or
+ * cached is in a `RefCountedMap`, under the options that it depends on. "What a reload keeps" in
+ * docs/reference/gateway-details.md lists the result.
+ */
 export function createSharedParts(
-  { clock, random, logger, metrics, rotateAfterMs }: GatewayDependencies,
+  { config, clock, random, logger, metrics, rotateAfterMs }: GatewayDependencies,
   tls: MutualTls | undefined,
   currentApp: EdgeApp,
   currentInstances: FleetPorts['currentInstances'],
+  currentCache: () => ResponseCache,
 ) {
   const warnClosed = closedConnectionWarnings(logger, clock);
+  const limited = new LimitedPrincipals(metrics, clock);
   return {
     warnClosed,
     pipelining: new Pipelining(warnClosed),
     drain: new Drain(),
     waitingSockets: new WaitingSockets(),
     currentApp,
+    currentCache,
     requestMetrics: new GatewayMetrics(metrics),
     fleet: new UpstreamFleet({ clock, random, tls, currentInstances }),
     discovery: new Discovery(logger),
@@ -65,8 +74,8 @@ export function createSharedParts(
     limiters: new RefCountedMap<KeyedRateLimiter>(),
     apiKeyRates: new RefCountedMap<ApiKeyRates>(),
     caches: new RefCountedMap<ResponseCache>(),
-    limited: new LimitedPrincipals(metrics, clock),
-    quotas: new RefCountedMap<Step>(),
-    loads: new RefCountedMap<LoadLimits>((load) => load.stop()),
+    limited,
+    quotas: endUserQuotas(config.rateLimit.endUsers, limited),
+    load: new LoadLimits(config.load, limited),
   };
 }

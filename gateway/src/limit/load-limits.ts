@@ -29,7 +29,7 @@ const priorityShare = 1.1;
  * whereas rejected ones can be retried elsewhere or later.
  */
 export class LoadLimits {
-  readonly #options: LoadOptions;
+  #options: LoadOptions;
   readonly #delay = new LoopDelay();
   readonly #traffic = new RouteTraffic();
   /**
@@ -46,6 +46,12 @@ export class LoadLimits {
   constructor(options: LoadOptions, limited: LimitedPrincipals) {
     this.#streams = new StreamQuotas(options.maxStreams, limited);
     this.#options = options;
+  }
+
+  /** Applies other limits to what is open now and later. */
+  configure(options: LoadOptions): void {
+    this.#options = options;
+    this.#streams.places = options.maxStreams;
   }
 
   /**

@@ -18,14 +18,15 @@ const many = 1 / 100;
  * because a single service may be the only caller.
  */
 export class StreamQuotas {
-  readonly #places: number;
+  /** `gateway.load.maxStreams`. */
+  places: number;
   readonly #limited: LimitedPrincipals;
   readonly #byPrincipal = new Counts();
   readonly #byAddress = new Counts();
   #open = 0;
 
   constructor(places: number, limited: LimitedPrincipals) {
-    this.#places = places;
+    this.places = places;
     this.#limited = limited;
   }
 
@@ -50,8 +51,8 @@ export class StreamQuotas {
   }
 
   #exceeds(held: number, reservedPart: number): boolean {
-    const reserved = Math.floor(this.#places * reservedPart);
-    return reserved > 0 && this.#places - this.#open <= reserved && held > this.#places * many;
+    const reserved = Math.floor(this.places * reservedPart);
+    return reserved > 0 && this.places - this.#open <= reserved && held > this.places * many;
   }
 }
 

@@ -1,7 +1,6 @@
 import type { ResponseCache } from '../cache/response-cache.ts';
 import type { GenerationCredentials } from '../identify/revocations/all-revocations.ts';
 import type { FollowedClusters } from '../identify/revocations/cluster-revocations.ts';
-import type { LoadLimits } from '../limit/load-limits.ts';
 import type { RateStatus } from '../limit/rate-limiter.ts';
 import type { EdgeApp } from '../listen/edge-app.ts';
 import type { Readiness } from '../observe/readiness.ts';
@@ -16,7 +15,6 @@ export interface GenerationParts {
   readonly clusters: FollowedClusters;
   readonly rates: () => readonly RateStatus[];
   readonly readiness: () => Readiness;
-  readonly load: LoadLimits;
   readonly cache: ResponseCache;
   readonly credentials: Pick<GenerationCredentials, 'reload' | 'staleSources' | 'makeCurrent'>;
 }

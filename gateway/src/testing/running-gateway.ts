@@ -180,7 +180,7 @@ function signToken(options: TokenOptions, clock: Clock, privateKey: KeyObject): 
 }
 
 /** Returns a token by the real clock, for a gateway that knows `hmacKey` as `hs`. */
-export function signWithHmac(subject: string): Promise<string> {
+export function signWithHmac(subject: string, scope?: string): Promise<string> {
   const { privateKey } = generateKeyPairSync('ed25519');
-  return signToken({ subject, algorithm: 'HS256' }, systemClock, privateKey);
+  return signToken({ subject, algorithm: 'HS256', ...(scope && { scope }) }, systemClock, privateKey);
 }

@@ -3,7 +3,8 @@ import { GrapevineError } from '../errors/grapevine-error.ts';
 /** Limits how many of something each principal, and all together, may hold in this process. */
 export class Quota {
   readonly #what: string;
-  readonly #perPrincipal: number;
+  /** Those who hold more after a change keep it, but get no more. */
+  perPrincipal: number;
   readonly #inAll: number;
   readonly #held = new Map<string, number>();
   #size = 0;
@@ -11,7 +12,7 @@ export class Quota {
   /** `what` is a plural for error messages. */
   constructor(what: string, perPrincipal: number, inAll = Number.POSITIVE_INFINITY) {
     this.#what = what;
-    this.#perPrincipal = perPrincipal;
+    this.perPrincipal = perPrincipal;
     this.#inAll = inAll;
   }
 
@@ -21,8 +22,8 @@ export class Quota {
 
   /** Counts one until the returned function is called, once. Throws `RATE_LIMITED` and `OVERLOADED`. */
   take(principal: string): () => void {
-    if ((this.#held.get(principal) ?? 0) >= this.#perPrincipal) {
-      const message = `Expected at most ${this.#perPrincipal} ${this.#what} of one principal; end one first.`;
+    if ((this.#held.get(principal) ?? 0) >= this.perPrincipal) {
+      const message = `Expected at most ${this.perPrincipal} ${this.#what} of one principal; end one first.`;
       throw new GrapevineError('RATE_LIMITED', message, { retryAfterSeconds: 5 });
     }
     if (this.#size >= this.#inAll) {

@@ -26,16 +26,22 @@ const noBytes = Buffer.alloc(0);
 
 /**
  * Serves reads on routes with a cache: from stored responses, or with one upstream request for identical reads. Other
- * requests are forwarded; a successful write removes the responses that it makes outdated.
+ * requests are forwarded; a successful write removes the responses that it makes outdated. It removes them from
+ * `currentCache`, because a reload may have replaced `cache` meanwhile.
  */
-export function cacheResponses(cache: ResponseCache, forwarder: Forwarder, clock: Clock): Step {
+export function cacheResponses(
+  cache: ResponseCache,
+  currentCache: () => ResponseCache,
+  forwarder: Forwarder,
+  clock: Clock,
+): Step {
   return (request, response, next) => {
     const { context, headers, method } = request;
     const { route } = context;
     const uri = absoluteUri(request);
     if (route === undefined || uri === undefined || context.upgrade !== undefined) return next();
     if (!safeMethods.includes(method)) {
-      context.onResponse.push((upstreamResponse) => cache.invalidate(uri, upstreamResponse));
+      context.onResponse.push((upstreamResponse) => currentCache().invalidate(uri, upstreamResponse));
       return next();
     }
     if (!route.config.cache) return next();

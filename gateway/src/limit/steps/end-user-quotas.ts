@@ -6,18 +6,23 @@ import { keyIn } from '../../request/cell.ts';
 import type { Step } from '../../request/request-context.ts';
 import { asksForStream } from './shed-load.ts';
 
+type Options = GatewayConfig['rateLimit']['endUsers'];
+
 /**
  * Limits the open requests and streams of each end user in this process, so that one cannot take the places that
- * `gateway.load` has for all.
+ * `gateway.load` has for all. `configure` applies other limits to what is open now and later.
  */
-export function endUserQuotas(config: GatewayConfig['rateLimit']['endUsers'], limited: LimitedPrincipals): Step {
-  const shareOf = (option: keyof typeof config, what: string) => {
+export function endUserQuotas(
+  config: Options,
+  limited: LimitedPrincipals,
+): { readonly step: Step; configure(next: Options): void } {
+  const shareOf = (option: keyof Options, what: string) => {
     const limit = `gateway.rateLimit.endUsers.${option}`;
-    return { limit, quota: new Quota(`${what} (${limit})`, config[option]) };
+    return { option, limit, quota: new Quota(`${what} (${limit})`, config[option]) };
   };
   const requests = shareOf('maxInFlight', 'open requests');
   const streams = shareOf('maxStreams', 'WebSockets, event streams and long polls');
-  return (request, _response, next) => {
+  const step: Step = (request, _response, next) => {
     const { identity, cell, onFinished } = request.context;
     if (identity === undefined || !isEndUser(identity)) return next();
     const { limit, quota } = asksForStream(request) ? streams : requests;
@@ -29,4 +34,8 @@ export function endUserQuotas(config: GatewayConfig['rateLimit']['endUsers'], li
     }
     next();
   };
+  const configure = (next: Options): void => {
+    for (const { option, quota } of [requests, streams]) quota.perPrincipal = next[option];
+  };
+  return { step, configure };
 }

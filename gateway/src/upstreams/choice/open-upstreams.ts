@@ -71,7 +71,7 @@ export async function openUpstreams(
   const cells = keysByCell.size === 0 ? [undefined] : [...keysByCell.keys()];
   return {
     upstreams,
-    upstreamsId: JSON.stringify([named, options]),
+    upstreamsId: JSON.stringify(named),
     signIdentity: identitySigning(named, keysOf, clock),
     ownServices: named.flatMap(({ name, isBff }) => (isBff ? [] : [name])),
     actingServices: new Set(acting),

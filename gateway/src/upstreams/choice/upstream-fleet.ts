@@ -2,8 +2,8 @@ import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import { RefCountedMap, type Reference } from '../../collections/ref-counted.ts';
 import { IdleTimeouts } from '../engines/idle-timeouts.ts';
 import { HealthCheck, type Probe } from '../health/health-check.ts';
-import { type InstanceOptions, UpstreamInstance } from '../health/upstream-instance.ts';
-import type { GroupPorts } from './upstream-group.ts';
+import { type InstanceLoad, type InstanceOptions, UpstreamInstance } from '../health/upstream-instance.ts';
+import { type GroupPorts, noRetries, type RetryCounts } from './upstream-group.ts';
 
 export interface FleetOptions extends InstanceOptions {
   readonly probe: Probe | 'none';
@@ -29,17 +29,25 @@ export interface FleetPorts extends GroupPorts {
 interface Member {
   readonly instance: UpstreamInstance;
   readonly check: HealthCheck | undefined;
+  readonly load: Disposable;
 }
 
 /**
  * All instances that can get requests. Configurations with the same settings for an instance share it, so that its
- * connections, breaker and health survive a reload.
+ * connections, breaker and health survive a reload. Its open requests count also if the settings change.
  */
 export class UpstreamFleet {
   readonly #ports: FleetPorts;
   readonly #idleTimeouts = new IdleTimeouts();
   /** The checks of a retired instance continue, because it may hang with open calls. */
-  readonly #members = new RefCountedMap<Member>(({ instance, check }) => instance.retire(() => check?.stop()));
+  readonly #members = new RefCountedMap<Member>(({ instance, check, load }) =>
+    instance.retire(() => {
+      check?.stop();
+      load[Symbol.dispose]();
+    }),
+  );
+  readonly #loads = new RefCountedMap<InstanceLoad>();
+  readonly #retries = new Map<string, RetryCounts>();
 
   constructor(ports: FleetPorts) {
     this.#ports = ports;
@@ -56,6 +64,11 @@ export class UpstreamFleet {
     return { value: reference.value.instance, [Symbol.dispose]: () => reference[Symbol.dispose]() };
   }
 
+  /** Returns the counts of an upstream since the start. */
+  retriesOf(upstream: string): RetryCounts {
+    return this.#retries.getOrInsertComputed(upstream, noRetries);
+  }
+
   /** Closes all connections, including those in use. */
   close(): void {
     for (const { instance, check } of this.#members.values()) {
@@ -70,9 +83,10 @@ export class UpstreamFleet {
     const tls = options.hasMutualTls ? this.#ports.tls : undefined;
     const hasSubstitute = (): boolean => this.#hasSubstitute(upstream, url);
     const ports = { clock, random, tls, hasSubstitute, idleTimeouts: this.#idleTimeouts, signIdentity: identity?.sign };
-    const instance = new UpstreamInstance(url, options, ports);
+    const load = this.#loads.acquire(JSON.stringify([upstream, url]), () => ({ open: 0, streams: 0 }));
+    const instance = new UpstreamInstance(url, options, ports, load.value);
     const check = probe === 'none' ? undefined : new HealthCheck(instance, probe, healthCheck, ports);
-    return { instance, check };
+    return { instance, check, load };
   }
 
   #hasSubstitute(name: string, url: string): boolean {

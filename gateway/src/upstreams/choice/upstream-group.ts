@@ -26,11 +26,13 @@ export interface GroupPorts {
 
 /** Counts of further attempts after the first. */
 export interface RetryCounts {
-  readonly retries: number;
-  readonly hedges: number;
+  retries: number;
+  hedges: number;
   /** Retries that the budget did not allow. */
-  readonly withheld: number;
+  withheld: number;
 }
+
+export const noRetries = (): RetryCounts => ({ retries: 0, hedges: 0, withheld: 0 });
 
 /** The instances of one upstream. Selects an instance for each request, and another one for each retry. */
 export class UpstreamGroup {
@@ -42,9 +44,10 @@ export class UpstreamGroup {
   readonly #ports: GroupPorts;
   readonly #choice: ChoicePorts<UpstreamInstance>;
   readonly #budget: RetryBudget;
-  readonly counts = { retries: 0, hedges: 0, withheld: 0 } satisfies RetryCounts;
+  readonly counts: RetryCounts;
 
-  constructor(name: string, options: GroupOptions, ports: GroupPorts, sticky?: Sticky) {
+  constructor(name: string, options: GroupOptions, ports: GroupPorts, sticky?: Sticky, counts = noRetries()) {
+    this.counts = counts;
     this.name = name;
     this.sticky = sticky;
     this.#options = options;

@@ -19,7 +19,7 @@ export interface UpstreamStatus {
   readonly name: string;
   readonly cell: string | undefined;
   readonly isBff: boolean;
-  readonly attempts: RetryCounts;
+  readonly attempts: Readonly<RetryCounts>;
   readonly instances: readonly InstanceStatus[];
 }
 
@@ -39,7 +39,7 @@ export class UpstreamPool implements Disposable {
     this.#groups = new Map(
       upstreams.map(({ name, nameInRoutes, cell, isBff, instances, healthCheck, sticky }) => {
         const probe = healthCheck ?? { path: common.healthCheck.path };
-        const group = new UpstreamGroup(name, { retry, breaker: common.breaker }, ports, sticky);
+        const group = new UpstreamGroup(name, { retry, breaker: common.breaker }, ports, sticky, fleet.retriesOf(name));
         const speaksHttp2 = http2Upstreams.includes(nameInRoutes) || (probe !== 'none' && 'grpc' in probe);
         const hasMutualTls = tlsUpstreams.includes(nameInRoutes);
         const identity = isBff ? ports.identityFor(cell) : undefined;

@@ -54,6 +54,13 @@ export interface InstancePorts {
   readonly signIdentity?: (() => string) | undefined;
 }
 
+/** What is open at one process, under all configurations together. */
+export interface InstanceLoad {
+  open: number;
+  /** How many of these are streams. */
+  streams: number;
+}
+
 /** An instance as the admin listener shows it. */
 export interface InstanceStatus {
   readonly url: string;
@@ -101,11 +108,19 @@ export class UpstreamInstance implements AttemptOwner {
   readonly #options: InstanceOptions;
   readonly #clock: Clock;
   readonly #engines: Readonly<Record<Engine, Upstream>>;
+  readonly #load: InstanceLoad;
+  /** The part of the load that was sent through this object. */
   #inFlight = 0;
   /** Undefined until it is retired. */
   #onUnused: (() => void) | undefined;
 
-  constructor(url: string, options: InstanceOptions, { clock, idleTimeouts, tls, signIdentity }: InstancePorts) {
+  constructor(
+    url: string,
+    options: InstanceOptions,
+    { clock, idleTimeouts, tls, signIdentity }: InstancePorts,
+    load: InstanceLoad,
+  ) {
+    this.#load = load;
     this.url = url;
     this.id = hash('sha256', new URL(url).origin).slice(0, 16);
     this.host = new HostWatch(url, { lookup: guardedLookup, onBack: () => this.health.restarted() });
@@ -135,12 +150,12 @@ export class UpstreamInstance implements AttemptOwner {
 
   /** Whether it may get another request, regardless of its health. */
   get hasCapacity(): boolean {
-    return this.#inFlight - this.streams.size < this.#options.maxInFlight;
+    return this.#load.open - this.#load.streams < this.#options.maxInFlight;
   }
 
   /** Streams are spread by their number. Other requests ignore them: a thousand would hide a few that hang. */
   loadFor({ upgrade, isTimed }: JudgedRequest): number {
-    return upgrade || !isTimed ? this.#inFlight : this.#inFlight - this.streams.size;
+    return upgrade || !isTimed ? this.#load.open : this.#load.open - this.#load.streams;
   }
 
   /**
@@ -152,6 +167,7 @@ export class UpstreamInstance implements AttemptOwner {
     const { options } = exchange;
     const nowMs = this.#clock.monotonicMs();
     this.#inFlight++;
+    this.#load.open++;
     const call = this.health.begin(options, peers, nowMs);
     const attempt = exchange.startAttempt(this, nowMs, () => this.health.waiting(call, this.#clock.monotonicMs()));
     attempt.response.then(
@@ -182,11 +198,13 @@ export class UpstreamInstance implements AttemptOwner {
   }
 
   onStream(request: AttemptedRequest): void {
+    if (!this.streams.has(request)) this.#load.streams++;
     this.streams.add(request);
   }
 
   onFinished(request: AttemptedRequest): void {
-    this.streams.delete(request);
+    if (this.streams.delete(request)) this.#load.streams--;
+    this.#load.open--;
     this.#inFlight--;
     this.#closeWhenUnused();
   }
@@ -208,7 +226,7 @@ export class UpstreamInstance implements AttemptOwner {
       release,
       ejected: state === 'ejected',
       ejections: health.ejections,
-      inFlight: this.#inFlight,
+      inFlight: this.#load.open,
       latencyMs: Math.round(health.waitMs * 1_000) / 1_000,
       window: health.breaker.window,
     };
