@@ -76,6 +76,6 @@ export function createSharedParts(
     caches: new RefCountedMap<ResponseCache>(),
     limited,
     quotas: endUserQuotas(config.rateLimit.endUsers, limited),
-    load: new LoadLimits(config.load, limited),
+    load: new LoadLimits(config.load, limited, clock),
   };
 }

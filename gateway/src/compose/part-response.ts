@@ -21,6 +21,7 @@ export class PartResponse extends EventEmitter implements EdgeResponse {
   writableFinished = false;
   closed = false;
   bytesWritten = 0;
+  readonly writableLength = 0;
   shouldKeepAlive = true;
   readonly #maxBytes: number;
   readonly #outcome = Promise.withResolvers<ReceivedPart>();

@@ -1,16 +1,21 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import type { LimitedPrincipals } from '@grapevine/shared/end-users/limited-principals.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { type Cell, keyIn } from '../request/cell.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { Route } from '../routes/route.ts';
 import { LoopDelay } from './loop-delay.ts';
 import { RouteTraffic } from './route-traffic.ts';
+import { StalledDownloads } from './stalled-downloads.ts';
 import { StreamQuotas } from './stream-quotas.ts';
 
 type LoadOptions = GatewayConfig['load'];
 
 /** Which limit was reached. */
 export type ShedReason = 'in-flight' | 'streams' | 'cell' | 'route' | 'loop-delay';
+
+/** The limits for open requests: of the process, of a cell and of a route. */
+type RequestLimit = Exclude<ShedReason, 'streams' | 'loop-delay'>;
 
 /** The load as the admin listener shows it. */
 export interface LoadStatus extends LoadOptions {
@@ -29,6 +34,7 @@ const priorityShare = 1.1;
  * whereas rejected ones can be retried elsewhere or later.
  */
 export class LoadLimits {
+  readonly stalled: StalledDownloads;
   #options: LoadOptions;
   readonly #delay = new LoopDelay();
   readonly #traffic = new RouteTraffic();
@@ -43,7 +49,8 @@ export class LoadLimits {
   readonly #streams: StreamQuotas;
   #inFlight = 0;
 
-  constructor(options: LoadOptions, limited: LimitedPrincipals) {
+  constructor(options: LoadOptions, limited: LimitedPrincipals, clock: Clock) {
+    this.stalled = new StalledDownloads(clock);
     this.#streams = new StreamQuotas(options.maxStreams, limited);
     this.#options = options;
   }
@@ -100,17 +107,37 @@ export class LoadLimits {
 
   stop(): void {
     this.#delay.stop();
+    this.stalled.stop();
   }
 
   #reason(context: RequestContext, asksForStream: boolean): ShedReason | undefined {
-    const { maxInFlight, maxStreams } = this.#options;
-    const { route, cell } = context;
-    if (isFull(this.#inFlight, maxInFlight, context)) return 'in-flight';
-    if (asksForStream && this.#streams.open >= maxStreams && !isPriority(context)) return 'streams';
-    if (cell !== undefined && isFull(this.#byCell.get(cell.name) ?? 0, cell.maxInFlight, context)) return 'cell';
-    const mostOnRoute = route?.config.maxInFlight;
-    if (route !== undefined && mostOnRoute !== undefined && this.#openOn(route, cell) >= mostOnRoute) return 'route';
+    if (this.#isFull('in-flight', context) && !this.#makeRoom('in-flight', context)) return 'in-flight';
+    if (asksForStream && this.#streams.open >= this.#options.maxStreams && !isPriority(context)) return 'streams';
+    if (this.#isFull('cell', context) && !this.#makeRoom('cell', context)) return 'cell';
+    if (this.#isFull('route', context) && !this.#makeRoom('route', context)) return 'route';
     return this.#addsToDelay(context) ? 'loop-delay' : undefined;
+  }
+
+  #sizeOf(limit: RequestLimit, { route, cell }: RequestContext): number {
+    if (limit === 'in-flight') return this.#options.maxInFlight;
+    return (limit === 'cell' ? cell?.maxInFlight : route?.config.maxInFlight) ?? Infinity;
+  }
+
+  #isFull(limit: RequestLimit, context: RequestContext): boolean {
+    const { route, cell } = context;
+    const size = this.#sizeOf(limit, context);
+    if (size === Infinity) return false;
+    if (limit === 'route') return route !== undefined && this.#openOn(route, cell) >= size;
+    const open = limit === 'cell' ? (this.#byCell.get(cell?.name ?? '') ?? 0) : this.#inFlight;
+    return open >= size && (!isPriority(context) || open >= Math.ceil(size * priorityShare));
+  }
+
+  #makeRoom(limit: RequestLimit, context: RequestContext): boolean {
+    const isHeldBy = ({ route, cell, countsAsStream }: RequestContext): boolean =>
+      (limit === 'in-flight' || cell?.name === context.cell?.name) &&
+      (limit === 'route' ? route?.name === context.route?.name : !countsAsStream);
+    const hasRoom = (): boolean => !this.#isFull(limit, context);
+    return this.stalled.makeRoom(context.address, { size: this.#sizeOf(limit, context), isHeldBy, hasRoom });
   }
 
   /**
@@ -140,10 +167,6 @@ export class LoadLimits {
     // constantly.
     this.#byRoute.set(keyIn(cell, route.name), this.#openOn(route, cell) + change);
   }
-}
-
-function isFull(open: number, max: number, context: RequestContext): boolean {
-  return open >= max && (!isPriority(context) || open >= Math.ceil(max * priorityShare));
 }
 
 function isPriority({ route, identity }: RequestContext): boolean {

@@ -9,6 +9,19 @@ import type { Caller } from './caller.ts';
 import type { Cell } from './cell.ts';
 import type { ApiKey, Credential, Proof, WatchedStream } from './credential.ts';
 
+/** The places of one limit for open requests. */
+export interface Places {
+  readonly size: number;
+  isHeldBy(context: RequestContext): boolean;
+  hasRoom(): boolean;
+}
+
+/** What later steps may ask of the limits that have admitted a request. */
+interface AdmittingLimits {
+  countAsStream(context: RequestContext): boolean;
+  readonly stalled: { makeRoom(address: string, places: Places): boolean };
+}
+
 /** What the steps find out about one request. Each step adds its part. */
 export class RequestContext {
   /** The id under which all processes log the request. */
@@ -39,7 +52,7 @@ export class RequestContext {
   /** The API key that proved `identity`, if there was one. */
   apiKey: ApiKey | undefined = undefined;
   /** The limits that have admitted the request, and whether they count it as a stream. */
-  load: { countAsStream(context: RequestContext): boolean } | undefined = undefined;
+  load: AdmittingLimits | undefined = undefined;
   countsAsStream = false;
   /** Largest body that this request may have. */
   maxBodyBytes = 0;
@@ -141,6 +154,8 @@ export interface EdgeResponse {
   readonly closed: boolean;
   /** Bytes that were written to the client so far, also for earlier responses on the same connection. */
   readonly bytesWritten: number;
+  /** Bytes that were written, and wait until the client takes them. */
+  readonly writableLength: number;
   /** Whether the connection stays open after the response. HTTP/2 connections do not end with a response. */
   shouldKeepAlive: boolean;
   /** `headers` alternate between names and values. */

@@ -19,7 +19,7 @@ const explanations: Readonly<Record<ShedReason, string>> = {
  * of high priority are admitted longer. Checking a cached token costs only a lookup.
  */
 export function shedLoad(limits: LoadLimits, random: Random): Step {
-  return (request, _response, next) => {
+  return (request, response, next) => {
     const { context } = request;
     const reason = limits.enter(context, asksForStream(request));
     if (reason !== undefined) {
@@ -28,6 +28,7 @@ export function shedLoad(limits: LoadLimits, random: Random): Step {
     }
     context.load = limits;
     context.onFinished.push(() => limits.leave(context));
+    if (context.upgrade === undefined) limits.stalled.watch(context, response);
     next();
   };
 }

@@ -98,6 +98,10 @@ export class Http2Response implements EdgeResponse {
     return this.#stream.writableFinished;
   }
 
+  get writableLength(): number {
+    return this.#stream.writableLength;
+  }
+
   get closed(): boolean {
     return this.#stream.closed || this.#stream.destroyed;
   }

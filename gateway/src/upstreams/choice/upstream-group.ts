@@ -158,11 +158,13 @@ export class UpstreamGroup {
   /** Returns the instance for the next attempt. A sticky request gets its own instance, however busy. */
   #pick(exchange: Exchange): UpstreamInstance {
     const own = this.#stickyInstance(exchange);
-    if (own?.hasCapacity === false) throw overloaded();
+    const { client } = exchange.options;
+    if (own?.hasCapacity === false && !own.makeRoomFor(client)) throw overloaded();
     const chosen =
       own ??
       (exchange.tried.length > 0 ? this.#choose(this.#untried(exchange), exchange) : undefined) ??
-      this.#choose(this.instances.filter(accepts), exchange);
+      this.#choose(this.instances.filter(accepts), exchange) ??
+      this.instances.find((instance) => !instance.health.refuses && instance.makeRoomFor(client));
     if (chosen !== undefined) return chosen;
     if (this.instances.length === 0) throw refusal('UNAVAILABLE', `No instance of the service ${this.name} was found.`);
     for (const { health } of this.instances) health.breaker.refuse();

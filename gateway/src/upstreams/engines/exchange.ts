@@ -1,5 +1,6 @@
 import { timeLeftHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { HttpRequestOptions } from '@grapevine/shared/http-client/exchange.ts';
+import type { RequestContext } from '../../request/request-context.ts';
 import { Attempt, type AttemptedRequest, type AttemptOwner } from './attempt.ts';
 import { StreamedBody } from './request-body.ts';
 import type { Engine } from './upstream.ts';
@@ -15,6 +16,7 @@ export interface TriedInstance {
 }
 
 export interface ExchangeOptions extends AttemptedRequest {
+  readonly client: RequestContext;
   readonly engine: Engine;
   /** The name of the route. */
   readonly route: string;

@@ -10,6 +10,7 @@ import { HttpClient } from '@grapevine/shared/http-client/http-client.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Release } from '@grapevine/shared/process/release.ts';
 import type { Breaker, BreakerState } from '@grapevine/shared/resilience/breaker.ts';
+import type { RequestContext } from '../../request/request-context.ts';
 import type { Attempt, AttemptedRequest, AttemptOwner } from '../engines/attempt.ts';
 import { agentFor } from '../engines/connecting-agent.ts';
 import type { Exchange, ExchangeOptions } from '../engines/exchange.ts';
@@ -151,6 +152,14 @@ export class UpstreamInstance implements AttemptOwner {
   /** Whether it may get another request, regardless of its health. */
   get hasCapacity(): boolean {
     return this.#load.open - this.#load.streams < this.#options.maxInFlight;
+  }
+
+  /** Breaks off a stalled download at this instance, if one has to yield to `client`. Returns whether it has room now. */
+  makeRoomFor({ address, load }: RequestContext): boolean {
+    const isHeldBy = ({ tried, countsAsStream }: RequestContext): boolean =>
+      !countsAsStream && tried.some(({ url }) => url === this.url);
+    const places = { size: this.#options.maxInFlight, isHeldBy, hasRoom: () => this.hasCapacity };
+    return load?.stalled.makeRoom(address, places) === true;
   }
 
   /** Streams are spread by their number. Other requests ignore them: a thousand would hide a few that hang. */

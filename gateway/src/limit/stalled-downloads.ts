@@ -1,0 +1,83 @@
+import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
+import { LinkedList, ListEntry } from '../collections/linked-list.ts';
+import type { EdgeResponse, Places, RequestContext } from '../request/request-context.ts';
+import { rateKeyOf } from './address-key.ts';
+
+/** A response has stalled if its client has taken nothing between two checks. Most responses never see one. */
+const checkMs = 1_000;
+/** The part of a limit's places that the stalled downloads of one address keep even when others need them. */
+const share = 1 / 10;
+
+class OpenResponse extends ListEntry {
+  readonly context: RequestContext;
+  readonly response: EdgeResponse;
+  /** `bytesWritten` at the last check, if the response was waiting for its client then. */
+  waitedAt: number | undefined = undefined;
+
+  constructor(context: RequestContext, response: EdgeResponse) {
+    super();
+    this.context = context;
+    this.response = response;
+  }
+
+  get isStalled(): boolean {
+    return !this.context.finished && this.response.writableLength > 0 && this.response.bytesWritten === this.waitedAt;
+  }
+}
+
+/**
+ * Keeps one address from taking all places of a limit with responses that it does not read. Refusing its requests would
+ * not do, because it can send all of them before the first one stalls. So its downloads are broken off, but only when
+ * another address needs their places.
+ */
+export class StalledDownloads {
+  readonly #clock: Clock;
+  readonly #open = new LinkedList<OpenResponse>();
+  /** The stalled downloads at the last check, by address. The address with the most comes first. */
+  #stalled: readonly (readonly [string, readonly OpenResponse[]])[] = [];
+  #timer: Timer | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Watches the response until its request has finished. */
+  watch(context: RequestContext, response: EdgeResponse): void {
+    const entry = new OpenResponse(context, response);
+    this.#open.add(entry);
+    context.onFinished.push(() => this.#open.delete(entry));
+    this.#timer ??= this.#clock.setTimer(() => this.#check(), checkMs).unref();
+  }
+
+  /** Frees one of `places`, which are all taken, for a request from `address`. Returns whether that was possible. */
+  makeRoom(address: string, places: Places): boolean {
+    const own = rateKeyOf(address);
+    const kept = Math.max(1, Math.floor(places.size * share));
+    for (const [key, all] of this.#stalled) {
+      if (key === own || all.length <= kept) break;
+      const holding = all.filter((one) => one.isStalled && places.isHeldBy(one.context));
+      for (const { context, response } of holding.slice(kept)) {
+        response.destroy();
+        // The event `close` would release its place too late for this request.
+        context.finish();
+        if (places.hasRoom()) return true;
+      }
+    }
+    return false;
+  }
+
+  stop(): void {
+    this.#timer?.close();
+  }
+
+  #check(): void {
+    const byAddress = new Map<string, OpenResponse[]>();
+    for (const entry of this.#open) {
+      const { context, response } = entry;
+      if (entry.isStalled) byAddress.getOrInsert(rateKeyOf(context.address), []).push(entry);
+      entry.waitedAt = response.writableLength > 0 ? response.bytesWritten : undefined;
+    }
+    this.#stalled = [...byAddress].sort(([, a], [, b]) => b.length - a.length);
+    this.#timer = this.#open.size === 0 ? undefined : this.#clock.setTimer(() => this.#check(), checkMs).unref();
+  }
+}
