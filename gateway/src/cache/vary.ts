@@ -32,7 +32,7 @@ export function selects(selection: Selection, read: HeaderReader): boolean {
 export function forwardedHeaderReader({ headers, context }: EdgeRequest): HeaderReader {
   let lines: readonly string[] | undefined;
   const forwarded = (name: string): string => {
-    lines ??= forwardedHeaders(headers, context, undefined);
+    lines ??= forwardedHeaders(headers, context);
     return normalized(name, lines);
   };
   return (name) => {

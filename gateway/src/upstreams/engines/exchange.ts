@@ -1,4 +1,4 @@
-import { timeLeftHeader } from '@grapevine/shared/contracts/headers.ts';
+import { identityHeader, timeLeftHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { HttpRequestOptions } from '@grapevine/shared/http-client/exchange.ts';
 import type { RequestContext } from '../../request/request-context.ts';
 import { Attempt, type AttemptedRequest, type AttemptOwner } from './attempt.ts';
@@ -28,6 +28,8 @@ export interface ExchangeOptions extends AttemptedRequest {
   readonly path: string;
   /** The exchange adds headers of its own. */
   readonly headers: string[];
+  /** Returns the caller's identity for the upstream; undefined for an anonymous caller. */
+  readonly signIdentity: (() => string) | undefined;
   readonly upgrade: boolean;
   /** Longest time without any data, in milliseconds. */
   readonly idleTimeoutMs: number;
@@ -54,6 +56,7 @@ export class Exchange {
     // HTTP/2 has no upgrades.
     this.engine = upgrade && options.engine === 'http2' ? 'proxy' : options.engine;
     this.#headers = options.headers;
+    if (options.signIdentity !== undefined) this.#headers.push(identityHeader, '');
     this.#headers.push(timeLeftHeader, '');
     this.#request = { method, path, headers: this.#headers, body, upgrade };
   }
@@ -65,9 +68,11 @@ export class Exchange {
 
   /**
    * Returns the request for an attempt that starts now, with a header that tells the instance how much time is left.
-   * Valid until the following attempt.
+   * The identity is signed now, because that of an earlier attempt may have expired. Valid until the following attempt.
    */
   requestAt(nowMs: number): HttpRequestOptions {
+    const { signIdentity } = this.options;
+    if (signIdentity !== undefined) this.#headers[this.#headers.length - 3] = signIdentity();
     this.#headers[this.#headers.length - 1] = String(Math.max(1, Math.floor(this.options.deadlineMs - nowMs)));
     return this.#request;
   }

@@ -94,14 +94,9 @@ const notReturned = new Set([
 /**
  * Returns the headers for an upstream, as alternating names and values. They are the client's headers, without those of
  * its connection, those that it named in `Connection`, and those that state identity or address. The gateway adds its
- * own values and the route's rules. `identity` is the signed identity header; without it, the upstream treats the
- * caller as anonymous.
+ * own values and the route's rules. Each attempt adds the signed identity.
  */
-export function forwardedHeaders(
-  headers: IncomingHttpHeaders,
-  context: RequestContext,
-  identity: string | undefined,
-): string[] {
+export function forwardedHeaders(headers: IncomingHttpHeaders, context: RequestContext): string[] {
   const forwarded: string[] = [];
   const { route, identity: caller } = context;
   const rules = route?.requestRules;
@@ -123,7 +118,6 @@ export function forwardedHeaders(
   forwarded.push(requestIdHeader, context.requestId, 'x-forwarded-for', context.address);
   forwarded.push('x-forwarded-proto', context.scheme);
   append(forwarded, 'x-forwarded-host', headers.host);
-  append(forwarded, identityHeader, identity);
   return forwarded;
 }
 

@@ -58,10 +58,9 @@ export class Forwarder {
     { conditions }: ForwardOptions = {},
   ): Forwarding {
     const { context, method, url } = request;
-    const { route, identity, cell } = context;
+    const { route, identity, cell, proof } = context;
     if (route?.upstream === undefined) throw new Error('the request has no route with an upstream');
     const upstream = cell?.upstreams.get(route.upstream) ?? route.upstream;
-    const signedIdentity = context.proof && this.#signIdentity(context.proof, upstream);
     const isRpc = hasRpcMessages(request.headers);
     const isCall = isRpc && method === 'POST';
     const headers = isCall ? withSeparateLines(request) : request.headers;
@@ -78,8 +77,9 @@ export class Forwarder {
       path: route.targetFor(url),
       headers:
         conditions === undefined
-          ? forwardedHeaders(headers, context, signedIdentity)
-          : [...forwardedHeaders(withoutConditions(headers), context, signedIdentity), ...conditions],
+          ? forwardedHeaders(headers, context)
+          : [...forwardedHeaders(withoutConditions(headers), context), ...conditions],
+      signIdentity: proof && (() => this.#signIdentity(proof, upstream)),
       body,
       upgrade: context.upgrade !== undefined,
       idleTimeoutMs: timeoutMs ?? callMs ?? this.#times.upstreamTimeoutMs,
