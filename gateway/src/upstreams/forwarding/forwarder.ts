@@ -3,6 +3,7 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { SignIdentity } from '../../identify/upstream-identities.ts';
 import { rateKeyOf } from '../../limit/address-key.ts';
 import type { EdgeRequest } from '../../request/request-context.ts';
+import type { Route } from '../../routes/route.ts';
 import { withSeparateLines } from '../../rpc/metadata.ts';
 import { callTimeoutMs, hasRpcMessages } from '../../rpc/rpc-protocol.ts';
 import { affinityOf, withInstanceCookie } from '../choice/sticky.ts';
@@ -87,7 +88,7 @@ export class Forwarder {
         this.#clock.monotonicMs() + Math.min(callMs ?? Infinity, deadlineMs ?? callMs ?? this.#times.deadlineMs),
       hedgeAfterMs: group.sticky === undefined ? route.config.hedgeAfterMs : undefined,
       affinity: affinityOf(request, group),
-      isTimed: !route.config.longPoll && !(body instanceof StreamedBody),
+      isTimed: !(body instanceof StreamedBody) && !mayWait(route, url, body),
       client: context,
       hasClientDeadline: clientMs !== undefined && clientMs <= ownMs,
       isCall,
@@ -101,6 +102,11 @@ export class Forwarder {
       response: response.then((one) => withInstanceCookie(one, exchange, group.name, context.scheme)),
     };
   }
+}
+
+/** Whether the upstream may wait for news, so that a late response says nothing about it. */
+function mayWait({ config: { longPoll, longPollWord: word } }: Route, url: string, body: Buffer | undefined): boolean {
+  return longPoll && (word === undefined || url.includes(word) || body?.includes(word) === true);
 }
 
 function withoutConditions(headers: IncomingHttpHeaders): IncomingHttpHeaders {

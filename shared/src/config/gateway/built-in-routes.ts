@@ -111,12 +111,13 @@ export const builtInRoutes: RouteInput[] = [
       scopes: 'public',
     }),
   ),
-  // Its field `sync` can wait for news. Each field requires its own scope.
+  // Its field `sync` waits for news if it has the argument `wait`. Each field requires its own scope.
   {
     name: 'mobile-graphql',
     path: '/mobile/graphql',
     upstream: 'mobile',
     longPoll: true,
+    longPollWord: 'wait',
     scopes: [operations.sync.scope, ...publishers],
   },
   // With a cache, a request that joined another client's identical one could wait twice as long.

@@ -41,10 +41,10 @@ export function* routeProblems(config: RouteLists, upstreams: readonly string[])
 
 /** Options that say how requests are forwarded. For a part, those of its own route apply. */
 function forwardingOptions(route: GatewayRouteConfig): readonly string[] {
-  const { cache, webSockets, longPoll, rewrite, timeoutMs, hedgeAfterMs } = route;
+  const { cache, webSockets, longPoll, longPollWord, rewrite, timeoutMs, hedgeAfterMs } = route;
   const { set, remove } = route.requestHeaders;
   const isSet = {
-    ...{ cache, webSockets, longPoll, rewrite, timeoutMs, hedgeAfterMs },
+    ...{ cache, webSockets, longPoll, longPollWord, rewrite, timeoutMs, hedgeAfterMs },
     requestHeaders: Object.keys(set).length + remove.length,
     keepHeaders: route.keepHeaders.length,
     claimHeaders: Object.keys(route.claimHeaders).length,

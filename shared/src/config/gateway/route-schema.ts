@@ -167,6 +167,13 @@ const routeSchema = z
       .describe(
         'Whether the upstream waits for news before it responds. Such a request ends early when its credential becomes invalid or the gateway stops, and a half-open breaker does not wait for it.',
       ),
+    longPollWord: z
+      .string()
+      .regex(/^\w{1,64}$/, 'expected a word such as wait')
+      .optional()
+      .describe(
+        'For a route with `longPoll` that also has quick requests: the upstream waits only if the URL or the body contains this word. Other requests count against an instance if they hang. Default: all may wait.',
+      ),
     cache: z
       .boolean()
       .default(false)

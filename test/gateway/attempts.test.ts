@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
+import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
+import { decodeJwt } from 'jose';
+
+/** Starts a gateway whose upstream `name` has two instances. */
+async function start(t, name: string, settings = {}) {
+  const instances = [await startRecordingUpstream(), await startRecordingUpstream()];
+  const gateway = await startRunningGateway({ upstreams: { [name]: instances.map(({ url }) => url) }, ...settings });
+  t.after(() => gateway.stop().then(() => Promise.all(instances.map((instance) => instance.stop()))));
+  return { gateway, instances };
+}
+
+test('a retry has an identity of its own, because the first may have expired', async (t) => {
+  const extraRoutes = [{ name: 'shop', path: '/shop', upstream: 'shop', scopes: 'authenticated' }];
+  const { gateway, instances } = await start(t, 'shop', { extraRoutes });
+  const secondsLeft = [];
+  for (const instance of instances) {
+    instance.respondWith(({ headers }, response) => {
+      secondsLeft.push(decodeJwt(headers[identityHeader]).exp - gateway.clock.wallMs() / 1_000);
+      if (secondsLeft.length > 1) return void response.end();
+      gateway.clock.advance(35_000);
+      response.writeHead(503).end();
+    });
+  }
+  assert.equal((await gateway.fetch('/shop')).status, 200);
+  assert.deepEqual(secondsLeft, [30, 30]);
+});
+
+for (const [what, query, init, isTimed] of [
+  ['a query', '', { method: 'POST', body: '{"query":"{ overview }"}' }, true],
+  ['a query in the URL', '?query={overview}', {}, true],
+  ['a sync that waits', '', { method: 'POST', body: '{"query":"{ sync(wait: 25) }"}' }, false],
+  ['a sync in the URL that waits', '?query={sync(wait:25)}', {}, false],
+]) {
+  test(`at /mobile/graphql, the time of ${what} ${isTimed ? 'counts' : 'does not count'} against a BFF`, async (t) => {
+    const { gateway, instances } = await start(t, 'mobile');
+    for (const instance of instances) {
+      instance.respondWith((_request, response) => {
+        gateway.clock.advance(5_000);
+        response.end('{}');
+      });
+    }
+    await (await gateway.fetch(`/mobile/graphql${query}`, init)).text();
+    const status = await (await fetch(`${gateway.adminUrl}/upstreams`)).text();
+    assert.equal(/"latencyMs": ?[1-9]/.test(status), isTimed);
+  });
+}
