@@ -1,5 +1,4 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
-import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
@@ -7,16 +6,15 @@ import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import type { NotifyWorkers } from './cache/invalidations.ts';
 import type { RefCountedMap } from './collections/ref-counted.ts';
+import type { OwnEdgeKeys } from './identify/cell-keys.ts';
 import type { OpenCredentials } from './identify/open-credentials.ts';
 import type { FetchedKeys } from './identify/tokens/jwks-url.ts';
 import type { OpenPointStore } from './limit/point-store.ts';
 
-export interface GatewayDependencies {
+export interface GatewayDependencies extends OwnEdgeKeys {
   readonly config: GatewayConfig;
   /** Opens the credentials that callers are checked against. */
   openCredentials(auth: GatewayConfig['auth'], fetchedKeys: RefCountedMap<FetchedKeys>): Promise<OpenCredentials>;
-  /** Keys that sign callers' identities for the BFFs. */
-  readonly edgeKeys: IdentityKeys;
   /** `secrets.rotateAfterMs`, for the edge keys of cells. */
   readonly rotateAfterMs: number;
   /** Whether routes marked `developmentOnly` are served. */

@@ -174,6 +174,7 @@ async function openDependencies(
       tracing,
       openCredentials: (auth, fetchedKeys) => openCredentials(auth, { clock: systemClock, logger }, fetchedKeys),
       edgeKeys: keys.identityKeys('edge-identity'),
+      guardEdgeKeys: (check) => keys.guard('edge-identity', check),
       rotateAfterMs,
       development: isDevelopment(config),
       clock: systemClock,

@@ -273,6 +273,23 @@ test('no service may act for its callers while one of several cells could sign t
   await start({ eu: adopted }, true);
 });
 
+test('a running gateway refuses a key file that gets the passphrase of another cell, or its own', async () => {
+  const edgeKeyFile = `${folder.path}/rotated.key`;
+  await writeFile(edgeKeyFile, passphraseOf('rotated'));
+  const to = await startGateway(
+    { eu: eu.config, us: { ...us.config, edgeKeyFile } },
+    { upstreams: { shop: { instances: [shop.url], actsForCaller: true } }, revocations: { upstreams: [] } },
+  );
+  for (const [passphrase, logged] of [
+    [passphraseOf('eu'), /the cell eu has the same passphrase.*previous content still applies/],
+    [edgePassphrase, /the cell us has the same passphrase.*previous content still applies/],
+    [passphraseOf('new'), /reloaded the key file/],
+  ]) {
+    await writeFile(edgeKeyFile, passphrase);
+    await until(String(logged), () => to.logs.some((line) => logged.test(JSON.stringify(line))), 15_000);
+  }
+});
+
 test('cells that could be mixed up are rejected', async () => {
   const problemsOf = (gateway) => configSchema.safeParse({ gateway }).error?.issues.map(({ message }) => message);
   const withBoth = (both) => problemsOf({ cells: { eu: { ...eu.config, ...both }, us: { ...us.config, ...both } } });

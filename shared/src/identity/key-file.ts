@@ -18,6 +18,9 @@ export interface KeyFileOptions {
   readonly pollMs?: number;
 }
 
+/** Gets the keys of a file that has changed, and throws to refuse them. */
+export type KeyCheck = (keys: readonly Uint8Array[]) => void;
+
 /** Longest delay that Node's timers support. For later changes, the timer is simply set again. */
 const maxTimerMs = 2 ** 31 - 1;
 
@@ -31,6 +34,7 @@ export class KeyFile implements Stoppable {
   readonly #rotation: KeyRotation;
   readonly #options: KeyFileOptions;
   readonly #listeners = new Set<(keys: ActiveKeys) => void>();
+  readonly #checks = new Set<(passphrases: readonly string[]) => void>();
   #activeKeys: ActiveKeys;
   #timer: NodeJS.Timeout | undefined;
 
@@ -48,10 +52,15 @@ export class KeyFile implements Stoppable {
   /** Throws `CONFIG_INVALID` with the name of the file if it cannot be read or does not contain valid passphrases. */
   static async open(options: KeyFileOptions): Promise<KeyFile> {
     const { path, ...others } = options;
-    const parse = ([text = '']: readonly string[], before: readonly string[] = []): readonly string[] =>
-      requireComplete(parsePassphrases(text, `The key file ${path}`), before, path);
+    let opened: KeyFile | undefined;
+    const parse = ([text = '']: readonly string[], before: readonly string[] = []): readonly string[] => {
+      const passphrases = requireComplete(parsePassphrases(text, `The key file ${path}`), before, path);
+      if (opened !== undefined) for (const check of opened.#checks) check(passphrases);
+      return passphrases;
+    };
     try {
-      return new KeyFile(options, await WatchedFiles.open({ what: 'key file', paths: [path], parse, ...others }));
+      opened = new KeyFile(options, await WatchedFiles.open({ what: 'key file', paths: [path], parse, ...others }));
+      return opened;
     } catch (error) {
       if (!(error instanceof GrapevineError) || !isAbsent(error.cause)) throw error;
       const remedy =
@@ -86,6 +95,13 @@ export class KeyFile implements Stoppable {
         return current().verifying;
       },
     };
+  }
+
+  /** Lets `check` refuse changes of the file, by their keys for `purpose`. The returned function removes it. */
+  guard(purpose: KeyPurpose, check: KeyCheck): () => void {
+    const ofPassphrases = (all: readonly string[]): void => check(all.map((one) => identityKeyOf(one, purpose)));
+    this.#checks.add(ofPassphrases);
+    return () => this.#checks.delete(ofPassphrases);
   }
 
   /** Calls `listener` when the active keys change. The returned function removes it. */

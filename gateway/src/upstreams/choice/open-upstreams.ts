@@ -3,19 +3,16 @@ import { actsForCaller, allUpstreams } from '@grapevine/shared/config/gateway/al
 import { revocationUpstreams } from '@grapevine/shared/config/gateway/revocations-schema.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { type Identity, IdentitySigner } from '@grapevine/shared/identity/identity.ts';
-import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
-import { type CellKeys, requireOwnEdgeKey } from '../../identify/cell-keys.ts';
+import type { CellKeys, OwnEdgeKeys } from '../../identify/cell-keys.ts';
 import type { FollowedCluster, FollowedClusters } from '../../identify/revocations/cluster-revocations.ts';
 import { type EdgeKeysOf, identitySigning, type SignIdentity } from '../../identify/upstream-identities.ts';
 import type { Discovery } from './discovery.ts';
 import type { GatewayIdentity, UpstreamFleet } from './upstream-fleet.ts';
 import { type PoolOptions, UpstreamPool } from './upstream-pool.ts';
 
-export interface UpstreamPorts {
-  /** The gateway's own. */
-  readonly edgeKeys: IdentityKeys;
+export interface UpstreamPorts extends OwnEdgeKeys {
   readonly cellKeys: CellKeys;
   readonly discovery: Discovery;
   readonly fleet: UpstreamFleet;
@@ -41,14 +38,13 @@ const gatewayItself: Identity = { subject: 'gateway', scopes: [] };
 /** Adds what it opens to `resources`. Throws `CONFIG_INVALID` for files that cannot be used. */
 export async function openUpstreams(
   config: GatewayConfig,
-  { edgeKeys, cellKeys, discovery, fleet, clock, random }: UpstreamPorts,
+  { cellKeys, discovery, fleet, clock, random, ...own }: UpstreamPorts,
   resources: DisposableStack,
 ): Promise<OpenUpstreams> {
   const named = allUpstreams(config);
-  const keysByCell = await cellKeys.acquireAll(config.cells, resources);
   const acting = named.filter(actsForCaller).map(({ name }) => name);
-  if (acting[0] !== undefined) requireOwnEdgeKey(edgeKeys, keysByCell, acting[0]);
-  const keysOf: EdgeKeysOf = (cell) => keysByCell.get(cell) ?? edgeKeys;
+  const keysByCell = await cellKeys.acquireAll(config.cells, own, acting[0], resources);
+  const keysOf: EdgeKeysOf = (cell) => keysByCell.get(cell) ?? own.edgeKeys;
   const signerFor = (cell: string | undefined): IdentitySigner => new IdentitySigner(keysOf(cell), 'bff', clock);
   const identityFor = (cell: string | undefined): GatewayIdentity => {
     const signer = signerFor(cell);
