@@ -115,7 +115,12 @@ test("invalid fields of a publisher are rejected with a code and the field's nam
     ['topic with a space', { topic: 'a b' }, 'INVALID_TOPIC', /topic/],
     ['long topic', { topic: 't'.repeat(201) }, 'INVALID_TOPIC', /topic/],
     ['no author', { author: '' }, 'INVALID_ARGUMENT', /author: found 0 bytes/],
-    ['long author', { author: 'é'.repeat(129) }, 'INVALID_ARGUMENT', /author: found 258 bytes .* 1 to 256/],
+    [
+      'long author',
+      { author: 'é'.repeat(129) },
+      'INVALID_ARGUMENT',
+      /author: found 258 bytes .* 1 to 256.* subject of the caller/,
+    ],
     ['half a surrogate pair', { author: '\ud800' }, 'INVALID_ARGUMENT', /author: .* lone surrogate/],
     ['long content type', { contentType: 'x'.repeat(129) }, 'INVALID_ARGUMENT', /contentType/],
     ['empty key', { key: '' }, 'INVALID_ARGUMENT', /^key/],

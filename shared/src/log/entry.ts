@@ -131,7 +131,11 @@ function labelBytes({ topic, author, contentType }: Label): Uint8Array {
   if (!topicName.test(topic)) {
     throw new GrapevineError('INVALID_TOPIC', `Expected a topic of ${topicRule}`);
   }
-  requireText('author', author, 1, entryLimits.author);
+  const problem = textProblem(author, 1, entryLimits.author);
+  if (problem !== undefined) {
+    // The gateway counts the characters of a subject, so that such a caller can still read.
+    throw invalid(`author: ${problem}. The author is the subject of the caller's token or API key.`);
+  }
   requireText('contentType', contentType, 1, entryLimits.contentType);
   labelWriter.reset();
   labelWriter.text8(topic);
