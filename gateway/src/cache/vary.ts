@@ -31,9 +31,14 @@ export function selects(selection: Selection, read: HeaderReader): boolean {
  */
 export function forwardedHeaderReader({ headers, context }: EdgeRequest): HeaderReader {
   let lines: readonly string[] | undefined;
+  /** Each stored variant of a response asks for the same headers again. */
+  let texts: Map<string, string> | undefined;
   const forwarded = (name: string): string => {
-    lines ??= forwardedHeaders(headers, context);
-    return normalized(name, lines);
+    texts ??= new Map();
+    return texts.getOrInsertComputed(name, () => {
+      lines ??= forwardedHeaders(headers, context);
+      return normalized(name, lines);
+    });
   };
   return (name) => {
     switch (name) {

@@ -2,6 +2,7 @@ import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Claims } from '../request/caller.ts';
 import { claimAt, textOf } from './claims.ts';
+import { normalClaim } from './normal-claim.ts';
 
 /** Characters of an unknown value that an error repeats. */
 const shownLength = 64;
@@ -38,7 +39,7 @@ export class CellAssignment {
   /** Returns the value by which `ofClaims` has found a cell; undefined if the issuer or the default decided. */
   tenantOf(claims: Claims, issuer: string | undefined): string | undefined {
     const value = this.#byIssuer.has(issuer) ? undefined : claimAt(claims, this.#claim);
-    return value === undefined ? undefined : String(value).normalize('NFC');
+    return value === undefined ? undefined : normalClaim(String(value));
   }
 
   /** Returns the cell of verified claims. `issuer` is undefined for the main one. Throws `UNKNOWN_CELL`. */

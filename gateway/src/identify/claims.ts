@@ -8,6 +8,7 @@ import {
 import { isOwnScope } from '@grapevine/shared/identity/own-scopes.ts';
 import { fillScopeTemplate } from '@grapevine/shared/identity/scope-template.ts';
 import type { Caller, Claims } from '../request/caller.ts';
+import { normalClaim } from './normal-claim.ts';
 import { invalidToken } from './tokens/invalid-token.ts';
 import { type Issuer, qualified, reservedSubjectReason } from './tokens/issuers.ts';
 
@@ -31,7 +32,7 @@ export function callerOf(claims: Claims, issuer: Issuer, cell?: string): Caller 
 export function tokenIdOf({ jti }: Claims, issuer: Issuer): string | undefined {
   if (jti === undefined) return undefined;
   if (typeof jti !== 'string') throw invalidToken('its jti must be a string');
-  return qualified(jti.normalize('NFC'), issuer);
+  return qualified(normalClaim(jti), issuer);
 }
 
 function principalOf(claims: Claims, issuer: Issuer): string {
@@ -49,7 +50,7 @@ export function subjectIn(claims: Claims, { subject }: ClaimsConfig): string | u
   const value = claimAt(claims, subject);
   // Nodes join an author and an idempotency key with NUL, so two principals could share a key.
   if (typeof value !== 'string' || value.includes('\0')) return undefined;
-  const normal = value.normalize('NFC');
+  const normal = normalClaim(value);
   return normal !== '' && normal.length <= maxSubjectLength ? normal : undefined;
 }
 
@@ -101,7 +102,7 @@ function grantsFor(claims: Claims, { everyone, grants, scopes, spaceSeparated }:
 
 /** Returns a value as the configuration names it. JSON rounds large numbers, so that two ids could become one. */
 export function textOf(value: unknown): string | undefined {
-  if (typeof value === 'string') return value.normalize('NFC');
+  if (typeof value === 'string') return normalClaim(value);
   const isExact = typeof value === 'number' && Math.abs(value) <= Number.MAX_SAFE_INTEGER;
   return isExact || typeof value === 'boolean' ? String(value) : undefined;
 }

@@ -50,6 +50,8 @@ export type RouteTableConfig = Pick<GatewayConfig, 'routes' | 'extraRoutes' | 'u
 /** The routes, in the order in which they are matched. */
 export class RouteTable {
   readonly routes: readonly Route[];
+  /** Segments after this many change nothing about which routes match, and a path can have thousands. */
+  readonly #depth: number;
   readonly #known = new LRUCache<string, KnownPath>({ max: maxKnownPaths });
 
   constructor(config: RouteTableConfig, options: { readonly development: boolean }) {
@@ -60,6 +62,7 @@ export class RouteTable {
       .filter(({ developmentOnly }) => options.development || !developmentOnly)
       .filter((route) => !isLeftOut(route, upstreams))
       .map((route) => new Route(route, { isExtra: config.extraRoutes.includes(route), claimHeaderNames }));
+    this.#depth = Math.max(0, ...routes.map(({ path }) => path.split('/').length));
   }
 
   /**
@@ -109,11 +112,11 @@ export class RouteTable {
 
   /** Later routes do not count, because the first match wins under every spelling. Only `..` can lead to any route. */
   #guardsOf(matching: readonly Route[], segments: readonly string[], hasSlashes: boolean): KnownPath['guards'] {
-    const folded = foldPath(segments);
+    const folded = foldPath(segments.slice(0, this.#depth));
     let guards: Map<Route, readonly Route[]> | undefined;
     for (const route of matching) {
       const split = hasSlashes && !builtInPaths.has(route.config.path) ? splitAtSlashes(segments) : undefined;
-      const foldedSplit = split && foldPath(split.path);
+      const foldedSplit = split && foldPath(split.path.slice(0, this.#depth));
       const candidates = split?.climbs === true ? this.routes : this.routes.slice(0, this.routes.indexOf(route));
       const found = candidates.filter(
         (other) =>

@@ -9,6 +9,8 @@ import type { EdgeRequest } from '../../request/request-context.ts';
 const waitMs = 5_000;
 /** All frames up to its end may have as many bytes as the headers of a request, so the longest token fits. */
 const maxBytes = maxHeaderBytes;
+/** Each ping costs a write, and no rate counts them. A socket that has sent its credentials gets as many at once. */
+const maxPings = 200;
 
 const initWithoutParams = clientFrame('{"type":"connection_init"}');
 const pong = serverFrame(opcodes.text, Buffer.from('{"type":"pong"}'));
@@ -20,12 +22,19 @@ interface Init {
 /**
  * Reads an accepted WebSocket up to `connection_init`, and responds to pings. Afterwards the connection is paused, and
  * begins with that message without its payload, so no upstream sees a token. Resolves with undefined if the client has
- * left. Rejects with `REQUEST_TIMEOUT`, `PAYLOAD_TOO_LARGE`, `BAD_REQUEST`, or `UNAVAILABLE` when the gateway stops.
+ * left. Rejects with `REQUEST_TIMEOUT`, `PAYLOAD_TOO_LARGE`, `BAD_REQUEST`, `RATE_LIMITED`, or `UNAVAILABLE` when the
+ * gateway stops.
  */
 export function readParams({ context, socket }: EdgeRequest, clock: Clock): Promise<Init | undefined> {
   const { promise, resolve, reject } = Promise.withResolvers<Init | undefined>();
   const frames = new ClientFrames();
   let room = maxBytes;
+  let pings = 0;
+  const answerPing = (frame: Buffer): void => {
+    if (++pings > maxPings)
+      throw new GrapevineError('RATE_LIMITED', `Expected connection_init within ${maxPings} pings.`);
+    socket.write(frame);
+  };
   const stopReading = (): void => {
     timer.close();
     context.endStream = undefined;
@@ -51,7 +60,7 @@ export function readParams({ context, socket }: EdgeRequest, clock: Clock): Prom
         leave(serverFrame(opcode, payload));
         return;
       }
-      if (opcode === opcodes.ping) socket.write(serverFrame(opcodes.pong, payload));
+      if (opcode === opcodes.ping) answerPing(serverFrame(opcodes.pong, payload));
       if (opcode !== opcodes.text) continue;
       const { type, payload: params } = parse(payload);
       if (type === 'connection_init') {
@@ -60,7 +69,7 @@ export function readParams({ context, socket }: EdgeRequest, clock: Clock): Prom
         resolve({ params });
         return;
       }
-      if (type === 'ping') socket.write(pong);
+      if (type === 'ping') answerPing(pong);
       else if (type !== 'pong') throw new GrapevineError('BAD_REQUEST', 'Expected the message connection_init.');
     }
     if (room <= 0) throw new GrapevineError('PAYLOAD_TOO_LARGE', `Expected connection_init within ${maxBytes} bytes.`);

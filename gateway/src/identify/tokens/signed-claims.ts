@@ -1,4 +1,5 @@
 import { decodeJwt, decodeProtectedHeader, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose';
+import { normalClaim } from '../normal-claim.ts';
 import { unmetClaim } from '../required-claims.ts';
 import { invalidToken } from './invalid-token.ts';
 import type { Issuer } from './issuers.ts';
@@ -21,7 +22,7 @@ const malformed = 'it is not a well-formed signed JWT';
 /** Returns the `iss` that a token claims. It is not verified, and only chooses the keys that must verify the token. */
 export function claimedIssuer(token: string): string | undefined {
   const { iss } = decoded(decodeJwt, token);
-  return typeof iss === 'string' ? iss.normalize('NFC') : undefined;
+  return typeof iss === 'string' ? normalClaim(iss) : undefined;
 }
 
 /**
@@ -125,5 +126,5 @@ function unexpected(claim: string): string {
 
 /** Whether `found` contains one of `expected`, which are in NFC. The library compares code units. */
 function isNamed(expected: Issuer['audience'], found: readonly unknown[]): boolean {
-  return found.some((one) => typeof one === 'string' && [expected].flat().includes(one.normalize('NFC')));
+  return found.some((one) => typeof one === 'string' && [expected].flat().includes(normalClaim(one)));
 }
