@@ -80,6 +80,7 @@ export async function openGeneration(
     cells: assignment,
     clock,
     byAddress,
+    byPrincipal,
     bySignIn: limiter('sign-in', signIn.config.rate),
   };
   const byApiKey = kept(shared.apiKeyRates, maxKeys, () => new ApiKeyRates(maxKeys, openPoints));

@@ -14,7 +14,7 @@ import type { ApiKeyRates } from './limit/api-key-rates.ts';
 import type { KeyedRateLimiter } from './limit/rate-limiter.ts';
 import { bodyLimit } from './limit/steps/body-limit.ts';
 import { ipAccess } from './limit/steps/ip-access.ts';
-import { limitAddress, limitPrincipal, limitRoute } from './limit/steps/rate-limit.ts';
+import { chargeRefusals, limitAddress, limitPrincipal, limitRoute } from './limit/steps/rate-limit.ts';
 import { shedLoad } from './limit/steps/shed-load.ts';
 import { createEdgeApp, type EdgeApp } from './listen/edge-app.ts';
 import { cors } from './listen/steps/cors.ts';
@@ -68,19 +68,19 @@ export function pipeline(
   const log = accessLog(logger, requestMetrics, clock);
   const match = matchRoute(routes);
   const gate = identify.signIn?.gate;
+  const principalRate = limitPrincipal(limit.byPrincipal, limit.byApiKey, config.rateLimit.costPerRequest, limited);
+  const toCell = chooseCell(cells, upstreams.upstreams);
   const identification = [
     authenticate(identify, limit.byAddress, upstreams.actingServices, gate),
-    chooseCell(cells, upstreams.upstreams),
+    toCell && chargeRefusals(toCell, principalRate),
   ].filter((step) => step !== undefined);
-  const rates = [
-    limitPrincipal(limit.byPrincipal, limit.byApiKey, config.rateLimit.costPerRequest, limited),
-    limitRoute(limit.byRoute),
-    limitAddress(limit.byAddress),
-  ].filter((step) => step !== undefined);
+  const rates = [principalRate, limitRoute(limit.byRoute), limitAddress(limit.byAddress)].filter(
+    (step) => step !== undefined,
+  );
   const admission = [
     bodyLimit(config.maxBodyBytes),
     ...identification,
-    authorize(),
+    chargeRefusals(authorize(), principalRate),
     quotas.step,
     shedLoad(load, random),
     ...rates,

@@ -29,6 +29,6 @@ export function cellsOf(config: GatewayConfig): readonly Cell[] {
 }
 
 /** Returns a key that differs from the same one in every other cell. Names of cells contain no slash. */
-export function keyIn(cell: Cell | undefined, key: string): string {
+export function keyIn(cell: Pick<Cell, 'name'> | undefined, key: string): string {
   return cell === undefined ? key : `${cell.name}/${key}`;
 }

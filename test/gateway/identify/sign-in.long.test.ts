@@ -289,6 +289,14 @@ describe('signing in', () => {
     assert.equal((await userAt(limited, jar)).status, 200);
   });
 
+  test('/auth/user counts for the rate of its principal', async () => {
+    await using limited = await startGateway({}, { rateLimit: { principal: { perSecond: 2, burst: 2 } } }, slowPoints);
+    const [ada, bob] = [await signedIn('ada', limited), await signedIn('bob', limited)];
+    const statuses = [];
+    for (const jar of [ada, ada, ada, bob]) statuses.push((await userAt(limited, jar)).status);
+    assert.deepEqual(statuses, [200, 200, 429, 200]);
+  });
+
   test('needs a known issuer, a client secret and a key at the start', async () => {
     const missing = `${provider.signIn.keyFile}.missing`;
     assert.throws(

@@ -28,7 +28,7 @@ const times = (count: number, credential: string): string[] => Array(count).fill
 for (const [storm, credentialOf, statuses, path] of [
   ['an expired token', (gateway) => gateway.token({ expiresIn: -600 }), { 401: 10, 429: 15 }],
   ['an unknown API key', () => 'gvk_unknown', { 401: 10, 429: 15 }],
-  ['a token without the scope', (gateway) => gateway.token({ scope: 'orders:read' }), { 403: 25 }],
+  ['a token without the scope', (gateway) => gateway.token({ scope: 'orders:read' }), { 403: 3, 429: 22 }],
   ['a principal over its rate', (gateway) => gateway.token(), { 200: 3, 429: 22 }],
   ['a public page', () => 'ignored', { 200: 10, 429: 15 }, '/console/'],
 ]) {

@@ -3,6 +3,7 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { rateKeyOf } from '../../limit/address-key.ts';
 import type { AddressRates } from '../../limit/address-rates.ts';
 import type { KeyedRateLimiter } from '../../limit/rate-limiter.ts';
+import { keyIn } from '../../request/cell.ts';
 import type { Session } from '../../request/credential.ts';
 import type { EdgeRequest } from '../../request/request-context.ts';
 import type { CellAssignment } from '../cell-assignment.ts';
@@ -26,6 +27,7 @@ export interface EndpointParts extends SignIn {
   readonly cells: CellAssignment | undefined;
   readonly clock: Clock;
   readonly byAddress: AddressRates;
+  readonly byPrincipal: KeyedRateLimiter;
   /** `signIn.rate`, for the requests that lead to the provider. */
   readonly bySignIn: KeyedRateLimiter;
 }
@@ -130,12 +132,15 @@ async function callback(parts: EndpointParts, request: EdgeRequest, query: URLSe
   return new URL(pending.returnTo);
 }
 
-async function user({ gate }: EndpointParts, request: EdgeRequest): Promise<Reply> {
+async function user({ gate, byPrincipal }: EndpointParts, request: EdgeRequest): Promise<Reply> {
   const session = await gate.admit(request);
   const { identity, expiresMs, tag } = session;
   request.context.identity = identity;
   request.context.credential = { session };
-  const { subject: id, claims, scopes, ownScopes } = identity;
+  const { subject: id, claims, scopes, ownScopes, cell } = identity;
+  await byPrincipal.admit(keyIn(cell === undefined ? undefined : { name: cell }, id), request.context, {
+    whose: 'this principal',
+  });
   return { id, claims, scopes: [...scopes, ...ownScopes], expiresAt: new Date(expiresMs).toISOString(), tag };
 }
 

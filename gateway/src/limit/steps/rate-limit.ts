@@ -8,7 +8,7 @@ import type { ApiKeyRates } from '../api-key-rates.ts';
 import type { KeyedRateLimiter } from '../rate-limiter.ts';
 
 /**
- * Runs after authorization. It limits each principal, wherever it calls from, or each API key that has its own rate.
+ * Runs after authentication. It limits each principal, wherever it calls from, or each API key that has its own rate.
  * The cost that the upstream reports is charged to the same limit, as one request for each `costPerRequest`.
  */
 export function limitPrincipal(
@@ -37,6 +37,19 @@ export function limitPrincipal(
     context.chargeCost = chargeCost;
     const whose = context.apiKey?.rate === undefined ? 'this principal' : 'this API key';
     return after(limiterOf(context).admit(keyOf(context), context, { whose, onRefused }), context, next);
+  };
+}
+
+/** Returns `step`, which must be synchronous, such that the requests that it refuses pass `limit` first. */
+export function chargeRefusals(step: Step, limit: Step): Step {
+  return (request, response, next) => {
+    try {
+      return step(request, response, next);
+    } catch (refusal) {
+      return limit(request, response, () => {
+        throw refusal;
+      });
+    }
   };
 }
 
