@@ -5,6 +5,7 @@ import { readyPorts, startWorkers } from '@grapevine/gateway/testing/gateway-pro
 import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
 import { signWithHmac } from '@grapevine/gateway/testing/running-gateway.ts';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { until } from '../fixtures/until.ts';
 
 test('cells come and go without a restart, and streams end with their cell', async () => {
   await using resources = new AsyncDisposableStack();
@@ -43,4 +44,20 @@ test('cells come and go without a restart, and streams end with their cell', asy
   await stream.body.cancel();
   const refused = await change({ a: await cell('a', 'same'), b: await cell('b', 'same') });
   assert.match(await refused.text(), /the cell a has the same passphrase/);
+});
+
+test("the gateway's own key file cannot get the passphrase of a cell while a service acts for its callers", async () => {
+  await using resources = new AsyncDisposableStack();
+  const { path: folder } = resources.use(await temporaryFolder());
+  const { url } = resources.adopt(await startRecordingUpstream(), (one) => one.stop());
+  for (const name of ['own', 'eu', 'us']) await writeFile(`${folder}/${name}.key`, name.repeat(32));
+  const cell = (name) => ({ edgeKeyFile: `${folder}/${name}.key`, upstreams: { web: [url], mobile: [url] } });
+  const upstreams = { web: [url], shop: { instances: [url], actsForCaller: true } };
+  const file = `${folder}/grapevine.yaml`;
+  await writeFile(file, JSON.stringify({ gateway: { upstreams, cells: { eu: cell('eu'), us: cell('us') } } }));
+  const gateway = await startWorkers(1, { GRAPEVINE_SECRETS__EDGE_KEY_FILE: `${folder}/own.key` }, ['--config', file]);
+  resources.defer(() => gateway.child.kill() && gateway.exit);
+  await readyPorts(gateway);
+  await writeFile(`${folder}/own.key`, 'eu'.repeat(32));
+  await until('it is refused', () => /the cell eu has the same passphrase/.test(gateway.output() + gateway.errors()));
 });

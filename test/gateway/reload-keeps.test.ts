@@ -105,7 +105,7 @@ async function start(t: TestContext) {
   });
   const section = {
     port: 0,
-    drainMs: 0,
+    drainMs: 50,
     auth: { jwksFile: fileOf('jwks.json') },
     load: { maxLoopDelayMs: 60_000 },
     healthCheck: { intervalMs: 3_600_000 },
@@ -169,7 +169,8 @@ for (const [path, [value, ...renewed]] of Object.entries(changes)) {
     const later = await observe();
     const changed = Object.keys(earlier).filter((name) => String(earlier[name]) !== String(later[name]));
     assert.deepEqual(changed.sort(), renewed.sort());
-    await Promise.all(streams.map(({ body }) => body.cancel()));
+    // Used last, because the garbage collector closes the connection of an unused response.
+    assert.ok(streams.every(({ ok }) => ok));
   });
 }
 

@@ -154,7 +154,7 @@ export class UpstreamInstance implements AttemptOwner {
     return this.#load.open - this.#load.streams < this.#options.maxInFlight;
   }
 
-  /** Breaks off a stalled download at this instance, if one has to yield to `client`. Returns whether it has room now. */
+  /** Breaks off a stalled download here, if one has to yield to this request. Returns whether there is room now. */
   makeRoomFor({ address, load }: RequestContext): boolean {
     const isHeldBy = ({ tried, countsAsStream }: RequestContext): boolean =>
       !countsAsStream && tried.some(({ url }) => url === this.url);
