@@ -14,7 +14,8 @@ function instance(t, name, { healthy = true, isTested = false }) {
   const health = new InstanceHealth(config, host);
   t.after(() => health[Symbol.dispose]());
   for (let count = 0; count < config.healthCheck.unhealthyAfter; count++) health.checked(healthy, false);
-  return { health, host, hasCapacity: true, loadFor: () => 0, send: async () => ({ status: 200, name }) };
+  const send = async () => ({ status: 200, name });
+  return { health, host, hasCapacity: true, makeRoomFor: () => false, loadFor: () => 0, send };
 }
 
 /** Returns the names of the instances that get some of many requests. */
