@@ -24,7 +24,7 @@ async function start(t) {
     new Promise((ended, failed) => {
       upstream.send({ method: 'GET', path: '/', headers: [] }, { started: ignore, received: ignore, ended, failed });
     });
-  return { send, streams };
+  return { send, streams, upstream };
 }
 
 test('a connection is replaced before it has used up the ids of its streams', async (t) => {
@@ -49,4 +49,20 @@ test('an idle connection is closed, even if an earlier request on it was quiet f
   await Promise.all([quiet, once(stream, 'close')]);
   session.emit('timeout');
   assert.ok(session.closed);
+});
+
+test('a connection is replaced before its server would close it for cancelled requests', async (t) => {
+  const { send, streams, upstream } = await start(t);
+  const first = send();
+  const { session } = streams[0];
+  await Promise.all([first, once(streams[0], 'close')]);
+  for (let count = 0; count < 500; count++) {
+    assert.ok(!session.closed);
+    const request = upstream.send({ method: 'GET', path: '/', headers: [] }, {});
+    const closed = new Promise((resolve) => streams.at(-1).once('close', resolve));
+    request.cancel();
+    await closed;
+  }
+  assert.ok(session.closed);
+  await send();
 });

@@ -27,6 +27,11 @@ const maxStreams = 100;
  * keep the connection open and fail all further requests on it.
  */
 const lastStreamId = 2 ** 30;
+/**
+ * It is also replaced after this many cancelled requests. Servers take the gateway for one client, and those built on
+ * nghttp2 close its connection after 1,000, with the streams of all other callers.
+ */
+const maxCancelled = 500;
 /** A new connection after a pause costs a few milliseconds; an idle one costs both sides memory. */
 const idleMs = 60_000;
 /**
@@ -96,6 +101,7 @@ class Connection {
   readonly session: ClientHttp2Session;
   #open = 0;
   #limit = maxStreams;
+  #cancelled = 0;
   #isUsedUp = false;
 
   constructor(url: string, { connectMs, tls }: Http2UpstreamOptions) {
@@ -141,6 +147,7 @@ class Connection {
     this.#open++;
     this.#isUsedUp ||= (stream.id ?? 0) > lastStreamId;
     stream.once('close', () => {
+      if (stream.rstCode === constants.NGHTTP2_CANCEL && ++this.#cancelled >= maxCancelled) this.#isUsedUp = true;
       if (--this.#open === 0 && this.#isUsedUp) this.session.close();
     });
     return stream;
