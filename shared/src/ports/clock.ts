@@ -28,6 +28,16 @@ export const systemClock: Clock = {
   setTimer: (callback, ms) => setTimeout(callback, Math.min(ms, maxTimerMs)),
 };
 
+/** Calls `callback` every `ms` milliseconds until the result is closed. */
+export function repeat(clock: Clock, callback: () => void, ms: number): Pick<Timer, 'close'> {
+  const run = (): void => {
+    timer = clock.setTimer(run, ms);
+    callback();
+  };
+  let timer = clock.setTimer(run, ms);
+  return { close: () => timer.close() };
+}
+
 interface PendingTimer {
   readonly dueMs: number;
   readonly callback: () => void;

@@ -2,8 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
-import { NodeChannel } from '@grapevine/shared/bff/cluster-client/nodes/node-channel.ts';
-import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { HttpChannel } from '@grapevine/shared/bff/cluster-client/nodes/http-channel.ts';
 import { stillWorking } from './still-working.ts';
 
 test('a BFF starts its timeout again when a node reports progress, which is once a second at most', async (t) => {
@@ -14,7 +13,7 @@ test('a BFF starts its timeout again when a node reports progress, which is once
     response.end('{}');
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  const channel = new NodeChannel(`http://127.0.0.1:${server.address().port}`, { clock: systemClock });
+  const channel = new HttpChannel(`http://127.0.0.1:${server.address().port}`);
   t.after(() => Promise.all([channel.close(), once(server.close(), 'close')]));
   const timers = t.mock.method(globalThis, 'setTimeout');
   const response = channel.request({ method: 'GET', path: '/', headers: {}, timeoutMs: 54_321 });

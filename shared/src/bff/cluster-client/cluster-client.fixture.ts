@@ -1,17 +1,23 @@
 /** Starts cluster clients with in-memory nodes or with scripted, possibly faulty servers. */
 import { createServer, type RequestListener } from 'node:http';
+import type { TestContext } from 'node:test';
 import { type FakeCluster, startFakeCluster } from '@grapevine/test/fixtures/nodes/fake-node.ts';
 import type { Logger } from 'pino';
 import type { Member } from '../../contracts/node-api.ts';
+import { problemOf } from '../../contracts/problem.ts';
 import { scopes } from '../../contracts/scopes.ts';
+import { GrapevineError } from '../../errors/grapevine-error.ts';
 import { type ListeningServer, listen } from '../../http/listen.ts';
 import { IdentitySigner } from '../../identity/identity.ts';
 import { fixedKey } from '../../identity/identity-keys.fixture.ts';
-import { type Clock, systemClock } from '../../ports/clock.ts';
+import type { ChannelRequest } from '../../node-calls/json-call.ts';
+import { NodeFailure } from '../../node-calls/node-failure.ts';
+import { type Clock, ManualClock, systemClock } from '../../ports/clock.ts';
 import { SeededRandom } from '../../ports/random.ts';
 import type { Caller } from './caller.ts';
 import { ClusterClient } from './cluster-client.ts';
 import type { CallObserver } from './nodes/cluster-calls.ts';
+import type { NodeChannel } from './nodes/node-channel.ts';
 
 const keys = fixedKey(new Uint8Array(32).fill(7));
 
@@ -57,6 +63,50 @@ export function clientFor(
     onAttempt,
     logger,
   });
+}
+
+export interface SentRequest extends ChannelRequest {
+  readonly node: string;
+  readonly atMs: number;
+}
+
+/**
+ * Returns a client of `count` nodes without sockets, on a manual clock. `respond` returns the body, error or failure of
+ * each request, except those for membership and health. The others are listed in `sent`.
+ */
+export function clientInMemory(
+  t: Pick<TestContext, 'after'>,
+  count: number,
+  respond: (request: SentRequest) => unknown,
+): { readonly client: ClusterClient; readonly clock: ManualClock; readonly sent: readonly SentRequest[] } {
+  const clock = new ManualClock();
+  const sent: SentRequest[] = [];
+  const seeds = Array.from({ length: count }, (_, i) => `http://node-${i}.invalid`);
+  const members = seeds.map((url, i) => memberAt(url, i, false));
+  const outcomeOf = (node: string, request: ChannelRequest): unknown => {
+    if (request.path === '/v1/members') return { self: node, members, incompatible: [], forgotten: [] };
+    if (request.path === '/healthz') return {};
+    const one = { ...request, node, atMs: clock.monotonicMs() };
+    sent.push(one);
+    return respond(one);
+  };
+  const connect = (url: string): NodeChannel => ({
+    url,
+    host: { away: false, doubtful: false },
+    async request(request) {
+      const body = await outcomeOf(`node-${seeds.indexOf(url)}`, request);
+      if (body instanceof NodeFailure) throw body;
+      if (body instanceof GrapevineError) return { status: body.status, headers: {}, body: problemOf(body) };
+      return { status: 200, headers: {}, body };
+    },
+    open: () => Promise.reject(new NodeFailure('refused', 'these nodes have no streams')),
+    close: () => Promise.resolve(),
+  });
+  const signer = new IdentitySigner(keys, 'node', clock);
+  const random = new SeededRandom(1);
+  const client = new ClusterClient({ name: 'test', seeds, signer, clock, random, requestTimeoutMs: 10_000, connect });
+  t.after(() => client.stop());
+  return { client, clock, sent };
 }
 
 export interface ScriptedNode extends AsyncDisposable {

@@ -22,8 +22,9 @@ export class RelayCalls implements Relays {
     this.#identity = { subject: calls.self.identity.subject, scopes: ['messages:read', 'messages:write'] };
   }
 
-  choose(): Promise<readonly string[]> {
-    return this.#calls.ranked('relay', relayCount);
+  async choose(): Promise<readonly string[]> {
+    await this.#calls.nodes.ready();
+    return this.#calls.nodes.bestFor('relay', relayCount);
   }
 
   async send(node: string, update: RelayUpdate): Promise<boolean> {

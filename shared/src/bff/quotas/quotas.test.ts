@@ -5,6 +5,7 @@ import { Registry } from 'prom-client';
 import { endUsersSchema } from '../../config/end-users-schema.ts';
 import { LimitedPrincipals } from '../../end-users/limited-principals.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
+import { systemClock } from '../../ports/clock.ts';
 import { SeededRandom } from '../../ports/random.ts';
 import { Feeds } from '../cluster-client/feeds/feeds.ts';
 import { ModelCluster } from '../cluster-client/feeds/model-cluster.fixture.ts';
@@ -12,7 +13,7 @@ import { Quotas } from './quotas.ts';
 
 function start(t, config) {
   t.mock.timers.enable({ apis: ['Date'] });
-  const clock = { monotonicMs: () => Date.now() };
+  const clock = { ...systemClock, monotonicMs: () => Date.now() };
   const registry = new Registry();
   const quotas = new Quotas(endUsersSchema.parse(config), new LimitedPrincipals(registry, clock), clock);
   const cluster = new ModelCluster(new SeededRandom(1), 1);

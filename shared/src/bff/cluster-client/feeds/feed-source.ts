@@ -43,7 +43,7 @@ export function clusterSource(calls: ClusterCalls): FeedSource {
         } catch (error) {
           const pauseMs = jitteredBackoffMs(reconnects, round, calls.random);
           if (!isTemporary(error) || signal.aborted || calls.clock.monotonicMs() + pauseMs > deadline) throw error;
-          await pause(pauseMs, signal);
+          await pause(pauseMs, signal, calls.clock);
         }
       }
     },

@@ -4,7 +4,7 @@ import { historyExpired } from '../../../contracts/positions/expired-history.ts'
 import { GrapevineError, toGrapevineError } from '../../../errors/grapevine-error.ts';
 import type { Identity } from '../../../identity/identity.ts';
 import type { TopicAccess } from '../../../identity/topic-access.ts';
-import type { Clock } from '../../../ports/clock.ts';
+import type { Clock, Timer } from '../../../ports/clock.ts';
 import type { FeedKind } from './feed-kinds.ts';
 import { FeedPosition, maxUnknownOrigins } from './feed-position.ts';
 import type { FeedSource } from './feed-source.ts';
@@ -21,7 +21,7 @@ const lingerMs = 1_000;
 export interface FeedPorts {
   readonly source: FeedSource;
   readonly reads: ReadQueue;
-  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly clock: Clock;
 }
 
 /** The feed from one start to its end. It can change nodes many times in between. */
@@ -63,7 +63,7 @@ export class Feed<Event extends FeedEvent> {
   readonly #waiting = new Map<string, Subscriber<Event>[]>();
   readonly #recordings = new Set<Recording<Event>>();
   #run: Run<Event> | undefined;
-  #linger: NodeJS.Timeout | undefined;
+  #linger: Timer | undefined;
 
   constructor(kind: FeedKind<Event>, ports: FeedPorts) {
     this.#kind = kind;
@@ -78,7 +78,7 @@ export class Feed<Event extends FeedEvent> {
   subscribe(identity: Identity, request: SubscriptionRequest, sink: Sink<Event>): Subscription {
     const subscriber = subscriberOf(identity, request, sink);
     this.#subscribers.add(subscriber);
-    clearTimeout(this.#linger);
+    this.#linger?.close();
     if (this.#run === undefined) void this.#follow();
     else if (this.#run.hasSkipped && subscriber.failIfExpired) this.#restart();
     queueMicrotask(() => this.#catchUp(subscriber));
@@ -106,7 +106,8 @@ export class Feed<Event extends FeedEvent> {
     if (!this.#subscribers.delete(subscriber)) return;
     this.#leave(subscriber, 'closed', this.tokenOf(subscriber));
     this.#starting.delete(subscriber);
-    if (this.#subscribers.size === 0) this.#linger = setTimeout(() => this.#endRun(), lingerMs).unref();
+    const { clock } = this.#ports;
+    if (this.#subscribers.size === 0) this.#linger = clock.setTimer(() => this.#endRun(), lingerMs).unref();
   }
 
   /** Ends the run and all subscriptions. */
@@ -118,7 +119,7 @@ export class Feed<Event extends FeedEvent> {
   }
 
   #endRun(): void {
-    clearTimeout(this.#linger);
+    this.#linger?.close();
     this.#run?.ended.abort();
     this.#run = undefined;
   }

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { selects, selectsTopic } from '../../../contracts/messages/selection.ts';
 import { topicAccess } from '../../../identity/topic-access.ts';
+import { systemClock } from '../../../ports/clock.ts';
 import { SeededRandom } from '../../../ports/random.ts';
 import { Feeds } from './feeds.ts';
 import { ModelCluster } from './model-cluster.fixture.ts';
@@ -10,7 +11,7 @@ import { ModelCluster } from './model-cluster.fixture.ts';
 const topics = ['a', 'rooms/1', 'rooms/2', 'rooms/2/x', 'z'];
 const selections = [['a'], ['rooms/1'], ['a', 'rooms/2'], ['rooms/*'], ['rooms/2*', 'rooms/2', 'z'], ['*']];
 const permissions = [['messages:read'], ['messages:read:rooms/*', 'messages:read:a'], ['messages:read:rooms/2']];
-const clock = { monotonicMs: () => 0 };
+const clock = { ...systemClock, monotonicMs: () => 0 };
 
 /** A subscriber that resumes with its last token, and checks each event when it arrives. */
 class Client {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { encodeToken } from '../../../contracts/positions/consistency-token.ts';
+import { systemClock } from '../../../ports/clock.ts';
 import { SeededRandom } from '../../../ports/random.ts';
 import { Feeds } from './feeds.ts';
 import { ModelCluster } from './model-cluster.fixture.ts';
@@ -12,7 +13,7 @@ const inventedOrigins = (count) =>
 
 function start(t, maxSubscriptions = undefined) {
   const cluster = new ModelCluster(new SeededRandom(1), 1);
-  const feeds = new Feeds({ source: cluster, clock: { monotonicMs: () => 0 }, maxSubscriptions });
+  const feeds = new Feeds({ source: cluster, clock: { ...systemClock, monotonicMs: () => 0 }, maxSubscriptions });
   t.after(() => feeds.stop());
   const subscribe = (
     topic,

@@ -35,12 +35,13 @@ export class Feeds {
   readonly #states: Feed<MessageEvent>;
   readonly #erasures: Feed<ErasureEvent>;
   readonly #all: readonly (Feed<MessageEvent> | Feed<ErasureEvent>)[];
-  readonly #reads = new ReadQueue();
+  readonly #reads: ReadQueue;
   readonly #maxSubscriptions: number;
   readonly #quotas: Quotas | undefined;
   #stopped = false;
 
   constructor({ source, clock, quotas, maxSubscriptions = Number.POSITIVE_INFINITY }: FeedsOptions) {
+    this.#reads = new ReadQueue(clock);
     const ports = {
       source: quotas === undefined ? source : sourceWithinQuotas(quotas, source),
       clock,

@@ -1,3 +1,5 @@
+import type { Clock } from '../../../ports/clock.ts';
+
 /** Reads of pages that run at the same time. A few keep nodes busy; more would only make publishes wait behind them. */
 const maxRunningPages = 4;
 /**
@@ -22,8 +24,10 @@ export class ReadQueue {
   /** Reads that have begun so far. */
   started = 0;
   readonly #maxRunning: number;
+  readonly #clock: Clock;
 
-  constructor(maxRunning = maxRunningPages) {
+  constructor(clock: Clock, maxRunning = maxRunningPages) {
+    this.#clock = clock;
     this.#maxRunning = maxRunning;
   }
 
@@ -41,9 +45,9 @@ export class ReadQueue {
       this.started++;
       this.#subjects.push(subject);
       const { promise: turn, resolve } = Promise.withResolvers<void>();
-      const timer = setTimeout(resolve, maxTurnMs).unref();
+      const timer = this.#clock.setTimer(resolve, maxTurnMs).unref();
       await Promise.race([read(), turn]);
-      clearTimeout(timer);
+      timer.close();
       this.#subjects.splice(this.#subjects.indexOf(subject), 1);
     }
     this.#running--;

@@ -4,6 +4,17 @@ import { defaultTimeoutMs } from '../../../contracts/messages/publish.ts';
 import type { Command, Operation } from '../../../contracts/operation.ts';
 import { type OperationName, operations, type RequestOf } from '../../../contracts/operations.ts';
 
+/**
+ * Further nodes to ask for what one node lacks. A new message takes a gossip round to reach all nodes, and every node
+ * that has it returns the same one. Work queues can be off at any number of nodes.
+ */
+const furtherNodes: Partial<Record<Operation['node'], number>> = {
+  withData: 2,
+  lastWriterWithData: 2,
+  withQueues: Infinity,
+  owner: Infinity,
+};
+
 /** How to send a call, as far as its operation does not say so. */
 export interface CallOptions {
   /** Headers in addition to those of every call. */
@@ -14,8 +25,12 @@ export interface CallOptions {
   readonly waitsMs?: number;
   /** Calls only the node with this name. */
   readonly node?: string | undefined;
-  /** Base URLs of nodes to skip. */
-  readonly avoid?: ReadonlySet<string>;
+  /** Calls the owner of this group. */
+  readonly ownerOf?: string | undefined;
+  /** How many further nodes to ask after `NOT_FOUND`, or after a response that `rest` finds incomplete. */
+  readonly further?: number;
+  /** Takes each response. Returns how to change the request to ask for what it lacks; undefined if it is complete. */
+  rest?(body: unknown): object | undefined;
   /** Base URL of the node to call if it is available. */
   readonly prefers?: string | undefined;
   /** Calls with the same text go to the same node while it is available. */
@@ -35,6 +50,18 @@ export interface CallOptions {
    * of several workers can be sent in one batch.
    */
   readonly workGroup?: string | undefined;
+}
+
+/** What decides among the nodes for a call. */
+export interface Choice extends Pick<CallOptions, 'affinity' | 'isLoose' | 'prefers'> {
+  readonly operation?: string;
+}
+
+export interface CallResponse<Body> {
+  /** Base URL of the node that responded. */
+  readonly node: string;
+  readonly status: number;
+  readonly body: Body;
 }
 
 /** A request for nodes, with the rules for its attempts. */
@@ -70,6 +97,7 @@ export function callOf<Name extends OperationName>(name: Name, request: RequestO
   return {
     operation: name,
     response: operation.response,
+    further: options?.node === undefined ? (furtherNodes[operation.node] ?? 0) : 0,
     repeatable: repeatable === 'withKeys' ? hasAllKeys(terms) : repeatable !== false,
     waitsMs,
     isLongPoll: (waits === 'forJobs' || waits === 'forNews') && waitsMs > 0,

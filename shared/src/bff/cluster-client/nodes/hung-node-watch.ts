@@ -1,15 +1,11 @@
-import type { ChannelRequest } from '../../../node-calls/json-call.ts';
 import { NodeFailure } from '../../../node-calls/node-failure.ts';
+import { type Clock, repeat, type Timer } from '../../../ports/clock.ts';
+import type { NodeChannel } from './node-channel.ts';
 
 /** Milliseconds between two health checks. */
 const checkEveryMs = 1_000;
 /** Timeout of a health check in milliseconds: longer than a busy node needs for the simplest response. */
 const checkTimeoutMs = 2_000;
-
-interface WatchedNode {
-  readonly url: string;
-  request(request: ChannelRequest): Promise<unknown>;
-}
 
 /** A call that is watched until it is disposed. */
 export interface WatchedCall extends Disposable {
@@ -22,19 +18,21 @@ export interface WatchedCall extends Disposable {
  * must respond to health checks. One check serves all calls, because thousands of workers may wait for jobs.
  */
 export class HungNodeWatch {
-  readonly #channel: WatchedNode;
+  readonly #channel: NodeChannel;
+  readonly #clock: Clock;
   /** The watched calls, with the times at which they began. */
   readonly #calls = new Map<AbortController, number>();
-  #timer: NodeJS.Timeout | undefined;
+  #timer: Pick<Timer, 'close'> | undefined;
 
-  constructor(channel: WatchedNode) {
+  constructor(channel: NodeChannel, clock: Clock) {
     this.#channel = channel;
+    this.#clock = clock;
   }
 
   watch(caller: AbortSignal | undefined): WatchedCall {
     const call = new AbortController();
-    this.#calls.set(call, performance.now());
-    this.#timer ??= setInterval(() => void this.#check(), checkEveryMs);
+    this.#calls.set(call, this.#clock.monotonicMs());
+    this.#timer ??= repeat(this.#clock, () => void this.#check(), checkEveryMs);
     return {
       signal: caller === undefined ? call.signal : AbortSignal.any([caller, call.signal]),
       [Symbol.dispose]: () => this.#end(call),
@@ -44,7 +42,7 @@ export class HungNodeWatch {
   #end(call: AbortController): void {
     this.#calls.delete(call);
     if (this.#calls.size > 0) return;
-    clearInterval(this.#timer);
+    this.#timer?.close();
     this.#timer = undefined;
   }
 
@@ -59,7 +57,7 @@ export class HungNodeWatch {
       const failure = new NodeFailure('timeout', `${this.#channel.url} does not respond to health checks`);
       // Calls that have only just begun are spared: a node that is stopping refuses the check, but still finishes short
       // calls.
-      const latestMs = performance.now() - checkEveryMs;
+      const latestMs = this.#clock.monotonicMs() - checkEveryMs;
       for (const [call, startedMs] of this.#calls) if (startedMs <= latestMs) call.abort(failure);
     }
   }

@@ -44,7 +44,7 @@ function directoryOf(t, aliveFor, silent = 'dead') {
   t.after(() => directory.stop());
   const refreshed = async () => {
     await directory.refresh();
-    return names.filter((name) => directory.byName(name).state === 'alive').join('');
+    return names.filter((name) => directory.byName(name).health.memberState === 'alive').join('');
   };
   /** Returns the nodes that calls go to after `seconds` with one refresh each. */
   const chosenAfter = async (seconds) => {
@@ -54,7 +54,7 @@ function directoryOf(t, aliveFor, silent = 'dead') {
       await setImmediate();
     }
     const calls = Array.from({ length: 60 }, (_, i) => (i % 2 === 0 ? {} : { affinity: `key-${i}` }));
-    return [...new Set(calls.map((call) => directory.choose(new Set(), call).nodeName))].sort().join('');
+    return [...new Set(calls.map((call) => directory.choose(new Set(), call).name))].sort().join('');
   };
   return { refreshed, chosenAfter };
 }

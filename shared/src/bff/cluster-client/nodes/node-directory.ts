@@ -1,10 +1,12 @@
 import { hash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import type { Member, MembersResponse } from '../../../contracts/node-api.ts';
+import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import { NotAccepted } from '../../../node-calls/node-failure.ts';
 import type { Random } from '../../../ports/random.ts';
-import type { CallOptions } from './call.ts';
-import { type ChannelOptions, NodeChannel } from './node-channel.ts';
+import type { CallOptions, Choice } from './call.ts';
+import { KnownNode, type NodeOptions } from './known-node.ts';
+import { notAcceptedError } from './responses.ts';
 
 /** A call refreshes the membership in the background if it is older than this. */
 const refreshAfterMs = 1_000;
@@ -27,6 +29,8 @@ const maxAttempts = 4;
  * such a request can take.
  */
 const secondOpinionMs = 2_000;
+/** Groups whose owners are remembered, about 200 bytes each. Others cost one more request. */
+const maxOwners = 10_000;
 
 /**
  * The affinity of publishes, and of the feeds that wait for them. Other nodes then have no callers, and flush
@@ -34,43 +38,30 @@ const secondOpinionMs = 2_000;
  */
 export const publishAffinity = 'keys';
 
-/** What decides among the nodes for a call. */
-export interface Choice extends Pick<CallOptions, 'affinity' | 'isLoose' | 'prefers'> {
-  readonly operation?: string;
-}
-
 /** Whether a caller can influence which node gets a call. The affinity of publishes is the same for all callers. */
 export function isChosenByCaller({ node, prefers, affinity = publishAffinity }: CallOptions): boolean {
   return node !== undefined || prefers !== undefined || affinity !== publishAffinity;
 }
 
-export interface DirectoryOptions extends ChannelOptions {
+export interface DirectoryOptions extends NodeOptions {
   readonly seeds: readonly string[];
   readonly random: Random;
   /** Fetches the membership from one node; throws if that fails. */
-  readonly fetchMembers: (channel: NodeChannel) => Promise<MembersResponse>;
-}
-
-/** Failures, beyond what another node would have had, after which a node is left out until they are forgotten. */
-const maxSuspicion = 3;
-
-/** Returns the nodes that pass `test`, or all if none does. */
-function preferring(nodes: readonly NodeChannel[], test: (node: NodeChannel) => boolean): readonly NodeChannel[] {
-  const passed = nodes.filter(test);
-  return passed.length > 0 ? passed : nodes;
+  readonly fetchMembers: (node: KnownNode) => Promise<MembersResponse>;
 }
 
 /** All known nodes: at first the seeds, then the members that the seeds report. Also chooses the node for each call. */
 export class NodeDirectory {
+  /** The names of the nodes that own groups, as far as calls have found them. */
+  readonly owners = new LRUCache<string, string>({ max: maxOwners });
   readonly #options: DirectoryOptions;
   readonly #seeds: ReadonlySet<string>;
-  readonly #channels = new Map<string, NodeChannel>();
-  #refreshing: Promise<boolean> | undefined;
+  readonly #nodes = new Map<string, KnownNode>();
+  readonly #checking = new Set<KnownNode>();
+  #refreshing: Promise<GrapevineError | undefined> | undefined;
   #refreshedAtMs = Number.NEGATIVE_INFINITY;
   #secondOpinionAtMs = Number.NEGATIVE_INFINITY;
   #known = false;
-  /** Why the last node did not accept this service; undefined if it did. */
-  refusal: NotAccepted | undefined;
   #stopped = false;
 
   constructor(options: DirectoryOptions) {
@@ -86,10 +77,10 @@ export class NodeDirectory {
   }
 
   /**
-   * Refreshes the membership, or joins a refresh that is already running. Returns whether a node responded. Never
-   * throws.
+   * Refreshes the membership, or joins a refresh that is already running. Never throws. If no node responds, returns
+   * `UNAVAILABLE`, or `INTERNAL_AUTH_FAILED` if nodes do not accept this service.
    */
-  refresh(): Promise<boolean> {
+  refresh(): Promise<GrapevineError | undefined> {
     this.#refreshing ??= this.#refresh().finally(() => {
       this.#refreshing = undefined;
     });
@@ -101,50 +92,68 @@ export class NodeDirectory {
     if (this.#ageMs() > refreshGapMs) void this.refresh();
   }
 
-  /** Counts a failed call against the other nodes. Only for calls whose callers could not choose the node. */
-  compare(failed: NodeChannel): void {
-    const others = [...this.#channels.values()].filter((other) => other !== failed && other.health.usable);
-    const records = others.map(({ health }) => health.record);
-    failed.health.record.failed(records, this.#options.clock.monotonicMs());
+  /** Asks a node for the membership, one question at a time. `fetchMembers` records the result in its health. */
+  async check(node: KnownNode): Promise<void> {
+    if (this.#checking.has(node)) return;
+    this.#checking.add(node);
+    if (await this.#options.fetchMembers(node).catch(() => undefined)) node.health.needsDetour = false;
+    this.#checking.delete(node);
+  }
+
+  /** Counts a failed call against the other nodes; see `NodeHealth.compareWith`. */
+  compare(failed: KnownNode): void {
+    failed.health.compareWith([...this.#nodes.values()].map(({ health }) => health));
   }
 
   /**
-   * Returns the less loaded of two random nodes that are not in `avoid` ("power of two choices": Mitzenmacher, 2001);
-   * `undefined` if all are in `avoid`. Prefers live nodes that did not fail recently, among these the ones that are no
-   * aliases, then those that reach a majority, and then those that are not catching up. If there are none, chooses from
-   * the others.
-   *
-   * With `operation`, prefers among the best nodes those at which it has not failed and is not slow.
-   *
-   * With `prefers`, returns that node if it is one of the best.
-   *
-   * With `affinity`, returns the same node for the same text in every process that knows the same nodes. Each text has
-   * its own order of nodes ("rendezvous hashing": Thaler and Ravishankar, 1998), so that the loss of a node only moves
-   * the texts that it served.
+   * Returns one of the nodes of the best rank whose URLs are not in `avoid`; `undefined` if there is none:
+   * - the one that the call `prefers`;
+   * - with `affinity`, the same one for the same text in every process that knows the same nodes. Each text has its own
+   *   order of nodes ("rendezvous hashing": Thaler and Ravishankar, 1998), so that the loss of a node only moves the
+   *   texts that it served;
+   * - otherwise the less loaded of two random ones ("power of two choices": Mitzenmacher, 2001).
    */
-  choose(avoid: ReadonlySet<string>, { affinity, isLoose, prefers, operation }: Choice = {}): NodeChannel | undefined {
-    const allowed = [...this.#channels.values()].filter(({ url, state }) => !avoid.has(url) && state !== 'left');
-    // A host is `away` if it did not accept the last connection. It is `doubtful` if it is away or a test connection is
-    // being opened, which usually takes less than a millisecond. Such a test must not move the calls with an affinity
-    // to another node, so they avoid only hosts that are `away`.
-    const there = allowed.filter(({ host }) => !(affinity === undefined ? host.doubtful : host.away));
-    const alive = there.filter(({ state, health }) => state === 'alive' && health.usable);
-    const direct = preferring(alive, ({ isAlias }) => !isAlias);
-    const connected = preferring(direct, ({ isCutOff }) => !isCutOff);
-    const upToDate = connected.filter(({ catchingUp }) => !catchingUp);
-    const best = [upToDate, connected, there].find((some) => some.length > 0) ?? allowed;
-    const candidates = operation === undefined ? best : preferring(best, ({ health }) => health.suits(operation));
-    const preferred = prefers === undefined ? undefined : candidates.find(({ url }) => url === prefers);
-    if (preferred !== undefined) return preferred;
-    if (affinity !== undefined && isLoose !== true) return highestRanked(candidates, affinity);
-    const nowMs = this.#options.clock.monotonicMs();
-    const sound = preferring(candidates, ({ health }) => health.record.suspicionAt(nowMs) < maxSuspicion);
-    if (affinity === undefined) return this.#lessLoaded(sound);
-    const responding = preferring(sound, ({ health }) => !health.hasStalled);
-    return highestRanked(responding, affinity);
+  choose(avoid: ReadonlySet<string>, choice: Choice = {}): KnownNode | undefined {
+    const { prefers, affinity } = choice;
+    const allowed = this.#without(avoid);
+    const ranks = allowed.map(({ url, health }) => health.rankFor(choice, url === prefers));
+    const bestRank = Math.min(...ranks);
+    const best = allowed.filter((_, i) => ranks[i] === bestRank);
+    const preferred = best.find(({ url }) => url === prefers);
+    return preferred ?? (affinity === undefined ? this.#lessLoaded(best) : firstFor(affinity, best));
   }
 
-  #lessLoaded(candidates: readonly NodeChannel[]): NodeChannel | undefined {
+  /** Returns the names of the `count` best nodes for `affinity`, the same in all processes that know the same nodes. */
+  bestFor(affinity: string, count: number): readonly string[] {
+    const names: string[] = [];
+    for (const avoid = new Set<string>(); names.length < count; ) {
+      const node = this.choose(avoid, { affinity });
+      if (node === undefined) break;
+      avoid.add(node.url);
+      if (node.name !== undefined) names.push(node.name);
+    }
+    return names;
+  }
+
+  /** Whether there are nodes whose URLs are not in `avoid`. */
+  hasOthers(avoid: ReadonlySet<string>): boolean {
+    return this.#without(avoid).length > 0;
+  }
+
+  /** Returns the name of a node that is not in `avoid` and can forward calls to `owner`, if that needs a detour. */
+  detourTo(owner: string, avoid: ReadonlySet<string>): string | undefined {
+    const node = this.byName(owner);
+    if (node?.health.needsDetour !== true) return undefined;
+    // No caller waits for this, because a node that cannot be reached takes seconds to fail.
+    if (node.health.usable) void this.check(node);
+    return this.choose(new Set(avoid).add(node.url))?.name;
+  }
+
+  #without(avoid: ReadonlySet<string>): KnownNode[] {
+    return [...this.#nodes.values()].filter(({ url, health }) => !avoid.has(url) && health.memberState !== 'left');
+  }
+
+  #lessLoaded(candidates: readonly KnownNode[]): KnownNode | undefined {
     const at = this.#options.random.below(Math.max(1, candidates.length));
     const apart = candidates.length > 1 ? 1 + this.#options.random.below(candidates.length - 1) : 0;
     const first = candidates[at];
@@ -153,47 +162,55 @@ export class NodeDirectory {
     return first.health.load <= second.health.load ? first : second;
   }
 
-  byName(nodeName: string): NodeChannel | undefined {
-    for (const channel of this.#channels.values()) if (channel.nodeName === nodeName) return channel;
+  byName(name: string): KnownNode | undefined {
+    for (const node of this.#nodes.values()) if (node.name === name) return node;
     return undefined;
   }
 
+  /** Names of all known members, whatever their state. */
   names(): readonly string[] {
-    return [...this.#channels.values()].flatMap(({ nodeName }) => nodeName ?? []);
+    return [...this.#nodes.values()].flatMap(({ name }) => name ?? []);
+  }
+
+  noSuchNode(name: string | undefined): GrapevineError {
+    const known = this.names().join(', ') || 'none';
+    return new GrapevineError('NOT_FOUND', `There is no node called ${JSON.stringify(name)}; known: ${known}.`);
   }
 
   async stop(): Promise<void> {
     this.#stopped = true;
-    await Promise.all([...this.#channels.values()].map((channel) => channel.close()));
+    await Promise.all([...this.#nodes.values()].map(({ channel }) => channel.close()));
   }
 
-  async #refresh(): Promise<boolean> {
+  async #refresh(): Promise<GrapevineError | undefined> {
     this.#refreshedAtMs = this.#options.clock.monotonicMs();
     const asked = new Set<string>();
+    let failure: unknown;
     while (asked.size < maxAttempts && !this.#stopped) {
-      const channel = this.choose(asked);
-      if (channel === undefined) break;
-      asked.add(channel.url);
+      const node = this.choose(asked);
+      if (node === undefined) break;
+      asked.add(node.url);
       try {
-        const report = await this.#verified(await this.#reportOf(channel));
-        this.refusal = undefined;
+        const report = await this.#verified(await this.#reportOf(node));
         this.#learn(report);
         void this.#askAvoided(report);
-        return true;
+        return undefined;
       } catch (error) {
         // `fetchMembers` has recorded the failure in the node's health. The next node may respond.
-        this.refusal = error instanceof NotAccepted ? error : undefined;
+        failure = error;
       }
     }
     this.#widenSearch();
-    return false;
+    if (failure instanceof NotAccepted) return notAcceptedError(failure);
+    return new GrapevineError('UNAVAILABLE', 'No node of the cluster responds.', { retryAfterSeconds: 1 });
   }
 
   /** Fetches the membership from a node, and notes whether that node is cut off. Throws if it does not respond. */
-  async #reportOf(channel: NodeChannel): Promise<MembersResponse> {
-    const report = await this.#options.fetchMembers(channel);
-    channel.isCutOff = !reachesMajority(report);
-    channel.isAlias = report.members.some(({ name, http }) => name === report.self && httpOrigin(http) !== channel.url);
+  async #reportOf(node: KnownNode): Promise<MembersResponse> {
+    const report = await this.#options.fetchMembers(node);
+    node.health.isCutOff = !reachesMajority(report);
+    const own = report.members.filter(({ name }) => name === report.self);
+    node.health.isAlias = own.some(({ http }) => httpOrigin(http) !== node.url);
     return report;
   }
 
@@ -204,7 +221,7 @@ export class NodeDirectory {
   async #verified(report: MembersResponse): Promise<MembersResponse> {
     if (reachesMajority(report)) return report;
     const silent = report.members.filter(isSilent).flatMap(({ name }) => this.byName(name) ?? []);
-    const doubted = silent.filter(({ state }) => state === 'alive');
+    const doubted = silent.filter(({ health }) => health.memberState === 'alive');
     return (await this.#largerSide(report, doubted)) ?? report;
   }
 
@@ -217,8 +234,8 @@ export class NodeDirectory {
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs < this.#secondOpinionAtMs + secondOpinionMs) return;
     const isMinority = !reachesMajority(report);
-    const avoided = [...this.#channels.values()].filter((channel) =>
-      isMinority ? isSilent(channel) : channel.isCutOff && channel.state === 'alive',
+    const avoided = [...this.#nodes.values()].filter(({ health: { memberState: state, isCutOff } }) =>
+      isMinority ? isSilent({ state }) : isCutOff && state === 'alive',
     );
     if (avoided.length === 0) return;
     this.#secondOpinionAtMs = nowMs;
@@ -227,9 +244,9 @@ export class NodeDirectory {
   }
 
   /** Returns the report of one of `others`, if it has more live members than `report`. */
-  async #largerSide(report: MembersResponse, others: readonly NodeChannel[]): Promise<MembersResponse | undefined> {
-    const channel = others[this.#options.random.below(Math.max(1, others.length))];
-    const other = channel && (await this.#reportOf(channel).catch(() => undefined));
+  async #largerSide(report: MembersResponse, others: readonly KnownNode[]): Promise<MembersResponse | undefined> {
+    const node = others[this.#options.random.below(Math.max(1, others.length))];
+    const other = node && (await this.#reportOf(node).catch(() => undefined));
     return other !== undefined && countAlive(other) > countAlive(report) ? other : undefined;
   }
 
@@ -243,23 +260,22 @@ export class NodeDirectory {
     }
     if (named.size === 0) return;
     for (const [url, member] of named) {
-      const channel = this.#channels.get(url) ?? this.#open(url);
-      channel.nodeName = member.name;
-      channel.isAlias = false;
-      channel.state = member.state;
-      channel.catchingUp = member.catchingUp ?? false;
+      const node = this.#nodes.get(url) ?? this.#open(url);
+      node.name = member.name;
+      node.health.isAlias = false;
+      node.health.memberState = member.state;
+      node.health.isCatchingUp = member.catchingUp ?? false;
     }
     const dropped = new Set(forgotten.map(({ http }) => httpOrigin(http)));
     const names = new Set([...named.values()].map(({ name }) => name));
-    for (const [url, channel] of this.#channels) {
+    for (const [url, node] of this.#nodes) {
       // The node has another address now, for example because its container was replaced.
-      if (!named.has(url) && channel.nodeName !== undefined && names.has(channel.nodeName))
-        channel.nodeName = undefined;
+      if (!named.has(url) && node.name !== undefined && names.has(node.name)) node.name = undefined;
       // A node is not removed merely because the report lacks it. The report may come from a node that has just started
       // and does not know all members yet, and that may be the only one that responds while others restart.
-      if (named.has(url) || (!dropped.has(url) && channel.health.failingForMs < forgetAfterMs)) continue;
-      this.#channels.delete(url);
-      void channel.close();
+      if (named.has(url) || (!dropped.has(url) && node.health.downForMs < forgetAfterMs)) continue;
+      this.#nodes.delete(url);
+      void node.channel.close();
     }
     this.#known = true;
   }
@@ -270,14 +286,14 @@ export class NodeDirectory {
    */
   #widenSearch(): void {
     if (this.#stopped) return;
-    for (const channel of this.#channels.values()) if (channel.state === 'left') channel.state = 'dead';
-    for (const url of this.#seeds) if (!this.#channels.has(url)) this.#open(url);
+    for (const { health } of this.#nodes.values()) if (health.memberState === 'left') health.memberState = 'dead';
+    for (const url of this.#seeds) if (!this.#nodes.has(url)) this.#open(url);
   }
 
-  #open(url: string): NodeChannel {
-    const channel = new NodeChannel(url, this.#options);
-    this.#channels.set(url, channel);
-    return channel;
+  #open(url: string): KnownNode {
+    const node = new KnownNode(url, this.#options);
+    this.#nodes.set(url, node);
+    return node;
   }
 
   #ageMs(): number {
@@ -302,16 +318,16 @@ function reachesMajority(report: MembersResponse): boolean {
 }
 
 /** Enough for a few thousand authors who publish at the same time. */
-const ranks = new LRUCache<string, string>({ max: 10_000, memoMethod: (text) => hash('sha256', text) });
+const scores = new LRUCache<string, string>({ max: 10_000, memoMethod: (text) => hash('sha256', text) });
 
-/** Ranks nodes by their names, which are the same for every process. Addresses are not: a node can have several. */
-function highestRanked(candidates: readonly NodeChannel[], affinity: string): NodeChannel | undefined {
-  let best: { readonly channel: NodeChannel; readonly rank: string } | undefined;
-  for (const channel of candidates) {
-    const rank = channel.nodeName === undefined ? '' : ranks.memo(`${channel.nodeName}\0${affinity}`);
-    if (best === undefined || rank > best.rank) best = { channel, rank };
+/** Orders nodes by their names, which are the same for every process. Addresses are not: a node can have several. */
+function firstFor(affinity: string, candidates: readonly KnownNode[]): KnownNode | undefined {
+  let best: { readonly node: KnownNode; readonly score: string } | undefined;
+  for (const node of candidates) {
+    const score = node.name === undefined ? '' : scores.memo(`${node.name}\0${affinity}`);
+    if (best === undefined || score > best.score) best = { node, score };
   }
-  return best?.channel;
+  return best?.node;
 }
 
 /** Returns the origin of an http(s) URL; undefined for any other text. */

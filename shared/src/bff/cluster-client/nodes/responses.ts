@@ -29,6 +29,15 @@ const nodeErrors: ReadonlySet<ErrorCode> = new Set([
   'UPSTREAM_FAILED',
   'UPSTREAM_TIMEOUT',
 ]);
+/** Errors of an owner that has stopped, was renamed or is cut off. `NOT_FOUND`: no node has its name any more. */
+const ownerIsGone: ReadonlySet<ErrorCode> = new Set([
+  'UNAVAILABLE',
+  'UPSTREAM_TIMEOUT',
+  'UPSTREAM_FAILED',
+  'NOT_FOUND',
+  'NO_QUORUM',
+  'INTERNAL_AUTH_FAILED',
+]);
 /** `Retry-After` for clients while no node can be reached. Failed nodes are retried about as often. */
 const retryAfterSeconds = 1;
 
@@ -73,6 +82,16 @@ export function refusalOf(response: ChannelResponse): GrapevineError | NodeFailu
 export function mayRetryElsewhere(error: NodeFailure | GrapevineError, repeatable: boolean): boolean {
   if (error instanceof NodeFailure) return error.kind === 'refused' || repeatable;
   return didNothing.has(error.code) || (nodeErrors.has(error.code) && repeatable);
+}
+
+/** Returns the name of the owner, if another node than the one that was asked owns the group. */
+export function ownerIn({ code, extensions: { owner } }: GrapevineError): string | undefined {
+  return code === 'NOT_OWNER' && typeof owner === 'string' ? owner : undefined;
+}
+
+/** Whether another node may have the groups of an owner by now. An error that names a `topic` is the same at all. */
+export function mayHaveMoved({ code, extensions }: GrapevineError): boolean {
+  return ownerIsGone.has(code) && !('topic' in extensions);
 }
 
 /**

@@ -17,6 +17,12 @@ function node({ cluster }: ClientUnderTest, index: number) {
   return found;
 }
 
+/** Returns a caller whose time is up when the test aborts the controller that this adds to `timeouts`. */
+const endedBy = (timeouts, caller) => ({
+  ...caller,
+  signal: timeouts[timeouts.push(new AbortController()) - 1].signal,
+});
+
 test('replicas with the same messages are equal, including empty ones', async () => {
   await using under = await startClient();
   assert.equal((await reportOf(under)).verdict, 'equal');
@@ -117,7 +123,7 @@ test('a node that hangs does not use up the time for comparing the others', asyn
   node(under, 1).connected = false;
   await client.publish(ada, { messages: [draft] });
   const timeouts = [];
-  t.mock.method(AbortSignal, 'timeout', () => timeouts[timeouts.push(new AbortController()) - 1].signal);
+  t.mock.method(client, 'within', (caller) => endedBy(timeouts, caller));
   const calls = [];
   const unlessHung =
     (ask) =>
@@ -129,6 +135,7 @@ test('a node that hangs does not use up the time for comparing the others', asyn
     {
       call: client.call.bind(client),
       rootAt: client.rootAt.bind(client),
+      within: client.within,
       callAt: unlessHung(client.callAt.bind(client)),
       member: unlessHung(client.member.bind(client)),
     },
@@ -144,7 +151,7 @@ test('a node that hangs when it is asked for the members does not use up the tim
   await using under = await startClient();
   const { client } = under;
   const timeouts = [];
-  t.mock.method(AbortSignal, 'timeout', () => timeouts[timeouts.push(new AbortController()) - 1].signal);
+  t.mock.method(client, 'within', (caller) => endedBy(timeouts, caller));
   const call = client.call.bind(client);
   t.mock.method(client, 'call', async (...args) => {
     const response = await call(...args);

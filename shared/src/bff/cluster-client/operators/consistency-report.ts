@@ -88,7 +88,7 @@ export interface ConsistencyReport {
 }
 
 /** The methods of `ClusterClient` that a report needs. */
-export type ReportSource = Pick<ClusterClient, 'call' | 'callAt' | 'member' | 'rootAt'>;
+export type ReportSource = Pick<ClusterClient, 'call' | 'callAt' | 'member' | 'rootAt' | 'within'>;
 
 /** Nodes in one report; the number of pairs grows with the square. */
 const maxNodes = limits.acks;
@@ -111,7 +111,7 @@ export async function consistencyReport(
 ): Promise<ConsistencyReport> {
   const { members } = await cluster.call(caller, 'members', {});
   // Starts only now, because the call for the members may have waited for a hung node.
-  const timed = withTimeout(caller, timeoutMs);
+  const timed = cluster.within(caller, timeoutMs);
   // The responding node comes first in the list. Sorted by name, the report does not depend on which node responded.
   const counted = members
     .filter(({ state }) => state !== 'left')
@@ -128,7 +128,7 @@ export async function consistencyReport(
   ]);
   const nodes = counted.map((member, i) => nodeReport(member, responses[i], records[i], reasons.get(i)));
   // The comparisons have their own timeout, because a hung node has used up the first one.
-  const rootAt = cachedRoots(cluster, withTimeout(caller, timeoutMs));
+  const rootAt = cachedRoots(cluster, cluster.within(caller, timeoutMs));
   const pairs: PairReport[] = [];
   for (const [i, a] of counted.entries()) {
     for (const [j, b] of counted.entries()) {
@@ -261,9 +261,4 @@ function asUnreachable(error: unknown): undefined {
   const timedOut = error instanceof DOMException && error.name === 'TimeoutError';
   if (timedOut || (error instanceof GrapevineError && error.code !== 'FORBIDDEN')) return undefined;
   throw error;
-}
-
-function withTimeout(caller: Caller, timeoutMs: number): Caller {
-  const timeout = AbortSignal.timeout(timeoutMs);
-  return { ...caller, signal: caller.signal === undefined ? timeout : AbortSignal.any([caller.signal, timeout]) };
 }

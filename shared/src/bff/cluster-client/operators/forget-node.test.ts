@@ -106,6 +106,7 @@ test('forgets a lost node that the nodes which joined later do not know', async 
   const members = ['old', 'new'].map((name) => ({ name, origin: 'b'.repeat(32), versions, ...known }));
   const calls: ForgetCalls = {
     call: async () => ({ members }),
+    within: (caller) => caller,
     member: () => Promise.reject(new GrapevineError('UNAVAILABLE', 'it is gone')),
     callAt: async (_caller, node, _forget, { dryRun }) => {
       if (node === 'new') throw new GrapevineError('NOT_FOUND', 'There is no member called lost.');

@@ -17,7 +17,7 @@ export interface ForgetReport {
 }
 
 /** The methods of `ClusterClient` that this needs. */
-export type ForgetCalls = Pick<ClusterClient, 'call' | 'callAt' | 'member'>;
+export type ForgetCalls = Pick<ClusterClient, 'call' | 'callAt' | 'member' | 'within'>;
 
 type Lost = Pick<Member, 'name' | 'state'>;
 
@@ -43,7 +43,7 @@ export async function forgetNode(
   };
   const { members } = await cluster.call(reader, 'members', {});
   // Each step has its own timeout, because a lost node may use up that of the first one.
-  const timed = (): Caller => ({ ...reader, signal: withTimeout(caller.signal) });
+  const timed = (): Caller => cluster.within(reader, timeoutMs);
   const others = members.filter((one) => one.name !== name && (one.state === 'alive' || one.state === 'suspect'));
   const plan = (node: string): Promise<ForgetResponse> =>
     cluster.callAt(timed(), node, 'forget', { node: name, dryRun: true });
@@ -143,9 +143,4 @@ async function orUndefined<Response>(call: Promise<Response>): Promise<Response 
 
 function isOutage({ code }: GrapevineError): boolean {
   return ['UNAVAILABLE', 'UPSTREAM_FAILED', 'UPSTREAM_TIMEOUT', 'OVERLOADED', 'INTERNAL_AUTH_FAILED'].includes(code);
-}
-
-function withTimeout(signal: AbortSignal | undefined): AbortSignal {
-  const timeout = AbortSignal.timeout(timeoutMs);
-  return signal === undefined ? timeout : AbortSignal.any([signal, timeout]);
 }

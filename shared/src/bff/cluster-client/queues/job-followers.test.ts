@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ManualClock } from '../../../ports/clock.ts';
 import { JobFollowers } from './job-followers.ts';
 
 test('one principal cannot take all the groups that a process follows', () => {
   using stack = new DisposableStack();
-  const followers = new JobFollowers({ callOwner: () => new Promise(() => {}) }, 'bff');
+  const followers = new JobFollowers({ callOwner: () => new Promise(() => {}) }, new ManualClock(), 'bff');
   const follow = (principal, group) => followers.add(principal, group, { ids: ['job'], changed: () => {} });
   const leaveFirst = follow('mallory', 'group-0');
   for (let i = 1; i < 100; i++) stack.defer(follow('mallory', `group-${i}`));

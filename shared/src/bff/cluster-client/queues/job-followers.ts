@@ -1,5 +1,6 @@
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import type { Identity } from '../../../identity/identity.ts';
+import type { Clock } from '../../../ports/clock.ts';
 import { pause } from '../../../resilience/pause.ts';
 import type { QueueCalls } from './queue-calls.ts';
 
@@ -35,12 +36,14 @@ interface Followed {
 /** Learns which jobs have changed, with one long poll for each group, however many clients wait. */
 export class JobFollowers {
   readonly #calls: OwnerCalls;
+  readonly #clock: Clock;
   readonly #identity: Identity;
   readonly #groups = new Map<string, Followed>();
   /** For each principal, the number of its listeners by group. */
   readonly #waiting = new Map<string, Map<string, number>>();
 
-  constructor(calls: OwnerCalls, subject: string) {
+  constructor(calls: OwnerCalls, clock: Clock, subject: string) {
+    this.#clock = clock;
     this.#calls = calls;
     this.#identity = { subject, scopes: ['queues:work', 'messages:read'] };
   }
@@ -102,7 +105,7 @@ export class JobFollowers {
       for (const id of changes?.ids ?? listeners.keys()) {
         for (const listener of listeners.get(id) ?? []) listener.changed([id]);
       }
-      await pause(changes === undefined ? retryMs : gatherMs, signal);
+      await pause(changes === undefined ? retryMs : gatherMs, signal, this.#clock);
     }
   }
 }

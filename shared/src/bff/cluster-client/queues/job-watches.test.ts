@@ -10,7 +10,8 @@ test('a job is reported as unknown although another one of the same watch keeps 
   const statusOf = (id) => {
     if (id === 'busy') return { id, state: 'running', attempts: 0, progress: `${progress++}` };
     assert.ok(++misses < 10, 'it is missed for ever');
-    clock.advance(1_000);
+    // The watch has set its timers by then.
+    setImmediate(() => clock.advance(1_000));
     return { id, state: 'unknown', attempts: 0 };
   };
   const callOwner = async (_caller, name, { ids }) =>

@@ -1,7 +1,7 @@
 import { hasEnded, type JobStatus, type KnownJobStatus } from '../../../contracts/queues/job-api.ts';
 import { isEndUser } from '../../../end-users/end-user.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
-import type { Clock } from '../../../ports/clock.ts';
+import { type Clock, repeat, type Timer } from '../../../ports/clock.ts';
 import type { Quotas } from '../../quotas/quotas.ts';
 import type { Caller } from '../caller.ts';
 import { ReadQueue } from '../feeds/read-queue.ts';
@@ -43,14 +43,15 @@ export class JobWatches {
   readonly #clock: Clock;
   readonly #followers: JobFollowers;
   readonly #quotas: Quotas | undefined;
-  readonly #reads = new ReadQueue(maxReads);
+  readonly #reads: ReadQueue;
 
   /** `subject` is the name of this process. `quotas` counts the watches of end users, and the states that they read. */
   constructor(calls: OwnerCalls, clock: Clock, subject: string, quotas?: Quotas) {
     this.#quotas = quotas;
     this.#calls = calls;
     this.#clock = clock;
-    this.#followers = new JobFollowers(calls, subject);
+    this.#followers = new JobFollowers(calls, clock, subject);
+    this.#reads = new ReadQueue(clock, maxReads);
   }
 
   /**
@@ -62,7 +63,7 @@ export class JobWatches {
     const statuses = this.#open(caller, group, [id], waitMs > 0);
     const stop = (): void => void statuses.return();
     const untilMs = this.#clock.monotonicMs() + waitMs;
-    let timer = setTimeout(stop, Math.max(waitMs, certainMs));
+    let timer = this.#clock.setTimer(stop, Math.max(waitMs, certainMs));
     let last: JobStatus | undefined;
     try {
       for await (const status of statuses) {
@@ -70,11 +71,11 @@ export class JobWatches {
         const leftMs = untilMs - this.#clock.monotonicMs();
         const hasProgressed = seenProgress !== undefined && (status.progress ?? '') !== seenProgress;
         if (leftMs <= 0 || hasProgressed) break;
-        clearTimeout(timer);
-        timer = setTimeout(stop, leftMs);
+        timer.close();
+        timer = this.#clock.setTimer(stop, leftMs);
       }
     } finally {
-      clearTimeout(timer);
+      timer.close();
     }
     if (last === undefined) {
       const detail = `The state of the job ${id} is not certain yet.`;
@@ -114,7 +115,7 @@ export class JobWatches {
     const release = isSubscription ? this.#quotas?.subscribeAs(caller.identity) : undefined;
     /** The jobs that have not ended, with what was yielded last. */
     const open = new Map<string, string | undefined>(ids.map((id) => [id, undefined]));
-    const due = new DueJobs(ids, signal);
+    const due = new DueJobs(this.#clock, ids, signal);
     /**
      * Since when the owner has reported each job as `unknown`. That can also happen later in a watch, because a new
      * owner can lack a job that its predecessor had.
@@ -176,18 +177,16 @@ class DueJobs implements JobListener {
   readonly ids: readonly string[];
   readonly #due: Set<string>;
   readonly #soon = new Set<string>();
-  readonly #reread = setInterval(() => this.changed(this.ids), rereadMs);
-  #soonTimer: NodeJS.Timeout | undefined;
+  readonly #clock: Clock;
+  #soonTimer: Timer | undefined;
   readonly #reader: Reader<true>;
 
-  constructor(ids: readonly string[], signal: AbortSignal | undefined) {
+  constructor(clock: Clock, ids: readonly string[], signal: AbortSignal | undefined) {
+    this.#clock = clock;
     this.ids = ids;
     this.#due = new Set(ids);
-    this.#reader = new Reader(
-      () => this.#due.size > 0 || undefined,
-      () => clearInterval(this.#reread),
-      signal,
-    );
+    const rereading = repeat(clock, () => this.changed(ids), rereadMs);
+    this.#reader = new Reader(() => this.#due.size > 0 || undefined, rereading.close, signal);
   }
 
   changed(ids: Iterable<string>): void {
@@ -197,7 +196,7 @@ class DueJobs implements JobListener {
 
   addSoon(id: string): void {
     this.#soon.add(id);
-    this.#soonTimer ??= setTimeout(() => {
+    this.#soonTimer ??= this.#clock.setTimer(() => {
       this.#soonTimer = undefined;
       this.changed(this.#soon);
       this.#soon.clear();
@@ -217,6 +216,6 @@ class DueJobs implements JobListener {
 
   stop(): void {
     this.#reader.end();
-    clearTimeout(this.#soonTimer);
+    this.#soonTimer?.close();
   }
 }

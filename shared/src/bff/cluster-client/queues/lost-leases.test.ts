@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
+import { ManualClock } from '../../../ports/clock.ts';
 import { LostLeases } from './lost-leases.ts';
 
 test('the lost calls of workers are reported although an earlier caller may not work on the group', async () => {
   const reported = [];
-  const lost = new LostLeases(async ({ identity }, _group, calls) => {
+  const lost = new LostLeases(new ManualClock(), async ({ identity }, _group, calls) => {
     if (identity.subject === 'eve') throw new GrapevineError('FORBIDDEN', 'No.');
     reported.push(...calls);
   });

@@ -1,6 +1,6 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { limits } from '../../../contracts/limits.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
+import type { Clock } from '../../../ports/clock.ts';
 import type { Caller } from '../caller.ts';
 
 /** Time between two attempts to reach the owner, in milliseconds. */
@@ -28,10 +28,12 @@ interface LostCall {
  * reach no worker.
  */
 export class LostLeases {
+  readonly #clock: Clock;
   readonly #abandon: Abandon;
   readonly #reports = new Map<string, { readonly calls: Set<LostCall>; readonly done: Promise<void> }>();
 
-  constructor(abandon: Abandon) {
+  constructor(clock: Clock, abandon: Abandon) {
+    this.#clock = clock;
     this.#abandon = abandon;
   }
 
@@ -62,7 +64,7 @@ export class LostLeases {
       } catch (error) {
         if (error instanceof GrapevineError && error.status >= 500) {
           failures++;
-          await pause(retryMs, undefined, { ref: false });
+          await new Promise<void>((resolve) => this.#clock.setTimer(resolve, retryMs).unref());
         } else {
           for (const one of calls) if (one.identity.subject === identity.subject) calls.delete(one);
         }

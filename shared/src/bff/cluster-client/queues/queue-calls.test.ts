@@ -12,8 +12,7 @@ import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import { listen } from '../../../http/listen.ts';
 import { sendProblem } from '../../../http/problem-handler.ts';
 import { ManualClock } from '../../../ports/clock.ts';
-import { ada, clientFor, startScriptedNode } from '../cluster-client.fixture.ts';
-import { QueueCalls } from './queue-calls.ts';
+import { ada, clientFor, clientInMemory, startScriptedNode } from '../cluster-client.fixture.ts';
 
 test('workers that wait for jobs delay neither each other nor a settlement, and share their checks of the node', async (t) => {
   const workers = 200;
@@ -235,17 +234,13 @@ test('a new node that names an owner of the previous release causes no search fo
   await assert.rejects(summary, { code: 'NOT_FOUND', message: /needs release 9\.0\.0/ });
 });
 
-test('a call with a short deadline follows the hint to the owner', async () => {
-  const calls = {
-    clock: new ManualClock(),
-    requestTimeoutMs: 10_000,
-    async call(_caller, _name, _request, { node }) {
-      if (node === 'node-1') return { node, status: 200, body: {} };
-      throw new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner: 'node-1' } });
-    },
-  };
-  const hurried = { ...ada, deadlineMs: calls.clock.monotonicMs() + 200 };
-  assert.deepEqual(await new QueueCalls(calls).callOwner(hurried, 'removeGroup', { group: 'jobs' }), {});
+test('a call with a short deadline follows the hint to the owner', async (t) => {
+  const notOwner = new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner: 'node-1' } });
+  const script = [notOwner, {}];
+  const { client, clock, sent } = clientInMemory(t, 3, () => script.shift());
+  const hurried = { ...ada, deadlineMs: clock.monotonicMs() + 200 };
+  assert.deepEqual(await client.call(hurried, 'removeGroup', { group: 'jobs' }), {});
+  assert.deepEqual([sent.length, sent[1].node], [2, 'node-1']);
 });
 
 test("one caller's short deadline does not make the calls of others go through another node", async (t) => {

@@ -1,4 +1,3 @@
-import { LRUCache } from 'lru-cache';
 import { consistencyHeader } from '../../../contracts/headers.ts';
 import { definedOnly } from '../../../contracts/input/defined-only.ts';
 import type { PublishIfOrder, PublishIfResponse } from '../../../contracts/messages/publish-if.ts';
@@ -10,15 +9,10 @@ import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import { NodeFailure } from '../../../node-calls/node-failure.ts';
 import { pause } from '../../../resilience/pause.ts';
 import type { Caller } from '../caller.ts';
-import type { CallOptions } from '../nodes/call.ts';
-import { type CallResponse, type ClusterCalls, fairTimeMs } from '../nodes/cluster-calls.ts';
+import type { CallOptions, CallResponse } from '../nodes/call.ts';
+import type { ClusterCalls } from '../nodes/cluster-calls.ts';
 import { LostLeases } from './lost-leases.ts';
-import { OwnerRoutes } from './owner-routes.ts';
 
-/** Groups whose owners are remembered, about 200 bytes each. Others cost one more request. */
-const maxOwners = 10_000;
-/** Time between two attempts to find the new owner after the last one has stopped, in milliseconds. */
-const searchMs = 250;
 /**
  * How long a cancelled request for jobs waits until the owner has been told to take its jobs back, in milliseconds. The
  * request waits because this process may be about to end, and the report would then be lost.
@@ -43,16 +37,13 @@ interface GroupRequest {
  */
 export class QueueCalls {
   readonly #calls: ClusterCalls;
-  readonly #routes: OwnerRoutes;
-  /** The names of nodes by group. */
-  readonly #owners = new LRUCache<string, string>({ max: maxOwners });
-  readonly #lost = new LostLeases((caller, group, calls) =>
-    this.#search(caller, group, 'abandon', { group, calls: [...calls] }),
-  );
+  readonly #lost: LostLeases;
 
   constructor(calls: ClusterCalls) {
     this.#calls = calls;
-    this.#routes = new OwnerRoutes(calls);
+    this.#lost = new LostLeases(calls.clock, (caller, group, lost) =>
+      this.#call(caller, group, 'abandon', { group, calls: [...lost] }),
+    );
   }
 
   /** Calls any node that has work queues. */
@@ -61,12 +52,7 @@ export class QueueCalls {
     name: Name,
     request: RequestOf<Name>,
   ): Promise<ResponseOf<Name>> {
-    const avoid = new Set<string>();
-    for (;;) {
-      const { node, body } = await this.#calls.call(caller, name, request, { avoid });
-      if (!(body instanceof GrapevineError)) return body;
-      this.#avoid(avoid, node);
-    }
+    return (await this.#call(caller, undefined, name, request)).body;
   }
 
   /** Calls the owner of the group that has the name of the message's topic. */
@@ -77,7 +63,7 @@ export class QueueCalls {
     const { topic } = request.message;
     const options = consistency === undefined ? {} : { headers: { [consistencyHeader]: consistency } };
     try {
-      return await this.#search(caller, topic, 'publishIf', request, options);
+      return await this.#call(caller, topic, 'publishIf', request, options);
     } catch (error) {
       const isUnknown = error instanceof GrapevineError && (error.code === 'NOT_FOUND' || error.message === noQueues);
       throw namingGroup(isUnknown ? noConditions(topic) : error, topic);
@@ -110,7 +96,7 @@ export class QueueCalls {
     const isLarge = settlements.some(({ result, stack }) => result !== undefined || stack !== undefined);
     const workGroup = name === 'work' && count === 1 && waitMs === 0 && !isLarge ? group : undefined;
     try {
-      const { body } = await this.#search(caller, group, name, request, leases ? { beginAttempt, workGroup } : {});
+      const { body } = await this.#call(caller, group, name, request, leases ? { beginAttempt, workGroup } : {});
       const lostCall = name === 'work' ? (body as unknown as WorkResponse).lostCall : undefined;
       if (lostCall !== undefined) reported = this.#lost.report(caller, group, lostCall);
       return body;
@@ -118,65 +104,25 @@ export class QueueCalls {
       throw namingGroup(error, group);
     } finally {
       if (reported !== undefined && caller.signal?.aborted === true) {
-        await Promise.race([reported, pause(reportMs, undefined)]);
+        await Promise.race([reported, pause(reportMs, undefined, this.#calls.clock)]);
       }
     }
   }
 
-  /** Follows the nodes' hints to the owner. The search takes a part of the time for which a request waits for jobs. */
-  async #search<Name extends OperationName>(
+  /** Calls the owner of `group`, or without one any node. */
+  async #call<Name extends OperationName>(
     caller: Caller,
-    group: string,
+    group: string | undefined,
     name: Name,
     request: RequestOf<Name>,
     options?: CallOptions,
   ): Promise<CallResponse<ResponseOf<Name>>> {
-    const { clock, requestTimeoutMs } = this.#calls;
-    const { waitMs = 0 } = request as unknown as GroupRequest;
+    const { node, status, body } = await this.#calls.call(caller, name, request, { ...options, ownerOf: group });
+    if (!(body instanceof GrapevineError)) return { node, status, body };
+    // The nodes do not know the operation: their work queues are off, or they run an earlier release.
     const { addedIn }: Operation = operations[name];
-    const waitEndMs = clock.monotonicMs() + waitMs;
-    const deadlineMs = Math.min(waitEndMs + requestTimeoutMs, caller.deadlineMs ?? Number.POSITIVE_INFINITY);
-    /** Nodes that do not know the operation: their work queues are off, or they run an earlier release. */
-    const avoid = new Set<string>();
-    /** Names of the nodes that were called as the owner. */
-    const asked = new Set<string>();
-    for (;;) {
-      const owner = this.#owners.get(group);
-      const leftMs = Math.max(0, Math.round(waitEndMs - clock.monotonicMs()));
-      const sent = waitMs === 0 ? request : { ...(request as object), waitMs: leftMs };
-      const target: CallOptions = owner === undefined ? { ...options, avoid } : this.#routes.to(owner, avoid, options);
-      const isDirect = owner !== undefined && target.node === owner;
-      const isHurried = deadlineMs - clock.monotonicMs() < fairTimeMs;
-      try {
-        const response = await this.#calls.call({ ...caller, deadlineMs }, name, sent as RequestOf<Name>, target);
-        const { node, status, body } = response;
-        if (!(body instanceof GrapevineError)) return { node, status, body };
-        this.#owners.delete(group);
-        const isLastChoice = isDirect || !this.#calls.hasOthers(new Set([...avoid, node]));
-        if (addedIn !== undefined && isLastChoice) break;
-        this.#avoid(avoid, node);
-      } catch (error) {
-        if (isDirect && !isHurried) this.#routes.failed(owner, error);
-        const next = ownerIn(error);
-        const isGone = owner !== undefined && next === undefined && isUnreachable(error);
-        if (next === undefined && !isGone) throw error;
-        this.#owners.set(group, next);
-        if (owner !== undefined) asked.add(owner);
-        // The other nodes name the last owner until they notice that it has stopped. Nodes that disagree name each
-        // other.
-        const pauseMs = next === undefined || asked.has(next) ? searchMs : 0;
-        const isLate = clock.monotonicMs() + pauseMs >= deadlineMs || caller.signal?.aborted === true;
-        if (isLate) throw next === undefined ? error : stillChanging(group);
-        if (pauseMs > 0) await pause(pauseMs, caller.signal);
-      }
-    }
+    if (addedIn === undefined) throw new GrapevineError('NO_QUORUM', noQueues);
     throw new GrapevineError('NOT_FOUND', `This needs release ${addedIn} on the node that owns the group ${group}.`);
-  }
-
-  /** Adds a node without work queues to `avoid`. Throws `NO_QUORUM` if no other node is left. */
-  #avoid(avoid: Set<string>, node: string): void {
-    avoid.add(node);
-    if (!this.#calls.hasOthers(avoid)) throw new GrapevineError('NO_QUORUM', noQueues);
   }
 }
 
@@ -202,32 +148,3 @@ function mayHaveLeased(error: unknown): boolean {
   if (error instanceof GrapevineError) return error.status >= 500;
   return !(error instanceof NodeFailure && error.kind === 'refused');
 }
-
-function stillChanging(group: string): GrapevineError {
-  return new GrapevineError('UNAVAILABLE', `Another node is taking over ${group}.`, { retryAfterSeconds: 1 });
-}
-
-/** The name of the owner, if another node than the one that was asked owns the group. */
-function ownerIn(error: unknown): string | undefined {
-  if (!(error instanceof GrapevineError) || error.code !== 'NOT_OWNER') return undefined;
-  const { owner } = error.extensions;
-  return typeof owner === 'string' ? owner : undefined;
-}
-
-/**
- * Whether a node may have stopped, been renamed or been cut off, so that another one has its groups. An error that
- * names a `topic` would be the same at every node.
- */
-function isUnreachable(error: unknown): boolean {
-  return error instanceof GrapevineError && unreachable.has(error.code) && !('topic' in error.extensions);
-}
-
-/** `NOT_FOUND`: no node has this name any more. */
-const unreachable: ReadonlySet<string> = new Set([
-  'UNAVAILABLE',
-  'UPSTREAM_TIMEOUT',
-  'UPSTREAM_FAILED',
-  'NOT_FOUND',
-  'NO_QUORUM',
-  'INTERNAL_AUTH_FAILED',
-]);

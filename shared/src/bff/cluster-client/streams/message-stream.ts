@@ -10,7 +10,7 @@ import { NodeFailure } from '../../../node-calls/node-failure.ts';
 import { type Backoff, jitteredBackoffMs } from '../../../resilience/backoff.ts';
 import { pause } from '../../../resilience/pause.ts';
 import type { Caller } from '../caller.ts';
-import type { ClusterCalls } from '../nodes/cluster-calls.ts';
+import { type ClusterCalls, streams } from '../nodes/cluster-calls.ts';
 import { publishAffinity } from '../nodes/node-directory.ts';
 import { failureAsError, mayRetryElsewhere } from '../nodes/responses.ts';
 import { eventBatches } from './event-stream.ts';
@@ -55,7 +55,7 @@ export async function* followEvents<Event extends { readonly token: string }>(
         yield events;
       }
       // Prevents a tight loop if a node ends every stream immediately.
-      if (since === before) await pause(reconnects.firstMs, signal);
+      if (since === before) await pause(reconnects.firstMs, signal, calls.clock);
     }
   } catch (error) {
     if (!signal.aborted) throw error;
@@ -73,24 +73,27 @@ export async function openSomewhere(
   signal: AbortSignal,
   affinity?: string,
 ): Promise<Readable> {
+  const { nodes, clock, random } = calls;
+  const tried = new Set<string>();
   let deadline: number | undefined;
-  for (let round = 0; ; round++) {
-    const tried = new Set<string>();
-    const pauseMs = jitteredBackoffMs(reconnects, round, calls.random);
-    do {
-      try {
-        return await calls.open(caller, path, tried, signal, affinity);
-      } catch (error) {
-        if (!(error instanceof NodeFailure || error instanceof GrapevineError)) throw error;
-        const nowMs = calls.clock.monotonicMs();
-        deadline ??= nowMs + calls.requestTimeoutMs;
-        const nextAttemptMs = calls.hasOthers(tried) ? nowMs : nowMs + pauseMs;
-        if (!mayRetryElsewhere(error, true) || nextAttemptMs > deadline) {
-          throw error instanceof GrapevineError ? error : failureAsError(error, true, 'any node of the cluster');
-        }
+  for (let round = 0; ; ) {
+    await nodes.ready();
+    try {
+      const node = nodes.choose(tried, { operation: streams, affinity });
+      if (node === undefined) throw new NodeFailure('refused', 'there are no further nodes');
+      tried.add(node.url);
+      return await calls.open(caller, node, path, signal);
+    } catch (error) {
+      if (!(error instanceof NodeFailure || error instanceof GrapevineError)) throw error;
+      deadline ??= clock.monotonicMs() + calls.requestTimeoutMs;
+      const pauseMs = nodes.hasOthers(tried) ? 0 : jitteredBackoffMs(reconnects, round++, random);
+      if (!mayRetryElsewhere(error, true) || clock.monotonicMs() + pauseMs > deadline) {
+        throw error instanceof GrapevineError ? error : failureAsError(error, true, 'any node of the cluster');
       }
-    } while (calls.hasOthers(tried));
-    await pause(pauseMs, signal);
+      if (pauseMs === 0) continue;
+      tried.clear();
+      await pause(pauseMs, signal, clock);
+    }
   }
 }
 

@@ -68,6 +68,6 @@ async function watchNode({ calls, caller, node, topic, take }: NodeWatch, signal
     } catch {
       // A failure of this node does not affect the others. It is retried after a pause.
     }
-    await pause(retryMs, signal);
+    await pause(retryMs, signal, calls.clock);
   }
 }

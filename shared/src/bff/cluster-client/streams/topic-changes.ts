@@ -3,6 +3,7 @@ import { type ChangesEvent, changesEventSchema } from '../../../contracts/node-a
 import { operations } from '../../../contracts/operations.ts';
 import { covers, decodeToken, type Vector } from '../../../contracts/positions/consistency-token.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
+import { repeat } from '../../../ports/clock.ts';
 import type { Stoppable } from '../../../process/lifecycle.ts';
 import { pause } from '../../../resilience/pause.ts';
 import type { Caller } from '../caller.ts';
@@ -102,10 +103,11 @@ export class TopicChanges implements Stoppable {
       if (!this.#wasAsked) await this.#untilNeeded();
       if (signal.aborted) return;
       const unused = new AbortController();
-      const timer = setInterval(() => {
+      const closeIfUnused = (): void => {
         if (!this.#wasAsked) unused.abort();
         this.#wasAsked = false;
-      }, this.#unusedMs);
+      };
+      const timer = repeat(this.#calls.clock, closeIfUnused, this.#unusedMs);
       const either = AbortSignal.any([signal, unused.signal]);
       try {
         const body = await openSomewhere(this.#calls, this.#caller, operations.changes.path, either);
@@ -113,10 +115,10 @@ export class TopicChanges implements Stoppable {
       } catch (error) {
         if (!(error instanceof GrapevineError) && !either.aborted) throw error;
       } finally {
-        clearInterval(timer);
+        timer.close();
       }
       this.#floor = undefined;
-      await pause(retryMs, either);
+      await pause(retryMs, either, this.#calls.clock);
     }
   }
 

@@ -5,11 +5,10 @@ import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { systemClock } from '../../../ports/clock.ts';
-import { NodeChannel } from './node-channel.ts';
+import { HttpChannel } from './http-channel.ts';
 
 function channelTo(t, port) {
-  const channel = new NodeChannel(`http://127.0.0.1:${port}`, { clock: systemClock });
+  const channel = new HttpChannel(`http://127.0.0.1:${port}`);
   t.after(() => channel.close());
   return channel;
 }
