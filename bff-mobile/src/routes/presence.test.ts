@@ -70,3 +70,20 @@ test('a principal that sends too many signals gets 429, and others do not', asyn
   assert.match(metrics, /^grapevine_presence_refusals_total\{code="RATE_LIMITED".*\} [1-9]/m);
   assert.match(metrics, /^grapevine_signals_total\{outcome="sent".*\} [1-9]/m);
 });
+
+test('signals and presence are forbidden in the topics in which the caller may not publish', async () => {
+  const outcomesOf = async (scope, topic) => {
+    const headers = mobile.identity({ subject: 'carol', scopes: [scope] });
+    const path = `/topics/${encodeURIComponent(topic)}`;
+    const responses = await Promise.all([
+      mobile.call(`${path}/signals`, post({ body: 1 }, headers)),
+      mobile.call(`${path}/presence/phone`, { ...post({}, headers), method: 'PUT' }),
+    ]);
+    return responses.map(({ status }) => status);
+  };
+  for (const topic of ['invoices.dead', 'bridge/a']) {
+    assert.deepEqual(await outcomesOf('messages:post', topic), [403, 403], topic);
+    assert.deepEqual(await outcomesOf('messages:write', topic), [204, 200], topic);
+  }
+  assert.deepEqual(await outcomesOf('messages:post', 'invoices'), [204, 200]);
+});

@@ -18,12 +18,20 @@ const reservedHeaderPrefix = 'grapevine-';
 /** Bridges keep their positions and the name of the cluster in these topics. */
 const bridgeTopicPrefix = 'bridge/';
 
+/** Which message of a request an error is about. */
+type Place = { readonly extensions: { readonly message: number } };
+
 /**
  * Whether the caller may publish to `topic` as an end user. No pattern includes the topics whose messages Grapevine
  * itself acts on.
  */
 export function mayPost(identity: Identity, topic: string): boolean {
   return topicAccess(identity, 'messages:post').allows(topic) && !isSystemTopic(topic);
+}
+
+/** Throws `FORBIDDEN` unless the caller may publish to `topic`. Signals and presence follow the same rule. */
+export function requirePublisher(identity: Identity, topic: string): void {
+  if (!mayWrite(identity, topic) && !mayPost(identity, topic)) throw forbiddenTopic(topic);
 }
 
 /** A node asks for each message with an idempotency key, and sorting 200 patterns takes a quarter of a millisecond. */
@@ -46,12 +54,9 @@ export function usableTopics(identity: Identity): TopicAccess {
  */
 export function draftAs(identity: Identity, draft: Draft, index: number): Draft {
   const { topic, key, headers } = draft;
-  if (topicAccess(identity, 'messages:write').allows(topic) && !isInternalTopic(topic)) return draft;
+  if (mayWrite(identity, topic)) return draft;
   const place = { extensions: { message: index } };
-  if (!mayPost(identity, topic)) {
-    const needed = isSystemTopic(topic) ? 'messages:write' : 'messages:write or messages:post';
-    throw new GrapevineError('FORBIDDEN', `This requires the scope ${needed} for the topic ${topic}.`, place);
-  }
+  if (!mayPost(identity, topic)) throw forbiddenTopic(topic, place);
   const reserved = Object.keys(headers).find((name) => name.startsWith(reservedHeaderPrefix));
   if (reserved !== undefined) {
     throw new GrapevineError('FORBIDDEN', `The header ${reserved} requires the scope messages:write.`, place);
@@ -66,12 +71,7 @@ export function isSharedKey(identity: Identity, topic: string, key: string): boo
   return shares && !isUserKey(key) && !topicAccess(identity, 'messages:write').allows(topic);
 }
 
-function storedKey(
-  identity: Identity,
-  topic: string,
-  key: string,
-  place: { readonly extensions: { readonly message: number } },
-): string {
+function storedKey(identity: Identity, topic: string, key: string, place: Place): string {
   if (isSharedKey(identity, topic, key)) return key;
   const author = identity.subject;
   // A key that the caller has read from a message is already in the stored form.
@@ -93,6 +93,15 @@ function storedKey(
 function digestOf({ idempotencyKey, topic, key, contentType, headers, body }: Draft): string {
   const sortedHeaders = Object.entries(headers).sort(([a], [b]) => (a < b ? -1 : 1));
   return hash('sha256', JSON.stringify([idempotencyKey, topic, key, contentType, sortedHeaders, body]), 'base64url');
+}
+
+function mayWrite(identity: Identity, topic: string): boolean {
+  return topicAccess(identity, 'messages:write').allows(topic) && !isInternalTopic(topic);
+}
+
+function forbiddenTopic(topic: string, place?: Place): GrapevineError {
+  const needed = isSystemTopic(topic) ? 'messages:write' : 'messages:write or messages:post';
+  return new GrapevineError('FORBIDDEN', `This requires the scope ${needed} for the topic ${topic}.`, place);
 }
 
 function isSystemTopic(topic: string): boolean {

@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import { isDeeperThan } from '../../contracts/input/json-depth.ts';
 import { requireTopicName } from '../../contracts/messages/topic-name.ts';
-import type { TopicScope } from '../../contracts/scopes.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 import type { Identity } from '../../identity/identity.ts';
+import { requirePublisher } from '../../identity/publish-rules.ts';
 import { topicAccess } from '../../identity/topic-access.ts';
 
 /**
@@ -15,11 +15,17 @@ const maxDepth = 16;
 /** Tells the connections or devices of one principal apart. */
 export const sessionSchema = z.string().regex(/^[\w-]{1,64}$/, 'expected 1 to 64 of A-Z a-z 0-9 _ -');
 
-/** Throws `INVALID_TOPIC`, or `FORBIDDEN` unless the caller has one of these scopes for the topic. */
-export function requireTopic(identity: Identity, anyOf: readonly TopicScope[], topic: string): void {
+/** Throws `INVALID_TOPIC`, or `FORBIDDEN` unless the caller may publish to the topic. */
+export function requireSender(identity: Identity, topic: string): void {
   requireTopicName(topic);
-  if (anyOf.some((scope) => topicAccess(identity, scope).allows(topic))) return;
-  throw new GrapevineError('FORBIDDEN', `This requires the scope ${anyOf.join(' or ')} for the topic ${topic}.`);
+  requirePublisher(identity, topic);
+}
+
+/** Throws `INVALID_TOPIC`, or `FORBIDDEN` unless the caller may read the topic. */
+export function requireReader(identity: Identity, topic: string): void {
+  requireTopicName(topic);
+  if (topicAccess(identity, 'messages:read').allows(topic)) return;
+  throw new GrapevineError('FORBIDDEN', `This requires the scope messages:read for the topic ${topic}.`);
 }
 
 /** Returns the JSON of a body or state. Throws `INVALID_ARGUMENT` and `PAYLOAD_TOO_LARGE`. */

@@ -4,7 +4,6 @@ import { RateLimiterMemory } from 'rate-limiter-flexible';
 import type { PresenceConfig } from '../../config/presence-schema.ts';
 import { type Claim, listLifeMs, type MemberList } from '../../contracts/cluster/relay.ts';
 import { parseInput } from '../../contracts/input/parse.ts';
-import { operations } from '../../contracts/operations.ts';
 import { Quota } from '../../end-users/quota.ts';
 import { GrapevineError, toGrapevineError } from '../../errors/grapevine-error.ts';
 import type { Clock, Timer } from '../../ports/clock.ts';
@@ -12,7 +11,7 @@ import type { Random } from '../../ports/random.ts';
 import type { Caller } from '../cluster-client/caller.ts';
 import { Reader } from '../cluster-client/streams/reader.ts';
 import type { Quotas } from '../quotas/quotas.ts';
-import { jsonWithin, requireTopic, sessionSchema } from './admission.ts';
+import { jsonWithin, requireReader, requireSender, sessionSchema } from './admission.ts';
 import { type Added, OwnList } from './own-list.ts';
 import { type PresenceMetrics, presenceMetrics } from './presence-metrics.ts';
 import type { Relays } from './relays.ts';
@@ -48,9 +47,9 @@ export interface JoinRequest {
 }
 
 /**
- * Signals and presence for the clients of one BFF. Sending and joining require `messages:write` or `messages:post` for
- * the topic, reading `messages:read`. Methods throw `GrapevineError`; `UNAVAILABLE` means that no node has confirmed
- * the call. Readers end when the caller's signal is aborted.
+ * Signals and presence for the clients of one BFF. Sending and joining require the right to publish to the topic,
+ * and reading `messages:read`. Methods throw `GrapevineError`; `UNAVAILABLE` means that no node has confirmed the
+ * call. Readers end when the caller's signal is aborted.
  */
 export class Presence {
   readonly #clock: Clock;
@@ -86,7 +85,7 @@ export class Presence {
   /** Sends a signal to the current readers of a topic, at most once. */
   signal({ identity }: Caller, topic: string, body: unknown): Promise<void> {
     return this.#counting(async () => {
-      requireTopic(identity, operations.publish.scope, topic);
+      requireSender(identity, topic);
       const text = jsonWithin(this.#config.maxSignalBytes, body, 'body');
       await this.#rate.count(identity.subject);
       await this.#own.signal({ topic, author: identity.subject, body: text });
@@ -197,7 +196,7 @@ export class Presence {
 
   #watch({ identity }: Caller, topic: string): Promise<WatchedTopic> {
     return this.#counting(async () => {
-      requireTopic(identity, ['messages:read'], topic);
+      requireReader(identity, topic);
       return await this.#watched.open(topic, identity.subject);
     });
   }
@@ -222,7 +221,7 @@ export class Presence {
   }
 
   async #claimOf({ identity }: Caller, request: Omit<JoinRequest, 'state'>, state: string | null): Promise<Claim> {
-    requireTopic(identity, operations.publish.scope, request.topic);
+    requireSender(identity, request.topic);
     const session = parseInput(sessionSchema, request.session, 'session');
     const author = identity.subject;
     await this.#rate.count(author);
