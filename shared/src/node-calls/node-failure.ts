@@ -1,7 +1,7 @@
 import { connectionError } from '../http/connection-error.ts';
 
 /**
- * A node sent no valid response. Clients never see this error: `cluster-calls.ts` converts the last one into a
+ * A node sent no valid response. Clients never see this error: `failureAsError` converts the last one into a
  * `GrapevineError`.
  */
 export class NodeFailure extends Error {

@@ -71,3 +71,49 @@ test('load grows with open calls and latency, and old latency fades', () => {
   clock.advance(60_000);
   assert.ok(slow.load < busy.load, 'a node that was slow once gets another chance');
 });
+
+/** From the best state to the worst. Each function puts a node into its state for publishes. */
+const causes = {
+  stalled: (health) => health.begin('publish'),
+  suspect: (health, { clock }) => {
+    for (let i = 0; i < 4; i++) health.compareWith([new NodeHealth(clock, host)]);
+  },
+  slow: (health, { clock }) => {
+    health.published(600);
+    clock.advance(2_000);
+    health.published(600);
+  },
+  failing: (health) => health.failedAt('publish'),
+  catchingUp: (health) => (health.isCatchingUp = true),
+  cutOff: (health) => (health.isCutOff = true),
+  alias: (health) => (health.isAlias = true),
+  down: (health) => (health.memberState = 'suspect'),
+  unreachable: (_health, { ownHost }) => (ownHost.away = true),
+};
+
+function healthIn(t, states) {
+  const [clock, ownHost] = [new ManualClock(), { ...host }];
+  timeBreakersBy(new ManualClock(), t);
+  const health = new NodeHealth(clock, ownHost);
+  for (const state of states) causes[state](health, { clock, ownHost });
+  clock.advance(250);
+  t.mock.reset();
+  return health;
+}
+
+test('a state is worse than all earlier ones together, which still decide among nodes that share it', (t) => {
+  const rankIn = (...states) =>
+    healthIn(t, states).rankFor({ operation: 'publish', affinity: 'keys', isLoose: true }, false);
+  const states = Object.keys(causes);
+  for (const [i, state] of states.entries()) {
+    assert.ok(rankIn(...states.slice(0, i)) < rankIn(state), state);
+    if (i > 0) assert.ok(rankIn(state) < rankIn('stalled', state), state);
+  }
+});
+
+test('a call that needs a certain node does not leave it on a suspicion', (t) => {
+  const health = healthIn(t, ['stalled', 'suspect']);
+  assert.equal(health.rankFor({ operation: 'publish', affinity: 'keys' }, false), 0);
+  assert.equal(health.rankFor({ operation: 'readPage' }, true), 0);
+  assert.ok(health.rankFor({ operation: 'readPage' }, false) > 0);
+});
