@@ -26,7 +26,8 @@ async function run(t, { nodes = 3, script, last = 'ok', deadlineMs }, body, call
   const outcomes = [];
   const { client, clock, sent } = clientInMemory(t, nodes, async ({ path, timeoutMs }) => {
     if (path.endsWith('/abandon')) return {};
-    const outcome = script[outcomes.length] ?? last;
+    // A tight loop must fail the test instead of hanging it.
+    const outcome = outcomes.length > 500 ? 'FORBIDDEN' : (script[outcomes.length] ?? last);
     outcomes.push(outcome);
     if (outcome === 'timeout') await new Promise((resolve) => clock.setTimer(resolve, timeoutMs));
     if (outcome === 'ok') return body;
