@@ -115,10 +115,15 @@ export class NodeDirectory {
    */
   choose(avoid: ReadonlySet<string>, choice: Choice = {}): KnownNode | undefined {
     const { prefers, affinity } = choice;
-    const allowed = this.#without(avoid);
-    const ranks = allowed.map(({ url, health }) => health.rankFor(choice, url === prefers));
-    const bestRank = Math.min(...ranks);
-    const best = allowed.filter((_, i) => ranks[i] === bestRank);
+    let best: KnownNode[] = [];
+    let bestRank = Infinity;
+    for (const node of this.#nodes.values()) {
+      if (!isAllowed(node, avoid)) continue;
+      const rank = node.health.rankFor(choice, node.url === prefers);
+      if (rank < bestRank) best = [node];
+      else if (rank === bestRank) best.push(node);
+      bestRank = Math.min(rank, bestRank);
+    }
     const preferred = best.find(({ url }) => url === prefers);
     return preferred ?? (affinity === undefined ? this.#lessLoaded(best) : firstFor(affinity, best));
   }
@@ -137,7 +142,7 @@ export class NodeDirectory {
 
   /** Whether there are nodes whose URLs are not in `avoid`. */
   hasOthers(avoid: ReadonlySet<string>): boolean {
-    return this.#without(avoid).length > 0;
+    return this.#nodes.values().some((node) => isAllowed(node, avoid));
   }
 
   /** Returns the name of a node that is not in `avoid` and can forward calls to `owner`, if that needs a detour. */
@@ -147,10 +152,6 @@ export class NodeDirectory {
     // No caller waits for this, because a node that cannot be reached takes seconds to fail.
     if (node.health.usable) void this.check(node);
     return this.choose(new Set(avoid).add(node.url))?.name;
-  }
-
-  #without(avoid: ReadonlySet<string>): KnownNode[] {
-    return [...this.#nodes.values()].filter(({ url, health }) => !avoid.has(url) && health.memberState !== 'left');
   }
 
   #lessLoaded(candidates: readonly KnownNode[]): KnownNode | undefined {
@@ -299,6 +300,10 @@ export class NodeDirectory {
   #ageMs(): number {
     return this.#options.clock.monotonicMs() - this.#refreshedAtMs;
   }
+}
+
+function isAllowed({ url, health }: KnownNode, avoid: ReadonlySet<string>): boolean {
+  return !avoid.has(url) && health.memberState !== 'left';
 }
 
 function countAlive({ members }: MembersResponse): number {
