@@ -1,6 +1,7 @@
 /**
  * The contract of bff-web's `ClientSocket`, as clients behind a real gateway see it: on a link, and through a tunnel.
  */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';
@@ -8,6 +9,7 @@ import { describe, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { sendRaw, statuses } from '@grapevine/gateway/testing/raw-connection.ts';
 import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { slowPoints } from '@grapevine/gateway/testing/slow-points.ts';
 import { linkHeader, linkPath, windowSize } from '@grapevine/shared/contracts/edge/link.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { WebSocket, WebSocketServer } from 'ws';
@@ -20,8 +22,9 @@ import { until } from '../fixtures/until.ts';
 const maxMessageBytes = 1_000_000;
 
 /** Starts a gateway in front of a BFF that only hands its sockets to the test. */
-async function start(t, { offersLinks = true, takesLinks = true } = {}) {
-  const gateway = await startRunningGateway({ healthCheck: { intervalMs: 100, timeoutMs: 60_000 } }, 'dispatch');
+async function start(t, { offersLinks = true, takesLinks = true, rateLimit = {} } = {}, points = undefined) {
+  const healthCheck = { intervalMs: 100, timeoutMs: 60_000 };
+  const gateway = await startRunningGateway({ healthCheck, rateLimit }, 'dispatch', undefined, points);
   t.after(() => gateway.stop());
   const bff = { served: [], links: [], refuses: false, offersInTunnels: false, onServed: () => {} };
   const serve = (socket, headers) => {
@@ -485,4 +488,15 @@ test('a flood of pings closes only its own socket', async (t) => {
   for (let i = 0; i < 1_000; i++) flooding.ping();
   assert.equal((await flooding.closed)[0], 1013);
   await roundTrip(other);
+});
+
+test('the messages of an end user count for their rate, and those above it never reach the BFF', async (t) => {
+  const { open } = await start(t, { rateLimit: { principal: { perSecond: 20, burst: 20 } } }, slowPoints);
+  const user = await open({ subject: 'eve', scope: 'messages:read:rooms/*' });
+  const service = await open({ subject: 'shop', scope: 'messages:read messages:write' });
+  const texts = ['a', 'b', 'c', 'd'].flatMap((letter) => [letter.repeat(10 * 4_096), letter]);
+  for (const client of [user, service]) for (const text of texts) client.send(text);
+  assert.equal((await user.closed)[0], 1013);
+  await until(() => service.served.messages.length === texts.length && user.served.closes === 1);
+  assert.deepEqual(user.served.messages, texts.slice(0, 4));
 });

@@ -62,6 +62,13 @@ export class RequestContext {
   cache: CacheVerdict | undefined = undefined;
   /** Called with the upstream's response before the client gets it. */
   readonly onResponse: ((response: { readonly status: number; readonly headers: IncomingHttpHeaders }) => void)[] = [];
+  /**
+   * Charges the caller's rate limit with bytes that were not announced: those of a streamed body or of a WebSocket.
+   * Rejects with `RATE_LIMITED`. Undefined if they are free.
+   */
+  chargeBytes: ((context: RequestContext, bytes: number) => Promise<void> | undefined) | undefined = undefined;
+  /** Bytes that do not yet make up a request. */
+  unchargedBytes = 0;
   /** The cost that the upstream reported. */
   cost = 0;
   /** Upstream instances that got the request, in order. */

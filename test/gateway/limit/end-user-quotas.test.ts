@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { slowPoints } from '@grapevine/gateway/testing/slow-points.ts';
 import { until } from '../../fixtures/until.ts';
 
 for (const [option, accept] of [
@@ -51,3 +52,39 @@ for (const [option, accept] of [
     await until('the places are free', async () => (await ask('eve', user, 'late')).status === 200);
   });
 }
+
+for (const [kind, bodyOf] of [
+  ['with a length', (text) => text],
+  ['in chunks', (text) => new Blob([text]).stream()],
+]) {
+  test(`a large body ${kind} counts as several requests of an end user, and as one of a service`, async (t) => {
+    const rateLimit = { principal: { perSecond: 40, burst: 40 } };
+    const gateway = await startRunningGateway({ rateLimit }, undefined, undefined, slowPoints);
+    t.after(() => gateway.stop());
+    gateway.web.respondWith((request, response) => request.resume().on('end', () => response.end()));
+    const statusesOf = async (subject, scope) => {
+      const headers = { authorization: `Bearer ${await gateway.token({ subject, scope })}` };
+      const post = () =>
+        fetch(`${gateway.url}/web/graphql`, {
+          method: 'POST',
+          headers,
+          body: bodyOf('x'.repeat(19 * 16_384)),
+          duplex: 'half',
+        });
+      return Array.fromAsync({ length: 3 }, async () => (await post()).status);
+    };
+    assert.deepEqual(await statusesOf('eve', 'messages:read:rooms/*'), [200, 200, 429]);
+    assert.deepEqual(await statusesOf('shop', 'messages:read messages:write'), [200, 200, 200]);
+  });
+}
+
+test('a body in chunks ends when the rate is used up', async (t) => {
+  const rateLimit = { principal: { perSecond: 10, burst: 10 } };
+  const gateway = await startRunningGateway({ rateLimit }, undefined, undefined, slowPoints);
+  t.after(() => gateway.stop());
+  gateway.web.respondWith((request, response) => request.resume().on('end', () => response.end()));
+  const headers = { authorization: `Bearer ${await gateway.token({ scope: 'messages:read:rooms/*' })}` };
+  const body = new Blob(['x'.repeat(900_000)]).stream();
+  const response = await fetch(`${gateway.url}/web/graphql`, { method: 'POST', headers, body, duplex: 'half' });
+  assert.deepEqual([response.status, (await response.json()).code], [429, 'RATE_LIMITED']);
+});

@@ -1,3 +1,5 @@
+import { builtInBffs } from '@grapevine/shared/config/gateway/all-upstreams.ts';
+import { isEndUser } from '@grapevine/shared/end-users/end-user.ts';
 import type { LimitedPrincipals } from '@grapevine/shared/end-users/limited-principals.ts';
 import { keyIn } from '../../request/cell.ts';
 import type { RequestContext, Step } from '../../request/request-context.ts';
@@ -5,7 +7,14 @@ import type { Route } from '../../routes/route.ts';
 import { rateKeyOf } from '../address-key.ts';
 import type { AddressRates } from '../address-rates.ts';
 import type { ApiKeyRates } from '../api-key-rates.ts';
+import { announcedBytes } from '../body-size.ts';
 import type { KeyedRateLimiter } from '../rate-limiter.ts';
+
+/**
+ * Bytes from an end user to a BFF that count as one more request. Forwarding and reading so many takes about as long,
+ * even if the BFF then refuses them.
+ */
+const bytesPerRequest = 16 * 1024;
 
 /**
  * Runs after authentication. It limits each principal, wherever it calls from, or each API key that has its own rate.
@@ -32,11 +41,28 @@ export function limitPrincipal(
     const limit = apiKey?.rate === undefined ? 'gateway.rateLimit.principal' : 'rate of the API key';
     limited.add(identity?.subject ?? '', limit, cell?.name);
   };
-  return ({ context }, _response, next) => {
+  const admit = (context: RequestContext): void | Promise<void> => {
+    const whose = context.apiKey?.rate === undefined ? 'this principal' : 'this API key';
+    return limiterOf(context).admit(keyOf(context), context, { whose, onRefused });
+  };
+  const admitAs = async (requests: number, context: RequestContext): Promise<void> => {
+    await admit(context);
+    await chargeCost(context, requests * costPerRequest);
+  };
+  const chargeBytes = (context: RequestContext, bytes: number): Promise<void> | undefined => {
+    const requests = Math.floor((context.unchargedBytes + bytes) / bytesPerRequest);
+    context.unchargedBytes = (context.unchargedBytes + bytes) % bytesPerRequest;
+    return requests === 0 ? undefined : admitAs(requests, context);
+  };
+  return (request, _response, next) => {
+    const { context } = request;
     if (context.identity === undefined) return next();
     context.chargeCost = chargeCost;
-    const whose = context.apiKey?.rate === undefined ? 'this principal' : 'this API key';
-    return after(limiterOf(context).admit(keyOf(context), context, { whose, onRefused }), context, next);
+    const paysForBytes = isEndUser(context.identity) && builtInBffs.includes(context.route?.upstream ?? '');
+    const bytes = paysForBytes ? announcedBytes(request) : 0;
+    if (paysForBytes && bytes === 0) context.chargeBytes = chargeBytes;
+    const more = Math.floor(bytes / bytesPerRequest);
+    return after(more === 0 ? admit(context) : admitAs(1 + more, context), context, next);
   };
 }
 

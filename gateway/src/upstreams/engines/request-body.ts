@@ -116,6 +116,8 @@ export class StreamedBody extends Readable {
     this.#messages?.read(chunk);
     this.#bytes = this.#messages?.longest ?? this.#bytes + chunk.length;
     this.#onProgress?.();
+    const { context } = this.#request;
+    context.chargeBytes?.(context, chunk.length)?.catch((refusal: Error) => this.destroy(refusal));
     if (this.#bytes > this.#maxBytes) this.destroy(tooLarge(this.#maxBytes));
     else if (!this.push(chunk)) this.#request.body.pause();
   };

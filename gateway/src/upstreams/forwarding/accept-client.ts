@@ -49,7 +49,7 @@ export function acceptClient(
   server.handleUpgrade(request, request.socket, noBytes, (webSocket) => {
     // It was paused after `connection_init`.
     if (request.context.isAccepted) request.socket.resume();
-    socket.attach(webSocket, request.socket);
+    socket.attach(webSocket, request.socket, request.context);
     // For the access log and the metrics. `ws` has written the response, and this one is never sent.
     response.writeHead(101, []);
     request.context.beginStream(endOf(socket));

@@ -6,6 +6,7 @@ import type { Heartbeat } from '@grapevine/shared/web-sockets/heartbeat.ts';
 import { MessageBudget, messagesPerSecond, tryAgainLater } from '@grapevine/shared/web-sockets/message-budget.ts';
 import { ReadProgress } from '@grapevine/shared/web-sockets/read-progress.ts';
 import type { WebSocket } from 'ws';
+import type { RequestContext } from '../../../request/request-context.ts';
 
 /** The link of a socket. */
 export interface SocketCarrier {
@@ -36,6 +37,8 @@ interface Client {
 
 /** Milliseconds for a client to confirm the gateway's own close frame. Shutdowns and revocations must be quick. */
 const endMs = 2_000;
+/** A byte of a message counts as several of a body: it is parsed on the link, and by the BFF before any quota. */
+const messageWeight = 4;
 const lastFragment = { binary: false, fin: true };
 const earlierFragment = { binary: false, fin: false };
 
@@ -57,6 +60,8 @@ export class LinkedSocket implements OutgoingRequest {
   #sentSize = 0;
   #receivedSize = 0;
   #isCorked = false;
+  /** Resolves once all of the client's messages have been charged and forwarded. */
+  #received = Promise.resolve();
 
   constructor(link: SocketCarrier, id: number, request: SocketRequest) {
     this.#link = link;
@@ -70,7 +75,7 @@ export class LinkedSocket implements OutgoingRequest {
   }
 
   /** Connects the client, after the handshake. Its WebSocket must not respond to pings by itself. */
-  attach(webSocket: WebSocket, connection: Duplex): void {
+  attach(webSocket: WebSocket, connection: Duplex, context: RequestContext): void {
     this.#client = { webSocket, connection, progress: new ReadProgress(webSocket) };
     const { progress } = this.#client;
     webSocket.on('error', ignore);
@@ -97,7 +102,7 @@ export class LinkedSocket implements OutgoingRequest {
       if (connection.writableNeedDrain) unanswered = data;
       else webSocket.pong(data);
     });
-    webSocket.on('message', (data) => this.#forward(String(data)));
+    webSocket.on('message', (data) => this.#receive(data as Buffer, context));
     connection.on('drain', () => {
       if (unanswered !== undefined) webSocket.pong(unanswered);
       unanswered = undefined;
@@ -172,6 +177,22 @@ export class LinkedSocket implements OutgoingRequest {
   confirm(size: number): void {
     this.#sentSize -= size;
     if (this.#sentSize < windowSize) this.#client?.webSocket.resume();
+  }
+
+  /** A message is paid for before the link and the BFF have to parse it. */
+  #receive(data: Buffer, context: RequestContext): void {
+    if (context.chargeBytes === undefined) {
+      this.#forward(String(data));
+      return;
+    }
+    this.#received = this.#received
+      .then(() =>
+        this.#ending === undefined ? context.chargeBytes?.(context, messageWeight * data.length) : undefined,
+      )
+      .then(
+        () => this.#forward(String(data)),
+        () => this.end(tryAgainLater, 'The messages exceed the rate of their user.'),
+      );
   }
 
   #forward(text: string): void {
