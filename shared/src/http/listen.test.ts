@@ -4,6 +4,7 @@ import { Agent, createServer, type IncomingMessage, request, type ServerResponse
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { until } from '@grapevine/test/fixtures/until.ts';
 import { listen } from './listen.ts';
 
 test('a request on an idle connection is answered while the server stops, and the connection closes after it', async () => {
@@ -56,4 +57,23 @@ test('streams that are opened while the server stops end too', async () => {
   socket.write('GET / HTTP/1.1\r\nHost: test\r\n\r\n');
   assert.match(await text(socket), /begun/);
   await stopped;
+});
+
+test('a connection that is accepted after the deadline does not keep the server from stopping', async (t) => {
+  const server = createServer(() => {});
+  const options = { name: 'test', host: '127.0.0.1', port: 0, portFlag: '-', drainMs: 0, idleGraceMs: 30_000 };
+  const http = await listen(server, options);
+  const socket = connect(http.port, '127.0.0.1').on('error', () => {});
+  // The deadline passes before the event loop looks at the network again.
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const stopped = http.stop();
+  t.mock.timers.tick(1);
+  t.mock.timers.reset();
+  socket.resume().write('GET / HTTP/1.1\r\nHost: test\r\n\r\n');
+  try {
+    await until('the connection is closed', () => socket.closed, 5_000);
+  } finally {
+    socket.destroy();
+    await stopped;
+  }
 });

@@ -67,7 +67,12 @@ async function close(server: Server, options: ListenOptions): Promise<void> {
   const { drainMs, idleGraceMs: idleMs = 0, endStreams = () => {} } = options;
   endStreams();
   const streams = setInterval(endStreams, idleCheckMs);
-  const deadline = setTimeout(() => server.closeAllConnections(), drainMs);
+  let overdue: NodeJS.Timeout | undefined;
+  const deadline = setTimeout(() => {
+    server.closeAllConnections();
+    // A connection may be accepted, or finish its TLS handshake, after the deadline.
+    overdue = setInterval(() => server.closeAllConnections(), idleCheckMs);
+  }, drainMs);
   let checks: NodeJS.Timeout | undefined;
   // Timers run before network events. After `setImmediate`, a connection whose request has arrived is not idle.
   const closeIdle = (): void => void setImmediate(() => server.closeIdleConnections());
@@ -94,6 +99,7 @@ async function close(server: Server, options: ListenOptions): Promise<void> {
     clearTimeout(deadline);
     clearTimeout(grace);
     clearInterval(checks);
+    clearInterval(overdue);
     clearInterval(streams);
     if (idleMs > 0) server.close();
   }
