@@ -159,6 +159,15 @@ test('credentials are rejected at the host names of other cells, and if they nam
   assert.equal(await outcome(undefined, { path: '/console/', host: 'us.example' }), 'us');
 });
 
+test('a request that names an unknown cell counts for the rate of its own principal, and no other', async () => {
+  const rateLimit = { principal: { perSecond: 1, burst: 1 } };
+  const to = await startGateway({ eu: eu.config, us: us.config }, { rateLimit, revocations: { upstreams: [] } });
+  const mistaken = () => outcome({ cell: 'us', sub: 'eu/ada' }, { 'grapevine-cell': 'asia', to });
+  assert.equal(await mistaken(), 'UNKNOWN_CELL');
+  assert.equal(await outcome({ cell: 'eu', sub: 'ada' }, { to }), 'eu');
+  await until('it is limited', async () => (await mistaken()) === 'RATE_LIMITED');
+});
+
 test('only the BFFs of its cell accept an identity', async () => {
   await outcome({ cell: 'eu' }, { path: '/mobile/v1/identity' });
   const header = eu.received.find(({ url }) => url === '/mobile/v1/identity').headers['grapevine-identity'];

@@ -32,9 +32,10 @@ export function chooseCell(cells: readonly Cell[], upstreams: UpstreamPool): Ste
     const { context, headers } = request;
     const { identity, route } = context;
     const ofHost = byHost(hostNameOf(headers.host));
+    // Set first, because a refusal counts for the rate of the principal in its own cell.
+    if (identity !== undefined) context.cell = named(identity.cell ?? '');
     const expected = headers[cellHeader] === undefined ? undefined : named(String(headers[cellHeader]));
-    const own = identity === undefined ? undefined : named(identity.cell ?? '');
-    const cell = own ?? ofHost ?? expected ?? anyServing(route?.upstream);
+    const cell = context.cell ?? ofHost ?? expected ?? anyServing(route?.upstream);
     context.cell = cell;
     if (ofHost !== undefined && ofHost !== cell) throw wrongCell(request, cell, 'the host name', ofHost);
     if (expected !== undefined && expected !== cell) throw wrongCell(request, cell, 'Grapevine-Cell', expected);
