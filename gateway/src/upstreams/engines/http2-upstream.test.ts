@@ -9,7 +9,9 @@ const ignore = () => {};
 
 /** Returns a function that sends a request, and the streams of all requests so far. */
 async function start(t) {
-  const server = createServer((_request, response) => response.end()).listen(0, '127.0.0.1');
+  const held = Promise.withResolvers();
+  const server = createServer(({ url }, response) => (url === '/held' ? held.resolve(response) : response.end()));
+  server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   const upstream = new Http2Upstream(`http://127.0.0.1:${server.address().port}`, { connectMs: 60_000 });
   const streams = [];
@@ -20,11 +22,11 @@ async function start(t) {
     upstream.destroy();
     server.close();
   });
-  const send = () =>
+  const send = (path = '/') =>
     new Promise((ended, failed) => {
-      upstream.send({ method: 'GET', path: '/', headers: [] }, { started: ignore, received: ignore, ended, failed });
+      upstream.send({ method: 'GET', path, headers: [] }, { started: ignore, received: ignore, ended, failed });
     });
-  return { send, streams, upstream };
+  return { send, streams, upstream, held: held.promise };
 }
 
 test('a connection is replaced before it has used up the ids of its streams', async (t) => {
@@ -51,18 +53,20 @@ test('an idle connection is closed, even if an earlier request on it was quiet f
   assert.ok(session.closed);
 });
 
-test('a connection is replaced before its server would close it for cancelled requests', async (t) => {
-  const { send, streams, upstream } = await start(t);
-  const first = send();
+test('a connection is replaced after many cancelled requests, and closes after its last open one', async (t) => {
+  const { send, streams, upstream, held } = await start(t);
+  const lasting = send('/held');
   const { session } = streams[0];
-  await Promise.all([first, once(streams[0], 'close')]);
+  const response = await held;
   for (let count = 0; count < 500; count++) {
-    assert.ok(!session.closed);
     const request = upstream.send({ method: 'GET', path: '/', headers: [] }, {});
+    assert.ok(streams.at(-1).session === session);
     const closed = new Promise((resolve) => streams.at(-1).once('close', resolve));
     request.cancel();
     await closed;
   }
-  assert.ok(session.closed);
-  await send();
+  const next = send();
+  assert.ok(streams.at(-1).session !== session);
+  response.end();
+  await Promise.all([next, lasting, once(session, 'close')]);
 });
