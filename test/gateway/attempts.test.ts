@@ -4,6 +4,7 @@ import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-ups
 import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { decodeJwt } from 'jose';
+import { until } from '../fixtures/until.ts';
 
 /** Starts a gateway whose upstream `name` has two instances. */
 async function start(t, name: string, settings = {}) {
@@ -34,6 +35,8 @@ for (const [what, query, init, isTimed] of [
   ['a query in the URL', '?query={overview}', {}, true],
   ['a sync that waits', '', { method: 'POST', body: '{"query":"{ sync(wait: 25) }"}' }, false],
   ['a sync in the URL that waits', '?query={sync(wait:25)}', {}, false],
+  ['a sync with an escape of JSON', '', { method: 'POST', body: '{"query":"{ sync(w\\u0061it: 25) }"}' }, false],
+  ['a sync with an escape in the URL', '?query={sync(w%61it:25)}&malformed=%', {}, false],
 ]) {
   test(`at /mobile/graphql, the time of ${what} ${isTimed ? 'counts' : 'does not count'} against a BFF`, async (t) => {
     const { gateway, instances } = await start(t, 'mobile');
@@ -48,3 +51,18 @@ for (const [what, query, init, isTimed] of [
     assert.equal(/"latencyMs": ?[1-9]/.test(status), isTimed);
   });
 }
+
+test('at /mobile/graphql, queries that hang count as load of their BFF', async (t) => {
+  const { gateway, instances } = await start(t, 'mobile', { upstreamMaxInFlight: 1 });
+  const waiting = [];
+  for (const instance of instances) {
+    instance.respondWith((_request, response) => void (waiting.push(response) > 2 && response.end('{}')));
+  }
+  const ask = () => gateway.fetch('/mobile/graphql?query={overview}');
+  const responses = [ask(), ask()];
+  await until('both have arrived', () => waiting.length === 2);
+  const { status } = await ask();
+  for (const response of waiting) response.end();
+  await Promise.all(responses);
+  assert.equal(status, 503);
+});

@@ -1,4 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
+import { unescape as decodeUrl } from 'node:querystring';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { SignIdentity } from '../../identify/upstream-identities.ts';
 import { rateKeyOf } from '../../limit/address-key.ts';
@@ -9,7 +10,7 @@ import { callTimeoutMs, hasRpcMessages } from '../../rpc/rpc-protocol.ts';
 import { affinityOf, withInstanceCookie } from '../choice/sticky.ts';
 import type { UpstreamPool } from '../choice/upstream-pool.ts';
 import { Exchange, type ExchangeOptions } from '../engines/exchange.ts';
-import { StreamedBody } from '../engines/request-body.ts';
+import { type RequestBody, StreamedBody } from '../engines/request-body.ts';
 import type { UpstreamResponse } from '../engines/upstream-response.ts';
 import { forwardedHeaders } from './forwarded-headers.ts';
 
@@ -70,6 +71,7 @@ export class Forwarder {
     const { timeoutMs, deadlineMs } = route.config;
     const ownMs = Math.min(timeoutMs ?? Infinity, deadlineMs ?? Infinity);
     const group = this.#upstreams.group(upstream);
+    const isLongPoll = mayWait(route, url, body);
     const exchange = new Exchange({
       engine: route.engine,
       route: route.config.name,
@@ -88,11 +90,11 @@ export class Forwarder {
         this.#clock.monotonicMs() + Math.min(callMs ?? Infinity, deadlineMs ?? callMs ?? this.#times.deadlineMs),
       hedgeAfterMs: group.sticky === undefined ? route.config.hedgeAfterMs : undefined,
       affinity: affinityOf(request, group),
-      isTimed: !(body instanceof StreamedBody) && !mayWait(route, url, body),
+      isTimed: !isLongPoll && !(body instanceof StreamedBody),
       client: context,
       hasClientDeadline: clientMs !== undefined && clientMs <= ownMs,
       isCall,
-      isLongPoll: route.config.longPoll,
+      isLongPoll,
       onInterim,
     });
     const response = group.send(exchange);
@@ -105,8 +107,11 @@ export class Forwarder {
 }
 
 /** Whether the upstream may wait for news, so that a late response says nothing about it. */
-function mayWait({ config: { longPoll, longPollWord: word } }: Route, url: string, body: Buffer | undefined): boolean {
-  return longPoll && (word === undefined || url.includes(word) || body?.includes(word) === true);
+function mayWait({ config: { longPoll, longPollWord: word } }: Route, url: string, body: RequestBody): boolean {
+  if (!longPoll) return false;
+  if (word === undefined || body instanceof StreamedBody) return true;
+  // A caller who could hide the word in an escape of JSON or of the URL could make any instance look as if it hung.
+  return [decodeUrl(url), body ?? ''].some((text) => text.includes(word) || text.includes('\\u00'));
 }
 
 function withoutConditions(headers: IncomingHttpHeaders): IncomingHttpHeaders {

@@ -172,7 +172,7 @@ const routeSchema = z
       .regex(/^\w{1,64}$/, 'expected a word such as wait')
       .optional()
       .describe(
-        'For a route with `longPoll` that also has quick requests: the upstream waits only if the URL or the body contains this word. Other requests count against an instance if they hang. Default: all may wait.',
+        'For a route with `longPoll` that also has quick requests: the upstream waits only if the URL or the body contains this word. Other requests are forwarded as on a route without `longPoll`, so they count against an instance if they hang. Default: all may wait.',
       ),
     cache: z
       .boolean()
