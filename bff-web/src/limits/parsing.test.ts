@@ -85,6 +85,19 @@ test('known documents with few variables work while the quota is used up', async
   }
 });
 
+test('on a WebSocket too, and they keep their place among the other operations', async () => {
+  const pair = () => [{ query: refusedDocument() }, { query: known }];
+  const responses = (await overWebSocket(userOf('trudy'), ...pair(), ...pair(), ...pair())).map(JSON.parse);
+  const codes = responses.map(({ payload }) => payload[0].extensions.code);
+  assert.deepEqual(
+    responses.map(({ id }) => Number(id)),
+    [0, 1, 2, 3, 4, 5],
+  );
+  assert.ok(codes.includes('RATE_LIMITED'));
+  // The query has passed the quota, and is refused only because WebSockets do not carry queries.
+  assert.deepEqual([codes[1], codes[3], codes[5]], Array(3).fill('BAD_REQUEST'));
+});
+
 test('an end user cannot send more values than any valid request has', async () => {
   const params = { query: known, variables: { unused: Array(20_000).fill(1) } };
   assert.match(await overHttp(userOf('one'), params), /PAYLOAD_TOO_LARGE/);

@@ -3,7 +3,7 @@ import type { Documents } from '@grapevine/shared/bff/graphql/documents.ts';
 import { graphQLErrorOf } from '@grapevine/shared/bff/graphql/graphql-errors.ts';
 import { type PlannedOperation, rootFieldsOf, rulesOf } from '@grapevine/shared/bff/graphql/operation-cost.ts';
 import type { Transport } from '@grapevine/shared/bff/graphql/transport.ts';
-import { spendOnJson } from '@grapevine/shared/bff/quotas/parsing-points.ts';
+import { freeJsonCharacters, type Spend, spendOnJson } from '@grapevine/shared/bff/quotas/parsing-points.ts';
 import type { Quotas } from '@grapevine/shared/bff/quotas/quotas.ts';
 import { isEndUser } from '@grapevine/shared/end-users/end-user.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -45,11 +45,14 @@ export async function startOperation(
   };
   try {
     if (isEndUser(caller.identity)) await quotas.operations.take(caller.identity.subject, 1);
-    const { params, document } = await quotas.parse(caller.identity, (spend) => {
+    const params = persisted.resolve(payload as GraphQLParams);
+    const { query = '' } = params;
+    const read = (spend: Spend) => {
       spendOnJson(spend, json);
-      const resolved = persisted.resolve(payload as GraphQLParams);
-      return { params: resolved, document: documents.read(resolved.query ?? '', spend) };
-    });
+      return documents.read(query, spend);
+    };
+    const isFree = json.length < freeJsonCharacters && documents.isFree(query);
+    const document = await quotas.parse(caller.identity, read, isFree);
     if ('errors' in document) return document;
     const { schema, contextFactory, execute, subscribe } = yoga.getEnveloped({ transport, params });
     const operationName = params.operationName || undefined;

@@ -113,12 +113,12 @@ export class Quotas {
 
   /**
    * Runs `work`, which parses or validates input of any caller, and says what it spends. That counts even if it throws.
-   * The calls for one caller run in their order.
+   * The calls for one caller run in their order. Work that `isFree` runs even if the quota is used up.
    */
-  parse<Result>(identity: Identity, work: (spend: Spend) => Result): Result | Promise<Result> {
+  parse<Result>(identity: Identity, work: (spend: Spend) => Result, isFree = false): Result | Promise<Result> {
     if (!isEndUser(identity)) return work(undefined);
     return this.#parsingTurns.run(identity.subject, async () => {
-      await this.#parsing.take(identity.subject, 0);
+      if (!isFree) await this.#parsing.take(identity.subject, 0);
       return work((points) => void this.#parsing.add(identity.subject, Math.ceil(points)));
     });
   }
