@@ -98,6 +98,17 @@ test('on a WebSocket too, and they keep their place among the other operations',
   assert.deepEqual([codes[1], codes[3], codes[5]], Array(3).fill('BAD_REQUEST'));
 });
 
+test('even the shortest documents are charged for their validation and their errors', async () => {
+  for (const [query, most] of [
+    ['{ a }', 10],
+    ['{ a b c d e f g h i j }', 4],
+  ]) {
+    const responses = await overWebSocket(userOf(query), ...Array(50).fill({ query }));
+    // A new second may begin between two of them.
+    assert.ok(responses.filter((response) => !response.includes('RATE_LIMITED')).length <= 2 * most, query);
+  }
+});
+
 test('an end user cannot send more values than any valid request has', async () => {
   const params = { query: known, variables: { unused: Array(20_000).fill(1) } };
   assert.match(await overHttp(userOf('one'), params), /PAYLOAD_TOO_LARGE/);

@@ -75,6 +75,7 @@ export class Documents {
     try {
       const document = parseDocument(text, this.#maxTokens, spend);
       const errors = this.#validate(document, spend);
+      spend?.(points.validation + errors.length * points.validationError);
       if (errors.length > 0) return { errors };
       const valid = { document, pointsPerUse: introspectionFieldsOf(document) * points.introspectionField };
       this.#valid.set(text, valid);

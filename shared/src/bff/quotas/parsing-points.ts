@@ -12,6 +12,10 @@ export const points = {
   jsonCharacter: 1 / 250,
   documentCharacter: 1 / 20,
   documentToken: 2,
+  /** Setting up the rules takes as long for the shortest document as for any other. */
+  validation: 100,
+  /** Each has a stack trace, and may search the schema for similar names. */
+  validationError: 30,
   comparedPair: 1 / 2,
   /** Each is resolved for many types or fields of the schema. */
   introspectionField: 50,
