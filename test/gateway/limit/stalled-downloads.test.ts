@@ -65,13 +65,16 @@ test('by HTTP/2, a client can stall even small responses, and these make room to
   const session = connectHttp2(gateway.url, { settings: { initialWindowSize: 0 } }).on('error', () => {});
   t.after(() => session.destroy());
   await once(session, 'localSettings');
+  const errors = [];
   for (const address of [hoarder, hoarder]) {
-    const stream = session.request({ ':path': '/files/small', 'x-forwarded-for': address }).on('error', () => {});
+    const stream = session.request({ ':path': '/files/small', 'x-forwarded-for': address });
+    stream.on('error', ({ code }) => errors.push(code));
     await once(stream, 'response');
   }
   assert.equal(await statusFor(other), 503);
   gateway.clock.advance(2_000);
   assert.deepEqual([await statusFor(hoarder), await statusFor(other)], [503, 200]);
+  await until('one download is reset', () => errors.join() === 'ERR_HTTP2_STREAM_ERROR', 5_000);
 });
 
 for (const [what, path, addresses] of [
