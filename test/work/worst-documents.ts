@@ -30,6 +30,10 @@ export const worstDocuments: Readonly<Record<string, readonly [size: number, tex
     980,
     (n) => `${page('...F0 '.repeat(n))} ${fragments(1, () => 'totalCount')}`,
   ],
+  'repeated fields that spread the same fragments': [
+    100,
+    (n) => `{ topic(name: "a") { ${`messages { ${spreads(7)} } `.repeat(n)} } } ${fragments(7, () => 'totalCount')}`,
+  ],
   'a chain of fragments': [240, (n) => `${page('...F0')} ${chain(n, '')}`],
   'a chain of fragments with fields': [220, (n) => `${page('...F0')} ${chain(n, 'totalCount')}`],
   'fragments that spread the next one twice': [

@@ -20,8 +20,9 @@ test('the pairs within a fragment count once, however often it is used', () => {
 });
 
 test('counting ends for fragments that double at each level, and for cycles', () => {
-  const doubling = times(100, (i) => `fragment F${i} on T { a { ...F${i + 1} } b { ...F${i + 1} } }`);
-  assert.ok(pairsIn(`{ ...F0 ...F0 } ${doubling}`, 10_000) > 10_000);
+  const doubling = (f) => times(100, (i) => `fragment ${f}${i} on T { a { ...${f}${i + 1} } b { ...${f}${i + 1} } }`);
+  assert.ok(pairsIn(`{ ...F0 ...G0 } ${doubling('F')} ${doubling('G')}`, 10_000) > 10_000);
+  assert.ok(pairsIn(`{ ...F0 ...F0 } ${doubling('F')}`) < 1_000);
   assert.ok(pairsIn('{ ...A } fragment A on T { a ...B } fragment B on T { a ...A }') < 100);
 });
 
@@ -30,4 +31,11 @@ test('tools and components with their own fragments stay far below the default l
   const components = times(40, (i) => `fragment C${i} on Message { id __typename field${i} }`);
   const lists = times(10, (i) => `l${i}: messages { edges { node { id __typename ...Row } } }`);
   assert.ok(pairsIn(`{ ${lists} } fragment Row on Message { ${times(40, (i) => `...C${i}`)} } ${components}`) < 5_000);
+});
+
+test('the fields of a fragment count once at a place, however many components spread it there', () => {
+  const shared = ['Author', 'Time'].map((name) => `fragment ${name} on T { id __typename ${name} { a b c } x${name} }`);
+  const components = times(30, (i) => `fragment C${i} on T { id __typename field${i} ...Author ...Time }`);
+  const pairs = pairsIn(`{ message { ${times(30, (i) => `...C${i}`)} } } ${components} ${shared.join(' ')}`);
+  assert.ok(pairs < 7_000, `${pairs} pairs`);
 });

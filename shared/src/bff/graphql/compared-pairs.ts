@@ -1,15 +1,15 @@
-import { type DocumentNode, Kind, type SelectionSetNode } from 'graphql';
+import { type DocumentNode, Kind, type SelectionNode, type SelectionSetNode } from 'graphql';
 import { fragmentsOf } from './document-limits.ts';
 
 /** A place in a result, as a part of a document selects it. */
 interface Place {
-  /** How many fields and fragments select it. */
-  readonly selectors: number;
+  /** The fields and spreads that select it. Each counts once, even if several fragments lead to it. */
+  readonly selectors: ReadonlySet<SelectionNode>;
   /** By alias. */
   readonly below: ReadonlyMap<string, Place>;
 }
 
-const leaf: Place = { selectors: 1, below: new Map() };
+const empty: Place = { selectors: new Set(), below: new Map() };
 
 /**
  * Counts the pairs of fields or fragments that select the same place of a result, and stops soon after `most`.
@@ -21,40 +21,49 @@ export function countComparedPairs(document: DocumentNode, most: number): number
   const known = new Map<SelectionSetNode, Place>();
   let pairs = 0;
 
-  const merge = (parts: readonly Place[]): Place => {
-    if (parts.length === 1 || pairs > most) return parts[0] ?? leaf;
-    let selectors = 0;
-    const byAlias = new Map<string, Place[]>();
+  const merge = (parts: ReadonlySet<Place>): Place => {
+    const [first = empty] = parts;
+    if (parts.size === 1 || pairs > most) return first;
+    const selectors = new Set<SelectionNode>();
+    const byAlias = new Map<string, Set<Place>>();
     for (const part of parts) {
-      // The further fields of a fragment count too, because they are copied wherever it is spread.
-      pairs += selectors * part.selectors + Math.max(part.below.size - 1, 0);
-      selectors += part.selectors;
-      for (const [alias, place] of part.below) byAlias.getOrInsertComputed(alias, () => []).push(place);
+      const before = selectors.size;
+      for (const selector of part.selectors) selectors.add(selector);
+      const added = selectors.size - before;
+      // Known selectors and the further fields of a fragment count once, because they are looked up at each spread.
+      pairs += before * added + (part.selectors.size - added) + Math.max(part.below.size - 1, 0);
+      for (const [alias, place] of part.below) byAlias.getOrInsertComputed(alias, () => new Set()).add(place);
     }
     return { selectors, below: new Map(byAlias.entries().map(([alias, places]) => [alias, merge(places)])) };
   };
 
-  const collect = (set: SelectionSetNode, parts: Place[]): Place[] => {
+  const selectedBy = (selector: SelectionNode, set: SelectionSetNode | undefined): Place => {
+    const { selectors, below } = placeOf(set);
+    pairs += selectors.size;
+    return { selectors: new Set(selectors).add(selector), below };
+  };
+
+  const collect = (set: SelectionSetNode, parts: Set<Place>): Set<Place> => {
     for (const selection of set.selections) {
       if (selection.kind === Kind.INLINE_FRAGMENT) collect(selection.selectionSet, parts);
       else if (selection.kind === Kind.FRAGMENT_SPREAD)
-        parts.push(placeOf(fragments.get(selection.name.value)?.selectionSet));
+        parts.add(selectedBy(selection, fragments.get(selection.name.value)?.selectionSet));
       else {
         const { name, alias = name, selectionSet } = selection;
-        parts.push({ selectors: 0, below: new Map([[alias.value, placeOf(selectionSet)]]) });
+        parts.add({ ...empty, below: new Map([[alias.value, selectedBy(selection, selectionSet)]]) });
       }
     }
     return parts;
   };
 
   const placeOf = (set: SelectionSetNode | undefined): Place => {
-    if (set === undefined) return leaf;
+    if (set === undefined || pairs > most) return empty;
     if (!known.has(set)) {
       // A cycle of fragments ends here. Another rule refuses it.
-      known.set(set, leaf);
-      known.set(set, merge(collect(set, [leaf])));
+      known.set(set, empty);
+      known.set(set, merge(collect(set, new Set())));
     }
-    return known.get(set) ?? leaf;
+    return known.get(set) ?? empty;
   };
 
   for (const definition of document.definitions) if ('selectionSet' in definition) placeOf(definition.selectionSet);
