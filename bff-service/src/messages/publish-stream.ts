@@ -21,7 +21,7 @@ const maxWaitingLength = 512 * 1024;
 /** Such characters in one request. Each takes up to three bytes, and every node accepts requests of 1 MiB. */
 const maxRequestLength = 256 * 1024;
 
-/** Errors after which the message is certainly not stored, and whose cause usually passes soon. */
+/** Errors whose cause usually passes soon. After them, a message without an idempotency key is certainly not stored. */
 const passing: ReadonlySet<ErrorCode> = new Set(['OVERLOADED', 'UNAVAILABLE']);
 /** Mean milliseconds between two attempts while no node accepts messages. */
 const retryMs = 250;

@@ -3,6 +3,7 @@ import { isEndUser } from '../../end-users/end-user.ts';
 import type { GrapevineError } from '../../errors/grapevine-error.ts';
 import type { Caller } from '../cluster-client/caller.ts';
 import { ClusterClient, type PublishOrder } from '../cluster-client/cluster-client.ts';
+import { mayBeStored } from '../cluster-client/nodes/responses.ts';
 import type { Quotas } from './quotas.ts';
 
 /** What a node keeps for a message besides its content: topic, author, keys, hashes and index records. */
@@ -34,8 +35,10 @@ export class FairClusterClient extends ClusterClient {
     if (!isEndUser(identity)) return super.publishIf(...args);
     const bytes = messageBytes(message);
     // A refusal makes the owner write an empty plan. After a failure, the next owner may store the message.
-    const spent = ({ code, status }: GrapevineError): number =>
-      code === 'RATE_LIMITED' ? 0 : status < 500 || code === 'QUEUE_FULL' ? overheadBytes : bytes;
+    const spent = (error: GrapevineError): number => {
+      if (mayBeStored(error) || (error.status >= 500 && error.code !== 'QUEUE_FULL')) return bytes;
+      return error.code === 'RATE_LIMITED' ? 0 : overheadBytes;
+    };
     return this.#quotas.publish(identity.subject, { messages: 1, bytes }, () => super.publishIf(...args), spent);
   }
 

@@ -9,6 +9,7 @@ import { systemClock } from '../../ports/clock.ts';
 import { SeededRandom } from '../../ports/random.ts';
 import { Feeds } from '../cluster-client/feeds/feeds.ts';
 import { ModelCluster } from '../cluster-client/feeds/model-cluster.fixture.ts';
+import { afterUnknownOutcome } from '../cluster-client/nodes/responses.ts';
 import { Quotas } from './quotas.ts';
 
 function start(t, config) {
@@ -33,6 +34,14 @@ function start(t, config) {
   };
   return { quotas, registry, cluster, subscribe, run };
 }
+
+test('stored bytes count if an attempt before the refused one may have stored them', async (t) => {
+  const { quotas } = start(t, { storedBytesPerHour: 2_000 });
+  const refusal = afterUnknownOutcome(new GrapevineError('DISK_FULL', ''));
+  const store = () => quotas.store('eve', 2_000, () => Promise.reject(refusal));
+  await assert.rejects(store(), { code: 'DISK_FULL' });
+  await assert.rejects(store(), { code: 'RATE_LIMITED' });
+});
 
 test('stored bytes count for an hour and a day, and refused ones not at all', async (t) => {
   const { quotas, registry } = start(t, { storedBytesPerHour: 2_000, storedBytesPerDay: 4_000 });

@@ -2,11 +2,11 @@ import type { EndUsersConfig } from '../../config/end-users-schema.ts';
 import { isEndUser } from '../../end-users/end-user.ts';
 import type { LimitedPrincipals } from '../../end-users/limited-principals.ts';
 import { Quota } from '../../end-users/quota.ts';
-import type { ErrorCode } from '../../errors/catalogue.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 import type { Identity } from '../../identity/identity.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { Turns } from '../../resilience/turns.ts';
+import { mayBeStored } from '../cluster-client/nodes/responses.ts';
 import { Allowance } from './allowance.ts';
 import type { Spend } from './parsing-points.ts';
 
@@ -26,15 +26,6 @@ const maxWaitMs = 5_000;
  * stored bytes pay for that.
  */
 const bytesPerOperation = 1_024;
-
-/** After these errors, the messages of a publish may be stored. */
-const mayBeStored: ReadonlySet<ErrorCode> = new Set([
-  'INTERNAL',
-  'OUTCOME_UNKNOWN',
-  'TOO_FEW_COPIES',
-  'UPSTREAM_FAILED',
-  'UPSTREAM_TIMEOUT',
-]);
 
 /**
  * What each end user may use of one BFF. Methods take the principal of an end user, and throw `RATE_LIMITED` above a
@@ -100,7 +91,7 @@ export class Quotas {
     principal: string,
     bytes: number,
     publish: () => Promise<Result>,
-    spent = ({ code }: GrapevineError): number => (mayBeStored.has(code) ? bytes : 0),
+    spent = (error: GrapevineError): number => (mayBeStored(error) ? bytes : 0),
   ): Promise<Result> {
     const taken: Allowance[] = [];
     try {

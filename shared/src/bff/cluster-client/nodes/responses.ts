@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { describeIssues } from '../../../contracts/input/parse.ts';
 import { errorFromProblem } from '../../../contracts/problem.ts';
-import type { ErrorCode } from '../../../errors/catalogue.ts';
+import { catalogue, type ErrorCode } from '../../../errors/catalogue.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import type { ChannelResponse } from '../../../node-calls/json-call.ts';
 import { NodeFailure, NotAccepted } from '../../../node-calls/node-failure.ts';
@@ -81,6 +81,22 @@ export function refusalOf(response: ChannelResponse): GrapevineError | NodeFailu
 export function mayRetryElsewhere(error: NodeFailure | GrapevineError, repeatable: boolean): boolean {
   if (error instanceof NodeFailure) return error.kind === 'refused' || repeatable;
   return didNothing.has(error.code) || (nodeErrors.has(error.code) && repeatable);
+}
+
+class AfterUnknownOutcome extends GrapevineError {}
+
+/** Returns the error of a publish whose earlier attempt had an unknown outcome. Only a final refusal settles that. */
+export function afterUnknownOutcome(error: GrapevineError): GrapevineError {
+  if (mayBeStored(error) || !catalogue[error.code].retryable) return error;
+  const message = `${error.message} An earlier attempt may have stored the messages.`;
+  // This code promises that they are not stored.
+  if (error.code === 'QUEUE_FULL') return new GrapevineError('UPSTREAM_FAILED', message);
+  return new AfterUnknownOutcome(error.code, message, error);
+}
+
+/** Whether the messages of a publish may be stored after `error`. */
+export function mayBeStored(error: GrapevineError): boolean {
+  return error instanceof AfterUnknownOutcome || nodeErrors.has(error.code) || error.code === 'TOO_FEW_COPIES';
 }
 
 /** Returns the name of the owner, if another node than the one that was asked owns the group. */

@@ -7,6 +7,7 @@ import { forwardHeader } from '../../../contracts/headers.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import { NodeFailure } from '../../../node-calls/node-failure.ts';
 import { ada, clientInMemory } from '../cluster-client.fixture.ts';
+import { mayBeStored } from './responses.ts';
 
 const requestTimeoutMs = 10_000;
 const stepMs = 125;
@@ -93,6 +94,30 @@ test('a publish with a key keeps it in every attempt, and has at most two rounds
     assert.ok(result.requests.length <= 8);
     assert.ok(result.requests.every(({ body }) => body.includes('"idempotencyKey":"once"')));
   }));
+
+test('the error of a publish with a key does not hide an earlier unknown outcome', (t) =>
+  check(plans('QUEUE_FULL'), async (plan) => {
+    const { outcomes, error } = await run(t, plan, published, publish({ idempotencyKey: 'once' }));
+    if (outcomes.length === 0 || final.includes(outcomes.at(-1))) return;
+    const isUnknown = outcomes.some((outcome) => unknown.includes(outcome));
+    assert.equal(mayBeStored(error), isUnknown, outcomes.join());
+    assert.equal(error.code === 'QUEUE_FULL', !isUnknown && outcomes.at(-1) === 'QUEUE_FULL', outcomes.join());
+  }));
+
+test('a later refusal keeps its code, unless that promises that the message is not stored', async (t) => {
+  const message = { topic: 'news', key: 'a', body: 'x', idempotencyKey: 'once' };
+  const publishIf = (client, caller) => client.publishIf(caller, { message, newest: null });
+  const codes = { DISK_FULL: 'DISK_FULL', refused: 'UNAVAILABLE', QUEUE_FULL: 'UPSTREAM_FAILED' };
+  for (const call of [publish(message), publishIf]) {
+    for (const [last, code] of Object.entries(codes)) {
+      const { error } = await run(t, { script: ['broken'], last }, published, call);
+      assert.equal(error.code, code);
+      assert.match(error.message, /earlier attempt may have stored/);
+    }
+  }
+  const { error } = await run(t, { script: ['broken'], last: 'KEY_CHANGED' }, published, publishIf);
+  assert.deepEqual([error.code, error.message], ['KEY_CHANGED', 'Scripted.']);
+});
 
 test('a read asks up to three nodes for what is missing, and none again that lacks it', (t) =>
   check(plans('NOT_FOUND', 'NOT_FOUND', 'NOT_FOUND', 'NOT_FOUND'), async (plan) => {

@@ -9,7 +9,7 @@ import type { Caller } from '../caller.ts';
 import { type Call, type CallOptions, type CallResponse, callOf } from './call.ts';
 import type { KnownNode } from './known-node.ts';
 import type { NodeDirectory } from './node-directory.ts';
-import { failureAsError, mayHaveMoved, mayRetryElsewhere, ownerIn } from './responses.ts';
+import { afterUnknownOutcome, failureAsError, mayHaveMoved, mayRetryElsewhere, ownerIn } from './responses.ts';
 
 /** Attempts in a row that may fail. Further ones rarely help, and put more load on the remaining nodes. */
 const maxFailures = 4;
@@ -77,6 +77,8 @@ export class Search<Name extends OperationName> {
   #call: Call;
   #current: Round | undefined;
   #rounds = 0;
+  /** Whether it is a publish that an earlier attempt may have stored. */
+  #mayBeStored = false;
 
   constructor(parts: SearchParts, caller: Caller, name: Name, request: RequestOf<Name>, options?: CallOptions) {
     this.#parts = parts;
@@ -148,6 +150,8 @@ export class Search<Name extends OperationName> {
   #failed(node: KnownNode, failure: Failure): Step {
     const round = this.#round;
     if (!mayRetryElsewhere(failure, round.call.repeatable)) return this.#endRound(failure);
+    const isPublish = round.call.operation === 'publish' || round.call.operation === 'publishIf';
+    this.#mayBeStored ||= isPublish && !mayRetryElsewhere(failure, false);
     // An error that a node returned, such as `NOT_YET`, is more useful to the caller than a connection failure.
     if (!(round.failure instanceof GrapevineError && failure instanceof NodeFailure)) round.failure = failure;
     // The connection may have been closed while it was idle. The node gets one more attempt if no better one is left.
@@ -164,15 +168,19 @@ export class Search<Name extends OperationName> {
     const error = failure instanceof GrapevineError ? failure : failureAsError(failure, call.repeatable, this.#whom);
     const named = ownerIn(error);
     const isMoving = named !== undefined || (owner !== undefined && mayHaveMoved(error));
-    if (call.ownerOf === undefined || !isMoving) return { next: 'done', result: error };
+    if (call.ownerOf === undefined || !isMoving) return this.#failWith(error);
     nodes.owners.set(call.ownerOf, named);
     this.#current = undefined;
     // The other nodes name the last owner until they notice that it has stopped. Nodes that disagree name each other.
     const ms = named === undefined || this.#owners.includes(named) ? takeoverMs : 0;
     if (ms >= this.#leftMs || this.#caller.signal?.aborted === true) {
-      return { next: 'done', result: named === undefined ? error : stillChanging(call.ownerOf) };
+      return this.#failWith(named === undefined ? error : stillChanging(call.ownerOf));
     }
     return ms > 0 ? { next: 'wait', ms } : { next: 'this owner' };
+  }
+
+  #failWith(error: GrapevineError): Step {
+    return { next: 'done', result: this.#mayBeStored ? afterUnknownOutcome(error) : error };
   }
 
   /** A round begins only when it is needed, because other calls may find the owner while this one waits. */
