@@ -1,4 +1,3 @@
-import { definedOnly } from '../../contracts/input/defined-only.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 
 /** Removes the index of the message from errors of a publish, for APIs that publish only one message. */
@@ -8,10 +7,7 @@ export async function ofOne<Outcome>(publish: Promise<Outcome>): Promise<Outcome
   } catch (error) {
     if (!(error instanceof GrapevineError) || !('message' in error.extensions)) throw error;
     const { message: _index, messages: _indexes, ...extensions } = error.extensions;
-    throw new GrapevineError(error.code, error.message, {
-      ...definedOnly({ retryAfterSeconds: error.retryAfterSeconds }),
-      extensions,
-      cause: error,
-    });
+    const { code, message, retryAfterSeconds } = error;
+    throw new GrapevineError(code, message, { retryAfterSeconds, extensions, cause: error });
   }
 }

@@ -15,8 +15,8 @@ import { traced } from '../../../telemetry/tracing/current-span.ts';
 import { traceparentHeader } from '../../../telemetry/tracing/traceparent.ts';
 import type { Caller } from '../caller.ts';
 import { type CallOptions, type CallResponse, callOf } from './call.ts';
-import type { KnownNode, NodeOptions } from './known-node.ts';
-import { isChosenByCaller, NodeDirectory } from './node-directory.ts';
+import type { KnownNode } from './known-node.ts';
+import { type DirectoryOptions, isChosenByCaller, NodeDirectory } from './node-directory.ts';
 import { foundIn, isNodesFault, readResponse, refusalOf } from './responses.ts';
 import { type Attempt, type Failure, Search } from './search.ts';
 
@@ -38,14 +38,11 @@ export type CallObserver = (attempt: {
   readonly ms: number;
 }) => void;
 
-export interface CallsOptions extends NodeOptions {
+export interface CallsOptions extends Omit<DirectoryOptions, 'fetchMembers'> {
   /** Name of the service; also the subject with which it fetches the membership. */
   readonly name: string;
-  /** HTTP base URLs of some nodes; the others are discovered through them. */
-  readonly seeds: readonly string[];
   /** Signs identity headers for the audience `node`. */
   readonly signer: IdentitySigner;
-  readonly random: Random;
   /** Timeout of one call in milliseconds, including retries. A publish may take its own `timeoutMs` in addition. */
   readonly requestTimeoutMs: number;
   /** Receives the outcomes of attempts at nodes, for metrics. */

@@ -44,6 +44,7 @@ export function isChosenByCaller({ node, prefers, affinity = publishAffinity }: 
 }
 
 export interface DirectoryOptions extends NodeOptions {
+  /** HTTP base URLs of some nodes; the others are discovered through them. */
   readonly seeds: readonly string[];
   readonly random: Random;
   /** Fetches the membership from one node; throws if that fails. */

@@ -137,12 +137,12 @@ export class Search<Name extends OperationName> {
     const done = { next: 'done', result: response } as const;
     const missing = rest(response.body);
     if (missing === undefined) return done;
-    this.#call = this.#callWith(missing);
     if (ownerOf !== undefined) nodes.owners.delete(ownerOf);
     // Every other node would name the same owner, which runs an earlier release.
     const { addedIn }: Operation = operations[call.operation];
     if (addedIn !== undefined && owner !== undefined && call.node === owner) return done;
     if (this.#lacking.add(response.node).size > further || !nodes.hasOthers(this.#lacking)) return done;
+    this.#call = this.#callWith(missing);
     this.#current = undefined;
     return { next: 'another node' };
   }

@@ -13,7 +13,6 @@ import type {
   ProofRequest,
   StatementRequest,
 } from '../../../contracts/cluster/audit.ts';
-import { definedOnly } from '../../../contracts/input/defined-only.ts';
 import { limits } from '../../../contracts/limits.ts';
 import type { OperationName, RequestOf, ResponseOf } from '../../../contracts/operations.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
@@ -77,11 +76,7 @@ async function callAt<Name extends OperationName>(
   } catch (error) {
     if (!(error instanceof GrapevineError) || error.status < 500) throw error;
     const { code, message, retryAfterSeconds } = error;
-    throw new GrapevineError(code, message, {
-      ...definedOnly({ retryAfterSeconds }),
-      extensions: { node },
-      cause: error,
-    });
+    throw new GrapevineError(code, message, { retryAfterSeconds, extensions: { node }, cause: error });
   }
 }
 

@@ -1,5 +1,4 @@
 import { consistencyHeader } from '../../../contracts/headers.ts';
-import { definedOnly } from '../../../contracts/input/defined-only.ts';
 import type { PublishIfOrder, PublishIfResponse } from '../../../contracts/messages/publish-if.ts';
 import type { Operation } from '../../../contracts/operation.ts';
 import { type OperationName, operations, type RequestOf, type ResponseOf } from '../../../contracts/operations.ts';
@@ -42,17 +41,8 @@ export class QueueCalls {
   constructor(calls: ClusterCalls) {
     this.#calls = calls;
     this.#lost = new LostLeases(calls.clock, (caller, group, lost) =>
-      this.#call(caller, group, 'abandon', { group, calls: [...lost] }),
+      this.call(caller, group, 'abandon', { group, calls: [...lost] }),
     );
-  }
-
-  /** Calls any node that has work queues. */
-  async callAny<Name extends OperationName>(
-    caller: Caller,
-    name: Name,
-    request: RequestOf<Name>,
-  ): Promise<ResponseOf<Name>> {
-    return (await this.#call(caller, undefined, name, request)).body;
   }
 
   /** Calls the owner of the group that has the name of the message's topic. */
@@ -63,7 +53,7 @@ export class QueueCalls {
     const { topic } = request.message;
     const options = consistency === undefined ? {} : { headers: { [consistencyHeader]: consistency } };
     try {
-      return await this.#call(caller, topic, 'publishIf', request, options);
+      return await this.call(caller, topic, 'publishIf', request, options);
     } catch (error) {
       const isUnknown = error instanceof GrapevineError && (error.code === 'NOT_FOUND' || error.message === noQueues);
       throw namingGroup(isUnknown ? noConditions(topic) : error, topic);
@@ -96,7 +86,7 @@ export class QueueCalls {
     const isLarge = settlements.some(({ result, stack }) => result !== undefined || stack !== undefined);
     const workGroup = name === 'work' && count === 1 && waitMs === 0 && !isLarge ? group : undefined;
     try {
-      const { body } = await this.#call(caller, group, name, request, leases ? { beginAttempt, workGroup } : {});
+      const { body } = await this.call(caller, group, name, request, leases ? { beginAttempt, workGroup } : {});
       const lostCall = name === 'work' ? (body as unknown as WorkResponse).lostCall : undefined;
       if (lostCall !== undefined) reported = this.#lost.report(caller, group, lostCall);
       return body;
@@ -109,8 +99,8 @@ export class QueueCalls {
     }
   }
 
-  /** Calls the owner of `group`, or without one any node. */
-  async #call<Name extends OperationName>(
+  /** Calls the owner of `group`, or without one any node that has work queues. */
+  async call<Name extends OperationName>(
     caller: Caller,
     group: string | undefined,
     name: Name,
@@ -136,11 +126,7 @@ function noConditions(topic: string): GrapevineError {
 function namingGroup(error: unknown, group: string): unknown {
   if (!(error instanceof GrapevineError) || error.status < 500) return error;
   const { code, message, retryAfterSeconds, extensions, cause } = error;
-  return new GrapevineError(code, message, {
-    ...definedOnly({ retryAfterSeconds }),
-    extensions: { ...extensions, group },
-    cause,
-  });
+  return new GrapevineError(code, message, { retryAfterSeconds, extensions: { ...extensions, group }, cause });
 }
 
 /** Whether a node may have leased jobs for an attempt that ended with this error. */
