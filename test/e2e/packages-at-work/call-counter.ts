@@ -2,7 +2,7 @@
  * Loaded into every process of a cluster with `--import`. Each connection to its socket gets the calls of each
  * package's entry function since the previous one, as V8 counted them. The product is not changed for this.
  */
-import { readFileSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { Session } from 'node:inspector/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
@@ -52,7 +52,10 @@ if (isMainThread && folder !== undefined) {
   session.connect();
   await session.post('Profiler.enable');
   await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: false });
+  const path = join(folder, `${process.pid}.sock`);
+  // A process that has replaced itself has the same id, and its first socket remains.
+  rmSync(path, { force: true });
   createServer(async (socket) => socket.end(JSON.stringify(await takeCalls(session))))
-    .listen(join(folder, `${process.pid}.sock`))
+    .listen(path)
     .unref();
 }
