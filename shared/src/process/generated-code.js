@@ -19,7 +19,8 @@ export const noGeneratedCode = '--disallow-code-generation-from-strings';
 export function forbidGeneratedCode(host) {
   const options = host.env['NODE_OPTIONS'] ?? '';
   if (!options.includes(noGeneratedCode)) host.env['NODE_OPTIONS'] = `${options} ${noGeneratedCode}`.trim();
-  if (!canGenerateCode()) return;
+  // A preloaded module may have replaced `Function`, and would do so after every restart.
+  if (host.execArgv.at(-1) === noGeneratedCode || !canGenerateCode()) return;
   if (host.execve === undefined) throw new Error(`Start Node with ${noGeneratedCode}.`);
   host.execve(host.execPath, [host.execPath, ...host.execArgv, noGeneratedCode, ...host.argv.slice(1)], host.env);
 }

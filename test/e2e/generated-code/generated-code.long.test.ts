@@ -80,3 +80,9 @@ test('`grapevine/testing` starts its keeper and `up --single` with the flag, and
   assert.deepEqual(started.flatMap(programsFrom), ['keeper-main', 'grapevine']);
   assert.equal(process.env.NODE_OPTIONS, options);
 });
+
+test('a program does not restart for ever if a preloaded module has replaced `Function`', () => {
+  const env = { NODE_OPTIONS: '--import=data:text/javascript,globalThis.Function=class{}' };
+  const args = [checkoutProgram('cli/src/main'), '--version'];
+  assert.equal(spawnSync(process.execPath, args, { env, timeout: 30_000 }).status, 0);
+});
