@@ -1,4 +1,3 @@
-import { definedOnly } from '@grapevine/shared/contracts/input/defined-only.ts';
 import { problemOf } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 
@@ -16,7 +15,8 @@ export function mapMessages<Message, Result>(
     try {
       results.push(rule(message, index));
     } catch (error) {
-      if (!(error instanceof GrapevineError && 'message' in error.extensions)) throw error;
+      // After a failure of this node, the sender has to try another one with all messages, to keep their order.
+      if (!(error instanceof GrapevineError && error.status < 500 && 'message' in error.extensions)) throw error;
       refusals.push(error);
     }
   }
@@ -24,7 +24,6 @@ export function mapMessages<Message, Result>(
   if (first === undefined) return results;
   if (others.length === 0) throw first;
   throw new GrapevineError(first.code, first.message, {
-    ...definedOnly({ retryAfterSeconds: first.retryAfterSeconds }),
     extensions: { ...first.extensions, others: others.map((error) => problemOf(error)) },
   });
 }

@@ -117,3 +117,12 @@ test('one refusal names every message that is too large, also among those with t
   );
   assert.deepEqual(steps, []);
 });
+
+test('a message that another node may accept is not listed among the refused ones', async () => {
+  const requireMatch = () => {
+    throw new GrapevineError('UNAVAILABLE', 'A later release has written the schema.');
+  };
+  const { publish } = startPublisher(undefined, { requireMatch, withStoredType: (message) => message });
+  const published = publish('ann', { body: 'more than ten bytes' }, { body: 'a' });
+  await assert.rejects(published, { code: 'UNAVAILABLE', extensions: { message: 1 } });
+});

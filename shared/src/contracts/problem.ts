@@ -68,7 +68,7 @@ export function errorFromProblem(body: unknown, retryAfter?: string): GrapevineE
   const seconds = Number(retryAfter);
   return new GrapevineError(parsed.data.code as keyof typeof catalogue, detail, {
     extensions,
-    cause: Array.isArray(others) ? others.flatMap((other) => errorFromProblem(other, retryAfter) ?? []) : undefined,
+    cause: Array.isArray(others) ? others.flatMap((other) => errorFromProblem(other) ?? []) : undefined,
     ...(Number.isInteger(seconds) && seconds >= 0 && retryAfter !== undefined ? { retryAfterSeconds: seconds } : {}),
   });
 }
