@@ -4,13 +4,18 @@ import { GrapevineError } from '../../errors/grapevine-error.ts';
 const index = z.int().min(0);
 const extensionsSchema = z.object({ message: index, messages: z.array(index).optional() });
 
+/** A node of release 0.5.0 checks the headers of jobs with the whole request, and has the index only in its text. */
+const invalidHeaders = /^request: messages\.(\d+)\.headers: /;
+
 /**
  * Returns the indexes of the messages because of which a node refused a whole publish; none for other errors. The rest
  * can be sent again.
  */
 export function refusedMessages(error: unknown): readonly number[] {
-  const named = error instanceof GrapevineError ? extensionsSchema.safeParse(error.extensions).data : undefined;
-  return named === undefined ? [] : (named.messages ?? [named.message]);
+  if (!(error instanceof GrapevineError)) return [];
+  const named = extensionsSchema.safeParse(error.extensions).data;
+  if (named !== undefined) return named.messages ?? [named.message];
+  return invalidHeaders.exec(error.message)?.slice(1).map(Number) ?? [];
 }
 
 /** Returns `error`, and the node's reasons for refusing other messages of the same publish. */
