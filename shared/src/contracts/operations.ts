@@ -28,7 +28,7 @@ import {
 import { wholeNumber } from './input/whole-number.ts';
 import { limits } from './limits.ts';
 import { messageSchema } from './messages/message.ts';
-import { messageCountSchema } from './messages/message-count.ts';
+import { examinedCountSchema, messageCountSchema } from './messages/message-count.ts';
 import * as schemas from './messages/message-schema.ts';
 import { overviewRequestSchema, overviewResponseSchema } from './messages/overview.ts';
 import { publishRequestSchema, publishResponseSchema } from './messages/publish.ts';
@@ -132,7 +132,7 @@ const messageOperations = {
     ...ofTopic,
     path: '/v1/topics/:topic/unread',
     query: consistentQuery.extend({ since: textParameter.optional() }),
-    response: messageCountSchema,
+    response: examinedCountSchema,
     node: 'withData',
   },
   /** Throws `NOT_FOUND` if the topic has no messages. */

@@ -17,7 +17,8 @@ test('a key counts unless it has ended, whichever nodes have accepted its versio
       }
       const newest = new Map(versions.map(({ key, body }) => [key, body]));
       const count = [...newest.values()].filter((body) => body !== '').length;
-      assert.deepEqual(countUnreadMessages(log.views, 'news', new Map(), 'bob'), { count, exact: true });
+      const expected = { count, exact: true, examined: versions.length };
+      assert.deepEqual(countUnreadMessages(log.views, 'news', new Map(), 'bob'), expected);
     }),
     { numRuns: 40 },
   );

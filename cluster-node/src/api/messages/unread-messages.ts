@@ -1,5 +1,5 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import type { MessageCount } from '@grapevine/shared/contracts/messages/message-count.ts';
+import type { ExaminedCount } from '@grapevine/shared/contracts/messages/message-count.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { compareMessages, type TopicPlace } from '../../storage/views/postings.ts';
 import type { Views } from '../../storage/views/views.ts';
@@ -20,13 +20,15 @@ export function countUnreadMessages(
   since: Vector,
   reader: string,
   until?: Vector,
-): MessageCount {
+): ExaminedCount {
   // Logs are read one after another, so the deletion of a key can come before or after any of its versions.
   const unread = new Map<string, TopicPlace>();
   const ended = new Map<string, TopicPlace>();
   let position = since;
+  let examined = 0;
   for (let page = 0; page < maxPages; page++) {
     const { items, vector, more } = views.since(position, new Set([topic]), limits.pageSize);
+    examined += items.length;
     for (const { id, entry } of items) {
       if (until !== undefined && entry.seq >= (until.get(entry.origin) ?? 0)) continue;
       const name = entry.key === undefined ? `id ${id}` : `key ${entry.key}`;
@@ -40,12 +42,12 @@ export function countUnreadMessages(
       } else if (isNewest && entry.author !== reader && entry.headers[editHeader] === undefined) {
         unread.set(name, place);
       }
-      if (unread.size > limits.unreadMessages) return { count: limits.unreadMessages, exact: false };
+      if (unread.size > limits.unreadMessages) return { count: limits.unreadMessages, exact: false, examined };
     }
-    if (!more) return { count: unread.size, exact: true };
+    if (!more) return { count: unread.size, exact: true, examined };
     position = vector;
   }
-  return { count: unread.size, exact: false };
+  return { count: unread.size, exact: false, examined };
 }
 
 function isAfter(place: TopicPlace, other: TopicPlace | undefined): boolean {

@@ -33,7 +33,8 @@ export async function countUnread(
   const counts: UnreadCount[] = [];
   for (let at = 0; at < positions.length; at += concurrentCounts) {
     const some = positions.slice(at, at + concurrentCounts).map(async ({ topic, since }) => {
-      return { topic, ...(await cluster.call(caller, 'countUnread', { topic, since, consistency })) };
+      const { count, exact } = await cluster.call(caller, 'countUnread', { topic, since, consistency });
+      return { topic, count, exact };
     });
     counts.push(...(await Promise.all(some)));
   }

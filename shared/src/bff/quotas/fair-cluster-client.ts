@@ -1,4 +1,4 @@
-import { operations } from '../../contracts/operations.ts';
+import { operations, type ResponseOf } from '../../contracts/operations.ts';
 import { isEndUser } from '../../end-users/end-user.ts';
 import type { GrapevineError } from '../../errors/grapevine-error.ts';
 import type { Caller } from '../cluster-client/caller.ts';
@@ -7,6 +7,9 @@ import type { Quotas } from './quotas.ts';
 
 /** What a node keeps for a message besides its content: topic, author, keys, hashes and index records. */
 const overheadBytes = 512;
+
+/** Counting in a topic takes up to as long as examining this many messages, at 3 µs each, even if it is empty. */
+const messagesPerTopic = 150;
 
 type Options = ConstructorParameters<typeof ClusterClient>[0] & { readonly quotas: Quotas };
 
@@ -39,10 +42,13 @@ export class FairClusterClient extends ClusterClient {
     return this.#quotas.publish(identity.subject, { messages: 1, bytes }, () => super.publishIf(...args), spent);
   }
 
-  override readonly call: ClusterClient['call'] = (caller, name, request) =>
-    operations[name].method === 'GET' || 'onlyReads' in operations[name]
-      ? this.#read(caller, (reader) => super.call(reader, name, request))
-      : super.call(caller, name, request);
+  override readonly call: ClusterClient['call'] = (caller, name, request) => {
+    const call = (sender: Caller) => super.call(sender, name, request);
+    if (name === 'countUnread' || name === 'readOverview') return this.#count(caller, call);
+    return operations[name].method === 'GET' || 'onlyReads' in operations[name]
+      ? this.#read(caller, call)
+      : call(caller);
+  };
 
   override messages(...args: Parameters<ClusterClient['messages']>): ReturnType<ClusterClient['messages']> {
     const [caller, ...rest] = args;
@@ -61,6 +67,18 @@ export class FairClusterClient extends ClusterClient {
     return this.#read(caller, (reader) => super.proof(reader, ...rest));
   }
 
+  /** A read that returns unread counts. Only its result tells how much work they were. */
+  #count<Result>(caller: Caller, read: (reader: Caller) => Promise<Result>): Promise<Result> {
+    const { identity } = caller;
+    if (!isEndUser(identity)) return read(caller);
+    return this.#read(caller, async (reader) => {
+      await this.#quotas.countedMessages.take(identity.subject, 0);
+      const result = await read(reader);
+      await this.#quotas.countedMessages.add(identity.subject, countedIn(result as Counts));
+      return result;
+    });
+  }
+
   #read<Result>(caller: Caller, read: (reader: Caller) => Promise<Result>): Promise<Result> {
     const { identity, signal } = caller;
     if (!isEndUser(identity)) return read(caller);
@@ -71,6 +89,13 @@ export class FairClusterClient extends ClusterClient {
       return read({ ...caller, signal: undefined, deadlineMs: undefined });
     });
   }
+}
+
+type Counts = ResponseOf<'countUnread'> | ResponseOf<'readOverview'>;
+
+function countedIn(result: Counts): number {
+  const counts = 'items' in result ? result.items.map(({ unread }) => unread) : [result];
+  return counts.reduce((sum, { examined }) => sum + messagesPerTopic + examined, 0);
 }
 
 function messageBytes({ body, headers }: PublishOrder['messages'][number]): number {

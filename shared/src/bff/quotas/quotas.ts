@@ -45,6 +45,8 @@ export class Quotas {
   readonly responseBytes: Allowance;
   /** Published messages and operations over WebSockets. */
   readonly operations: Allowance;
+  /** What nodes examine for unread counts, whose small responses say nothing about that work. */
+  readonly countedMessages: Allowance;
   /**
    * The reads of subscriptions that are behind, at most one for each. They have their own turns, so that pages do not
    * wait for them.
@@ -69,6 +71,7 @@ export class Quotas {
       );
     this.responseBytes = allowance('responseBytesPer10Seconds', 'bytes of responses to one user in 10 s', 10);
     this.operations = allowance('operationsPerSecond', 'messages and operations of one user a second', 1);
+    this.countedMessages = allowance('countedMessagesPer10Seconds', 'messages counted for one user in 10 s', 10);
     this.#parsing = allowance('parsingPerSecond', 'points for parsing the requests of one user a second', 1);
     this.#storedBytes = [
       allowance('storedBytesPerHour', 'bytes of messages from one user in an hour', 3_600),

@@ -10,6 +10,10 @@ export const messageCountSchema = z.object({
 });
 export type MessageCount = z.infer<typeof messageCountSchema>;
 
+/** With the number of messages that the node has looked at. Nodes of release 0.5.0 do not report it. */
+export const examinedCountSchema = messageCountSchema.extend({ examined: z.int().min(0).default(0) });
+export type ExaminedCount = z.infer<typeof examinedCountSchema>;
+
 /**
  * What the reader has read: everything up to the cursor `after`, or what the token `since` covers. Nothing if both are
  * absent.

@@ -4,7 +4,7 @@ import { boundedList } from '../input/bounded-list.ts';
 import { tokenSchema } from '../input/identifiers.ts';
 import { limits } from '../limits.ts';
 import { messageSchema } from './message.ts';
-import { messageCountSchema } from './message-count.ts';
+import { examinedCountSchema } from './message-count.ts';
 import { selectionLimits } from './selection.ts';
 import { topicNameSchema } from './topic-name.ts';
 
@@ -21,7 +21,7 @@ export const overviewRequestSchema = z.strictObject({
 
 export const overviewResponseSchema = z.object({
   /** `last` is absent if the message was erased while the node read it. */
-  items: z.array(z.object({ topic: z.string(), last: messageSchema.optional(), unread: messageCountSchema })),
+  items: z.array(z.object({ topic: z.string(), last: messageSchema.optional(), unread: examinedCountSchema })),
   next: z.string().nullable(),
   /** The moment that the response shows: no later message is a last one, or is counted. */
   token: tokenSchema,
