@@ -8,6 +8,7 @@ import { checkDeadFiles, checkFileNames } from './tidy/files.ts';
 import { checkFolderLayers } from './tidy/folder-layers.ts';
 import { checkBrowserCode, checkCores, checkLayering, checkProcessUse } from './tidy/layering.ts';
 import { checkLinks, checkPackageLinks } from './tidy/links.ts';
+import { checkNodePorts } from './tidy/node-ports.ts';
 import { checkDependencies, checkVersions } from './tidy/packages.ts';
 import { makeSourceTree, readSourceTree, type SourceTree } from './tidy/source-tree.ts';
 import { checkText } from './tidy/text.ts';
@@ -60,6 +61,17 @@ const rules: readonly {
       /keys\.ts:2: node:fs/,
       /tree\.ts:1: node:crypto \(through \.\.\/hash\.ts\)/,
     ],
+  },
+  {
+    name: 'a node gets time, randomness, files and connections from its ports',
+    check: checkNodePorts,
+    broken: {
+      'cluster-node/src/api/a.ts': 'setInterval(f, 1);\nresponse.setTimeout(1);\nsetImmediate(f);',
+      'cluster-node/src/node/b.ts': "import { readFile } from 'node:fs/promises';\nrandomBytes(1);",
+      'cluster-node/src/queues/c.ts': "import { machinePorts } from '../start/machine-ports.ts';",
+      'cluster-node/src/start/machine-ports.ts': "import { statSync } from 'node:fs';\nDate.now();",
+    },
+    found: [/a\.ts:1: setInterval/, /b\.ts:2: randomBytes/, /b\.ts:1: node:fs/, /c\.ts:1: \.\.\/start\/machine-ports/],
   },
   {
     name: 'browser code imports no Node modules',

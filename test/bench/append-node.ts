@@ -5,9 +5,12 @@ import { type PlacedPublish, Writer } from '@grapevine/cluster-node/replication/
 import { nodeHeadVerifier, signerFromKey } from '@grapevine/cluster-node/replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
 import type { EntryDraft } from '@grapevine/cluster-node/replication/wire/entry-draft.ts';
+import { diskFolder } from '@grapevine/cluster-node/storage/data-folder/disk-folder.ts';
 import { readOrCreateOriginKey } from '@grapevine/cluster-node/storage/data-folder/origin-key.ts';
-import { type NodeStore, openNodeStore } from '@grapevine/cluster-node/storage/open-node-store.ts';
+import type { NodeStore } from '@grapevine/cluster-node/storage/node-store.ts';
+import { openNodeStore } from '@grapevine/cluster-node/storage/open-node-store.ts';
 import { HybridClock } from '@grapevine/shared/log/hlc.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import type { Appender } from './append.ts';
 
 /** More than 64 publishers can have queued. */
@@ -35,7 +38,7 @@ export class NodeAppender implements Appender {
 
   static async open(dataDir: string): Promise<NodeAppender> {
     const store = await openNodeStore(dataDir);
-    return new NodeAppender(store, readOrCreateOriginKey(dataDir));
+    return new NodeAppender(store, readOrCreateOriginKey(diskFolder(dataDir), systemRandom));
   }
 
   append(body: string): Promise<PlacedPublish> {

@@ -13,7 +13,6 @@ import { packHlc } from '@grapevine/shared/log/hlc.ts';
 import { inclusionProof, rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import { verifyInclusion } from '@grapevine/shared/merkle/verify.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
-import { createLogger } from '@grapevine/shared/process/logging.ts';
 import fc from '../fixtures/fast-check.ts';
 import { OriginLog, type TestMessage } from '../fixtures/nodes/origin-log.ts';
 import { runWithStore, type StoreTest, type StoreUnderTest } from './store-under-test.ts';
@@ -197,13 +196,11 @@ class RetentionUnderTest {
   readonly #retention: Retention;
 
   constructor(store: LogStore, rules: readonly RetentionRule[]) {
-    const logger = createLogger({ name: 'test', level: 'silent' });
     this.#retention = new Retention({
       rules: new RetentionRules(rules),
       store,
       hash: nodeTreeHash,
       clock: this.#clock,
-      logger,
       onDamage: (damage) => assert.fail(damage),
     });
   }

@@ -76,7 +76,6 @@ export function retentionOf(
     store,
     hash: nodeTreeHash,
     clock,
-    logger: unheard,
     onDamage: () => undefined,
   });
 }
@@ -89,7 +88,6 @@ export function eraserOf(store: IndexedLogStore, clock: Clock): Eraser {
     wipe: () => Promise.resolve(),
     hash: nodeTreeHash,
     clock,
-    logger: unheard,
     onDamage: () => undefined,
   });
 }

@@ -57,7 +57,7 @@ export function archivingOf(
   const pass = async (): Promise<void> => {
     try {
       await archiver.step();
-      await archiver.repair();
+      await archiver.repair(new AbortController().signal);
     } catch (error) {
       // Another node has changed an object at the same time: the next pass tries again.
       if (!isArchiveFailure(error)) throw error;

@@ -18,7 +18,7 @@ import type { PublishRequest } from '@grapevine/shared/contracts/messages/publis
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
-import { createSweepers } from '../../cluster-node/src/start/start-sweepers.ts';
+import { createSweepers } from '../../cluster-node/src/start/create-sweepers.ts';
 import { type Bodies, localBodies } from '../../cluster-node/src/storage/archive/bodies.ts';
 import type { Comparison } from '../../cluster-node/src/storage/comparison/comparison.ts';
 import type { Members } from '../../cluster-node/src/storage/members/members.ts';

@@ -6,6 +6,8 @@ import { type OperationName, type Operations, operations, scopesOf } from '@grap
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { readJson } from '@grapevine/shared/http/read-json.ts';
 import { type Identity, type IdentityVerifier, requireScope } from '@grapevine/shared/identity/identity.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Request, RequestHandler, Router } from 'express';
 import { z } from 'zod';
 import type { NodeFacade } from '../node/node-facade.ts';
@@ -43,6 +45,8 @@ export interface Exchange {
   readonly identity: Identity;
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
+  readonly clock: Clock;
+  readonly random: Random;
 }
 
 /** The result of a handler that has sent its response itself, such as a stream or 304. */
@@ -66,6 +70,8 @@ export interface DispatcherOptions {
   readonly verifier: IdentityVerifier;
   /** Largest message body in bytes. */
   readonly maxBodyBytes: number;
+  readonly clock: Clock;
+  readonly random: Random;
   /** The name of the cluster, if it is one of several cells. */
   readonly cell?: string | undefined;
 }
@@ -79,7 +85,7 @@ const noQuery = z.strictObject({});
 export function routeOperations(
   router: Router,
   handlers: Partial<Handlers<OperationName>>,
-  { service, verifier, maxBodyBytes, cell }: DispatcherOptions,
+  { service, verifier, maxBodyBytes, cell, clock, random }: DispatcherOptions,
   forwarder: Forwarder,
 ): void {
   const budget = new BodyBudget();
@@ -105,7 +111,7 @@ export function routeOperations(
       if (cell !== undefined) await rejectOtherCells(service, cell, name, decoded);
       if (hasConsistency(decoded)) await awaitConsistency(service, decoded);
       try {
-        const result = await handle(decoded, { identity, request, response });
+        const result = await handle(decoded, { identity, request, response, clock, random });
         if (result !== responded) sendJson(response, response.statusCode, result ?? {});
       } catch (error) {
         if (operation.node !== 'owner') throw error;

@@ -7,6 +7,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { requestIdHeader } from '@grapevine/shared/http/problem-handler.ts';
 import type { PeerFetch } from '@grapevine/shared/http-client/peer-fetch.ts';
 import type { StreamedResponse } from '@grapevine/shared/http-client/streamed-call.ts';
+import { type Clock, repeat, type Timer } from '@grapevine/shared/ports/clock.ts';
 import { traceparentHeader } from '@grapevine/shared/telemetry/tracing/traceparent.ts';
 import type { NodeFacade } from '../node/node-facade.ts';
 
@@ -40,9 +41,11 @@ export class Forwarder {
   readonly #fetch: PeerFetch;
   /** The requests in progress, with the names of their owners if they end when that node fails. */
   readonly #open = new Map<AbortController, string | undefined>();
-  #timer: NodeJS.Timeout | undefined;
+  readonly #clock: Clock;
+  #timer: Pick<Timer, 'close'> | undefined;
 
-  constructor(node: Pick<NodeFacade, 'members'>, fetch: PeerFetch) {
+  constructor(node: Pick<NodeFacade, 'members'>, fetch: PeerFetch, clock: Clock) {
+    this.#clock = clock;
     this.#node = node;
     this.#fetch = fetch;
   }
@@ -62,7 +65,7 @@ export class Forwarder {
     const abort = (): void => call.abort();
     // An owner that has only paused could still carry out the others, after their repetition.
     this.#open.set(call, operation.method === 'GET' || operation.repeatable === true ? owner.name : undefined);
-    this.#timer ??= setInterval(() => this.#check(), checkMs).unref();
+    this.#timer ??= repeat(this.#clock, () => this.#check(), checkMs);
     response.once('close', abort);
     try {
       const { pathname, search } = new URL(request.url ?? '', owner.http);
@@ -87,7 +90,7 @@ export class Forwarder {
   #end(call: AbortController): void {
     this.#open.delete(call);
     if (this.#open.size > 0) return;
-    clearInterval(this.#timer);
+    this.#timer?.close();
     this.#timer = undefined;
   }
 

@@ -1,11 +1,7 @@
 import type { RequestListener } from 'node:http';
 import { type OperationName, operations, type queueOperations } from '@grapevine/shared/contracts/operations.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { type ListeningServer, type ListenOptions, listen } from '@grapevine/shared/http/listen.ts';
-import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import { requestIdOf, sendProblem } from '@grapevine/shared/http/problem-handler.ts';
-import { createInternalServer } from '@grapevine/shared/http/tls-server.ts';
-import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { release } from '@grapevine/shared/process/release.ts';
 import { serveHealth } from '@grapevine/shared/run-service/health.ts';
 import { serveMetrics } from '@grapevine/shared/telemetry/metrics.ts';
@@ -50,47 +46,34 @@ export interface NodeHttpOptions extends DispatcherOptions, CompareOptions {
   readonly maxStreams?: number;
   readonly metrics: Registry;
   readonly logger: Logger;
-  readonly clock: Clock;
-  /** Certificates, if the API requires TLS and client certificates. */
-  readonly tls?: MutualTls | undefined;
   /** Exports spans, if tracing is configured. */
   readonly tracing?: Tracing | undefined;
 }
 
 /**
- * Timeout for idle connections, in milliseconds. It must exceed that of all callers' pools (4 s). Otherwise a caller
- * could send a request on a connection that is being closed.
+ * Serves the node API by `serve`. Its server has to end all streams when it stops, because some never end by themselves
+ * and others take long.
  */
-const keepAliveTimeoutMs = 65_000;
-/** Time limit for receiving a whole request, in milliseconds. */
-const requestTimeoutMs = 30_000;
-/** Maximum size of the request line and headers: two consistency tokens of 1,024 origins (30 KiB each) and the rest. */
-const maxHeaderBytes = 80 * 1024;
-
-/** Serves the node API. `stop` first ends all streams, because some never end by themselves and others take long. */
-export async function startNodeHttp(options: NodeHttpOptions, address: ListenOptions): Promise<ListeningServer> {
+export async function startNodeHttp<Server>(
+  options: NodeHttpOptions,
+  serve: (api: RequestListener, endStreams: () => void) => Promise<Server>,
+): Promise<Server> {
   const streams = {
-    messages: new StreamHub(options.service, options.maxStreams),
-    changes: new ChangeHub(options.service.views),
+    messages: new StreamHub(options.service, options.clock, options.maxStreams),
+    changes: new ChangeHub(options.service.views, options.clock),
     segments: new SegmentStreams(options.service),
     relay: new Relay(options.clock),
   };
-  const forwarder = new Forwarder(options.service, options.access.fetch);
+  const forwarder = new Forwarder(options.service, options.access.fetch, options.clock);
   const closeStreams = (): void => {
     forwarder.close();
     for (const kind of Object.values(streams)) kind.close();
     options.queues?.endWaits();
     options.service.revocations.endWaits();
   };
-  const limits = {
-    maxHeaderSize: maxHeaderBytes,
-    keepAliveTimeout: keepAliveTimeoutMs,
-    requestTimeout: requestTimeoutMs,
-  };
   observeStreams(options.metrics, streams);
-  const server = createInternalServer(limits, nodeApi(options, streams, forwarder), options.tls);
   try {
-    return await listen(server, { ...address, endStreams: closeStreams });
+    return await serve(nodeApi(options, streams, forwarder), closeStreams);
   } catch (error) {
     closeStreams();
     throw error;

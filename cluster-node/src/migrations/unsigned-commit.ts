@@ -14,12 +14,12 @@ import { LogTips } from '../replication/core/commits/log-tips.ts';
 import { signSegment } from '../replication/core/commits/sign-segment.ts';
 import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
-import { findSigner } from '../storage/data-folder/origin-key.ts';
 import { DataDamage, unlessDamaged } from '../storage/store/damage.ts';
 import { unusable } from '../storage/store/disk/disk-trouble.ts';
 import { replaceDurably } from '../storage/store/disk/durable-file.ts';
 import { sizeOf } from '../storage/store/head-record.ts';
 import type { LogStore } from '../storage/store/log-store.ts';
+import { findSigner } from './find-signer.ts';
 import { readUnsigned, unsignedPlace } from './formats/unsigned-record.ts';
 
 /**
@@ -74,7 +74,7 @@ async function append(
 
 /** Returns the path of the file. */
 async function setAside(dataDir: string, { origin, seq }: Entry, entries: readonly Entry[]): Promise<string> {
-  const folder = setAsideFolder(dataDir);
+  const folder = join(dataDir, setAsideFolder);
   const file = join(folder, `${origin}-${seq}-unsigned.jsonl`);
   const lines = entries
     .filter(({ topic }) => !isInternalTopic(topic))

@@ -23,7 +23,7 @@ import { CleartextOpener, CleartextSealer } from '../replication/wire/cleartext.
 import type { Address } from '../replication/wire/messages.ts';
 import { spokenVersions } from '../replication/wire/version.ts';
 import { localBodies } from '../storage/archive/bodies.ts';
-import { VersionEraser } from '../storage/retention/version-eraser.ts';
+import { versionEraser } from '../storage/retention/version-eraser.ts';
 import { MemoryLogStore } from '../storage/views/memory-log-store.fixture.ts';
 import { schemaRecord } from '../storage/views/records/schema-record.ts';
 import { ClusterNode } from './cluster-node.ts';
@@ -456,8 +456,7 @@ describe("an end user's erasure", () => {
       const addresses = [1, 2].map((port): Address => ({ host: '127.0.0.1', port }));
       const nodes = await Promise.all(addresses.map((address) => startNode(network, address, [])));
       const [near, far] = nodes;
-      const eraser = new VersionEraser(nodes[erasing].node, nodes[erasing].store.log.erasedVersions, log);
-      eraser.start();
+      const eraser = running(versionEraser(nodes[erasing].node, nodes[erasing].store.log.erasedVersions));
       context.after(() => eraser.stop());
       const nextMillisecond = (sinceMs = Date.now()) => until('the clock moves on', () => Date.now() > sinceMs);
 
@@ -482,8 +481,7 @@ describe("an end user's erasure", () => {
     const addresses = [1, 2].map((port): Address => ({ host: '127.0.0.1', port }));
     const nodes = await Promise.all(addresses.map((address) => startNode(network, address, [])));
     const [near, far] = nodes;
-    const eraser = new VersionEraser(near.node, near.store.log.erasedVersions, log);
-    eraser.start();
+    const eraser = running(versionEraser(near.node, near.store.log.erasedVersions));
     context.after(() => eraser.stop());
     await far.publish(version('another key', '~ada~other'));
     await far.node.publish('service', publishRequestSchema.parse(version('of a service')));

@@ -1,4 +1,5 @@
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
 
 /** Maximum number of reads that wait for this node to catch up. Further ones do not wait. */
 const maxWaiters = 10_000;
@@ -6,18 +7,20 @@ const maxWaiters = 10_000;
 interface Waiter {
   readonly required: Vector;
   readonly resolve: (reached: boolean) => void;
-  readonly timer: NodeJS.Timeout;
+  readonly timer: Timer;
 }
 
 /** The reads and streams that wait until this node has flushed more. */
 export class CommitWaiters {
   readonly #covers: (required: Vector) => boolean;
+  readonly #clock: Clock;
   readonly #listeners = new Set<() => void>();
   readonly #waiters = new Set<Waiter>();
   #stopping = false;
 
   /** `covers` tells whether this node has flushed everything that a vector covers. */
-  constructor(covers: (required: Vector) => boolean) {
+  constructor(covers: (required: Vector) => boolean, clock: Clock) {
+    this.#clock = clock;
     this.#covers = covers;
   }
 
@@ -26,7 +29,7 @@ export class CommitWaiters {
     if (this.#covers(required)) return Promise.resolve(true);
     if (timeoutMs <= 0 || this.#stopping || this.#waiters.size >= maxWaiters) return Promise.resolve(false);
     return new Promise((resolve) => {
-      const timer = setTimeout(() => this.#release(waiter, false), timeoutMs);
+      const timer = this.#clock.setTimer(() => this.#release(waiter, false), timeoutMs);
       const waiter = { required, resolve, timer };
       this.#waiters.add(waiter);
     });
@@ -53,7 +56,7 @@ export class CommitWaiters {
   }
 
   #release(waiter: Waiter, reached: boolean): void {
-    clearTimeout(waiter.timer);
+    waiter.timer.close();
     this.#waiters.delete(waiter);
     waiter.resolve(reached);
   }

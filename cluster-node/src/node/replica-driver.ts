@@ -1,11 +1,11 @@
 import { EventEmitter } from 'node:events';
-import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
 import type { Logger } from 'pino';
 import { Publisher, type PublisherParts } from '../publishing/publisher.ts';
 import type { ReplicaEffect, ReplicaEvent } from '../replication/core/events.ts';
 import type { CorePorts } from '../replication/core/ports.ts';
 import { Replica, type ReplicaOptions, supersededBy } from '../replication/core/replica.ts';
-import type { AheadVerifier } from '../replication/crypto/ahead-verifier.ts';
+import type { EarlyVerifier } from '../replication/crypto/ahead-verifier.ts';
 import { logNotice } from '../replication/membership-report.ts';
 import { clockSetBack } from '../replication/own-origin.ts';
 import { type CatchUpEffect, CatchUpStream, type SegmentSource } from '../replication/peers/catch-up-stream.ts';
@@ -35,7 +35,7 @@ const shortestStallMs = 2_000;
 export interface ReplicaDriverParts {
   readonly options: ReplicaOptions;
   readonly ports: Omit<CorePorts, 'log' | 'verifier'>;
-  readonly verifier: AheadVerifier;
+  readonly verifier: EarlyVerifier;
   /** Streams a peer's segments for a catch-up. */
   readonly segments: SegmentSource;
   readonly store: LogStore;
@@ -58,7 +58,7 @@ export class ReplicaDriver {
   readonly events = new EventEmitter<NodeEvents>();
   readonly #parts: ReplicaDriverParts;
   readonly #suspectFork: (peer: string) => void;
-  #timer: NodeJS.Timeout | undefined;
+  #timer: Timer | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #catchUp: CatchUpStream | undefined;
   #stopping = false;
@@ -73,11 +73,14 @@ export class ReplicaDriver {
     publishing: Omit<PublisherParts, 'reserve' | 'step' | 'after'>,
     suspectFork: (peer: string) => void,
   ) {
-    const { options, ports, verifier, store } = parts;
+    const { options, ports, verifier, store, clock } = parts;
     this.#parts = parts;
     this.#suspectFork = suspectFork;
     this.replica = new Replica(options, { ...ports, verifier, log: store });
-    this.waiters = new CommitWaiters((required) => store.closedLogs.covers(this.replica.flushed.vector, required));
+    this.waiters = new CommitWaiters(
+      (required) => store.closedLogs.covers(this.replica.flushed.vector, required),
+      clock,
+    );
     this.publisher = new Publisher({
       ...publishing,
       reserve: parts.reserve,
@@ -85,8 +88,8 @@ export class ReplicaDriver {
       after: (delayMs, run) => {
         // Node keeps its list of such timers when the last one is cleared, and need not build another for the next
         // publish.
-        const timer = setTimeout(run, delayMs).unref();
-        return () => clearTimeout(timer);
+        const timer = clock.setTimer(run, delayMs).unref();
+        return () => timer.close();
       },
     });
   }
@@ -157,7 +160,7 @@ export class ReplicaDriver {
     this.waiters.stop();
     this.#step({ type: 'leave' });
     await this.publisher.drain();
-    clearTimeout(this.#timer);
+    this.#timer?.close();
   }
 
   #step(event: ReplicaEvent): void {
@@ -181,13 +184,13 @@ export class ReplicaDriver {
    */
   #scheduleWake(atMs: number, nowMs: number): void {
     if (this.#stopping || atMs >= this.#timerAtMs) return;
-    clearTimeout(this.#timer);
+    this.#timer?.close();
     this.#timerAtMs = atMs;
     const wake = (): void => {
       this.#timerAtMs = Number.POSITIVE_INFINITY;
       this.#step({ type: 'wake' });
     };
-    this.#timer = setTimeout(wake, Math.max(0, Math.ceil(atMs - nowMs)));
+    this.#timer = this.#parts.clock.setTimer(wake, Math.max(0, Math.ceil(atMs - nowMs)));
   }
 
   #apply(effect: ReplicaEffect): void {

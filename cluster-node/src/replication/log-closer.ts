@@ -1,6 +1,5 @@
-import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
-import { BackgroundTask } from '../background/background-task.ts';
+import type { Task } from '../background/scheduler.ts';
 import type { ClosedLogs } from './closed-logs/closed-logs.ts';
 import { type ClosingRecord, closingRecord, maxLogsPerClosing } from './closed-logs/closing-record.ts';
 import type { Replica } from './core/replica.ts';
@@ -28,9 +27,9 @@ export interface LogCloserParts {
  * a node with the same name. One of the members does it for all. If two do because they do not know of each other, only
  * a few bytes are wasted.
  */
-export class LogCloser implements Stoppable {
-  readonly name = 'log closer';
-  readonly #task: BackgroundTask;
+export class LogCloser implements Task {
+  readonly name = 'closing logs';
+  readonly everyMs = everyMs;
   readonly #parts: LogCloserParts;
   readonly #fewestLogs: number;
 
@@ -38,25 +37,10 @@ export class LogCloser implements Stoppable {
     this.#parts = parts;
     this.#fewestLogs = parts.fewestLogs ?? fewestLogs;
     parts.closedLogs.copied(parts.replica.membership.self.origin, 0);
-    this.#task = new BackgroundTask({
-      name: this.name,
-      everyMs,
-      run: async (stop) => {
-        while (!stop.aborted && (await this.close()));
-        return undefined;
-      },
-      activity: 'closing logs',
-      logger: parts.logger,
-    });
   }
 
-  start(): void {
-    this.#task.start();
-  }
-
-  /** Waits for the record that is being written. */
-  stop(): Promise<void> {
-    return this.#task.stop();
+  async step(stop: AbortSignal): Promise<undefined> {
+    while (!stop.aborted && (await this.close()));
   }
 
   /** Writes one record if there are logs to close. Returns whether it did. */

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
-import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { maxAheadMs, packHlc } from '@grapevine/shared/log/hlc.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { recordingLog } from '../../../test/fixtures/recording-log.ts';
 import { rebuildFolder } from '../integrity/fsck/rebuild-folder.ts';
+import { diskFolder } from '../storage/data-folder/disk-folder.ts';
 import { openNodeStore } from '../storage/open-node-store.ts';
 import { openOwnOrigin, retireCopiedOrigin } from './own-origin.ts';
 
@@ -23,8 +25,16 @@ function headAt(origin: string, lastMs: number): SignedHead {
 
 function open(dataDir: string, lastMs: number, nowMs = wallMs) {
   const { log, lines } = recordingLog();
-  const { origin } = openOwnOrigin(dataDir, { heads: [], wallMs, logger: log }).signer;
-  const opened = openOwnOrigin(dataDir, { heads: [headAt(origin, lastMs)], wallMs: nowMs, logger: log });
+  const { origin } = openOwnOrigin(
+    { folder: diskFolder(dataDir), random: systemRandom, logger: log },
+    [],
+    wallMs,
+  ).signer;
+  const opened = openOwnOrigin(
+    { folder: diskFolder(dataDir), random: systemRandom, logger: log },
+    [headAt(origin, lastMs)],
+    nowMs,
+  );
   return { isNew: opened.signer.origin !== origin, keepsOrigin: opened.keepsOrigin, lines };
 }
 
@@ -51,8 +61,8 @@ test('a copy of a data folder gets a new origin once, and the original keeps its
   const [original, copy] = [join(root, 'original'), join(root, 'copy')];
   const start = (dataDir: string): string => {
     const logger = recordingLog().log;
-    retireCopiedOrigin(dataDir, logger);
-    return openOwnOrigin(dataDir, { heads: [], wallMs, logger }).signer.origin;
+    retireCopiedOrigin({ folder: diskFolder(dataDir), random: systemRandom, logger });
+    return openOwnOrigin({ folder: diskFolder(dataDir), random: systemRandom, logger }, [], wallMs).signer.origin;
   };
   await (await openNodeStore(original)).close();
   const origin = start(original);
@@ -62,10 +72,4 @@ test('a copy of a data folder gets a new origin once, and the original keeps its
   const next = start(copy);
   assert.notEqual(next, origin);
   assert.equal(start(copy), next);
-});
-
-test('the keys of origins are kept out of git', () => {
-  const folder = mkdtempSync(join(root, 'git-'));
-  open(folder, wallMs);
-  assert.match(readFileSync(join(folder, '.gitignore'), 'utf8'), /^\*$/m);
 });

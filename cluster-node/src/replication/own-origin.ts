@@ -1,14 +1,10 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { ignoreInGit } from '@grapevine/shared/files/ignore-in-git.ts';
 import type { HeadSigner, SignedHead } from '@grapevine/shared/log/head.ts';
 import { hlcMs, isFarAhead } from '@grapevine/shared/log/hlc.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Logger } from 'pino';
-import {
-  databaseIdentity,
-  isCopy,
-  readOriginDatabase,
-  recordOriginDatabase,
-} from '../storage/data-folder/database-identity.ts';
+import type { DataFolder } from '../storage/data-folder/data-folder.ts';
+import { isCopy, originDatabaseFile, readOriginDatabase } from '../storage/data-folder/origin-database.ts';
 import { countRetiredKeys, readOrCreateOriginKey, retireOriginKey } from '../storage/data-folder/origin-key.ts';
 import { signerFromKey } from './crypto/ed25519.ts';
 
@@ -17,6 +13,12 @@ import { signerFromKey } from './crypto/ed25519.ts';
  * leaves a log on all nodes, so a clock that keeps jumping must not create them without a limit.
  */
 const maxAbandonedOrigins = 8;
+
+export interface OriginParts {
+  readonly folder: DataFolder;
+  readonly random: Random;
+  readonly logger: Logger;
+}
 
 export interface OwnOrigin {
   readonly signer: HeadSigner;
@@ -29,22 +31,10 @@ export interface OwnOrigin {
  * earlier start, and every later entry would be dated after the last one. The node then gets a new origin. Throws the
  * errors of `readOrCreateOriginKey`.
  */
-export function openOwnOrigin(
-  dataDir: string,
-  {
-    heads,
-    wallMs,
-    logger,
-  }: { readonly heads: readonly SignedHead[]; readonly wallMs: number; readonly logger: Logger },
-): OwnOrigin {
-  const signer = signerFromKey(readOrCreateOriginKey(dataDir));
-  try {
-    ignoreInGit(dataDir, ['/origin.key', '/retired-*.key']);
-  } catch (error) {
-    // A node starts on a full disk too.
-    logger.warn({ err: error }, 'cannot write the .gitignore of the data folder');
-  }
-  const keepsOrigin = countRetiredKeys(dataDir) >= maxAbandonedOrigins;
+export function openOwnOrigin(parts: OriginParts, heads: readonly SignedHead[], wallMs: number): OwnOrigin {
+  const { folder, random, logger } = parts;
+  const signer = signerFromKey(readOrCreateOriginKey(folder, random));
+  const keepsOrigin = countRetiredKeys(folder) >= maxAbandonedOrigins;
   const { origin } = signer;
   const last = heads.find((head) => head.origin === origin)?.hlc ?? 0n;
   if (!isFarAhead(last, wallMs)) return { signer, keepsOrigin };
@@ -53,11 +43,11 @@ export function openOwnOrigin(
     logger.error(found, 'messages are dated in the future: the clock was ahead too often for another new origin');
     return { signer, keepsOrigin };
   }
-  retireOriginKey(dataDir, origin);
+  retireOriginKey(folder, origin);
   logger.error(found, 'the clock of this machine was ahead at an earlier start; continuing with a new origin');
   return {
-    signer: signerFromKey(readOrCreateOriginKey(dataDir)),
-    keepsOrigin: countRetiredKeys(dataDir) >= maxAbandonedOrigins,
+    signer: signerFromKey(readOrCreateOriginKey(folder, random)),
+    keepsOrigin: countRetiredKeys(folder) >= maxAbandonedOrigins,
   };
 }
 
@@ -66,16 +56,16 @@ export function openOwnOrigin(
  * and the peers that have those entries may be down, so continuing its log could fork it (R4). Call it before
  * `openOwnOrigin`. Throws `DATA_DIR_UNUSABLE`, `DATA_DAMAGED` or `DISK_FULL`.
  */
-export function retireCopiedOrigin(dataDir: string, logger: Logger): void {
-  const [recorded, identity] = [readOriginDatabase(dataDir), databaseIdentity(dataDir)];
+export function retireCopiedOrigin({ folder, random, logger }: OriginParts): void {
+  const [recorded, identity] = [readOriginDatabase(folder), folder.databaseIdentity()];
   if (recorded === identity) return;
   if (isCopy(recorded, identity)) {
-    const { origin } = signerFromKey(readOrCreateOriginKey(dataDir));
-    retireOriginKey(dataDir, origin);
+    const { origin } = signerFromKey(readOrCreateOriginKey(folder, random));
+    retireOriginKey(folder, origin);
     logger.warn({ origin }, 'the database is a copy; continuing with a new origin');
   }
   try {
-    recordOriginDatabase(dataDir, identity);
+    folder.write(originDatabaseFile, identity);
   } catch (error) {
     // Serving reads matters more than the record, which the next start writes.
     if (!(error instanceof GrapevineError) || error.code !== 'DISK_FULL') throw error;

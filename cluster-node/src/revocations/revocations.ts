@@ -81,11 +81,11 @@ export class Revocations {
     if (page.items.length > 0 || waitMs === 0 || signal.aborted || this.#waiting.size >= maxWaiting) return page;
     const { promise, resolve } = Promise.withResolvers<void>();
     const wake = (): void => resolve();
-    const timer = setTimeout(wake, waitMs);
+    const timer = this.#ports.clock.setTimer(wake, waitMs);
     this.#waiting.add(wake);
     signal.addEventListener('abort', wake);
     await promise;
-    clearTimeout(timer);
+    timer.close();
     this.#waiting.delete(wake);
     signal.removeEventListener('abort', wake);
     return read();

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
-import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
@@ -27,7 +27,7 @@ test('a start does not read sign-outs that have expired', async () => {
   const parts = { store: log, hash: nodeTreeHash, clock: new ManualClock(nowMs), logger, onDamage: assert.fail };
   await new RecordEraser({ ...parts, records: signOuts }).run();
 
-  const restarted = await IndexedLogStore.open(disk, nodeTreeHash);
+  const restarted = await IndexedLogStore.open(disk, nodeTreeHash, systemClock);
   assert.deepEqual(
     restarted.revocations.current(startMs).map(({ id }) => id),
     ['valid by a slow clock', 'valid', 'of an operator'],

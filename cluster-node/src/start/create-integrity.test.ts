@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
@@ -18,7 +20,9 @@ test('a stop ends the requests to a peer that hangs, which then does not count a
     throw signal.reason;
   };
   const startup = {
-    config: { node: { scrub: {}, dataDir: '' } },
+    config: { node: { scrub: {} } },
+    clock: systemClock,
+    random: systemRandom,
     logger: createLogger({ name: 'test', level: 'silent' }),
   };
   const stopping = new AbortController();

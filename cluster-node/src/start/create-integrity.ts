@@ -1,5 +1,3 @@
-import { systemClock as clock } from '@grapevine/shared/ports/clock.ts';
-import { systemRandom as random } from '@grapevine/shared/ports/random.ts';
 import { requireMember } from '../api/cluster/require-member.ts';
 import { TransferLimit } from '../background/transfer-limit.ts';
 import { RememberedHeads } from '../integrity/damage/remembered-heads.ts';
@@ -8,7 +6,6 @@ import { Repairs } from '../integrity/damage/repairs.ts';
 import { Scrubber } from '../integrity/damage/scrubber.ts';
 import { type AdoptParts, AdoptRun } from '../integrity/forks/adopt-run.ts';
 import { ForkWatch } from '../integrity/forks/fork-watch.ts';
-import { setAsideFolder } from '../integrity/forks/set-aside.ts';
 import type { ClusterNode, Integrity } from '../node/cluster-node.ts';
 import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
@@ -24,12 +21,12 @@ const comparisonMs = 30_000;
 
 /** Creates what finds and repairs damage and forks in `node`. Starts nothing. `stopping` ends its requests. */
 export function createIntegrity(
-  { config, logger }: Startup,
+  { config, folder, clock, random, logger }: Startup,
   node: ClusterNode,
   access: PeerAccess,
   stopping: AbortSignal,
 ): Integrity {
-  const { scrub, dataDir } = config.node;
+  const { scrub } = config.node;
   const common = { store: node.log, checks: { hash: nodeTreeHash, verifier: nodeHeadVerifier }, clock, logger };
   const source = peerSegments({
     peers: () => node.members().filter(({ name }) => name !== node.name),
@@ -76,7 +73,7 @@ export function createIntegrity(
         node.driver.resumeLog(origin, adopted);
       },
     },
-    folder: setAsideFolder(dataDir),
+    folder,
     ownOrigin: node.origin,
     // These records keep bans and erasures in force, so a full disk takes them like a revocation.
     write: (record) => node.driver.publisher.writeRecord(record, { acks: 1, timeoutMs: 0 }, 'revocation'),

@@ -1,17 +1,19 @@
 import assert from 'node:assert/strict';
-import { cpSync, readdirSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { Registry } from 'prom-client';
 import { rebuildFolder } from '../integrity/fsck/rebuild-folder.ts';
+import { machinePorts } from './machine-ports.ts';
 import { openData } from './open-data.ts';
 
 async function startAndStop(dataDir: string): Promise<void> {
   await using opened = new AsyncDisposableStack();
   const config = { node: { name: 'node-1', dataDir }, archive: { servers: [] } };
-  await openData({ config, logger: createLogger({ name: 'test', level: 'silent' }), metrics: new Registry(), opened });
+  const logger = createLogger({ name: 'test', level: 'silent' });
+  await openData({ ...machinePorts(config, { logger, metrics: new Registry() }), config, opened });
 }
 
 test('a start removes the copy that an interrupted rebuild has left, also one of an earlier release', async () => {
@@ -24,4 +26,10 @@ test('a start removes the copy that an interrupted rebuild has left, also one of
   cpSync(join(dataDir, 'db'), join(left, 'db-rebuild'), { recursive: true });
   await startAndStop(left);
   assert.deepEqual(databases(), [join('db', 'data.mdb')]);
+});
+
+test('the keys of origins are kept out of git', async () => {
+  await using folder = await temporaryFolder();
+  await startAndStop(folder.path);
+  assert.match(readFileSync(join(folder.path, '.gitignore'), 'utf8'), /^\*$/m);
 });

@@ -1,6 +1,3 @@
-import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import { removeUnfinishedRebuild } from '../integrity/fsck/rebuild-folder.ts';
-import { signLastCommit } from '../migrations/unsigned-commit.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { type OwnOrigin, openOwnOrigin, retireCopiedOrigin } from '../replication/own-origin.ts';
 import type { Archive } from '../storage/archive/archive.ts';
@@ -9,17 +6,15 @@ import { observeUsedBytes } from '../storage/archive/archive-metrics.ts';
 import { ArchiveReader } from '../storage/archive/archive-reader.ts';
 import { type Bodies, localBodies } from '../storage/archive/bodies.ts';
 import { BrokenObjects } from '../storage/archive/broken-objects.ts';
-import { openArchive } from '../storage/archive/open-archive.ts';
-import { finishCompaction } from '../storage/compaction/replace-database.ts';
 import { claimBootEpoch } from '../storage/data-folder/boot-epoch.ts';
 import { claimFolder } from '../storage/data-folder/folder-owner.ts';
 import type { DiskReserve } from '../storage/disk-reserve.ts';
-import { type NodeStore, openNodeStore } from '../storage/open-node-store.ts';
+import type { NodeStore } from '../storage/node-store.ts';
 import { observeDiskSpace } from '../storage/store/disk/disk-metrics.ts';
 import { StoreHealth } from '../storage/store-health.ts';
 import { waitForRoom } from '../storage/wait-for-room.ts';
+import { createReserve } from './create-reserve.ts';
 import type { Startup } from './startup.ts';
-import { watchReserve } from './watch-reserve.ts';
 
 /** A node's stored data, and the identity under which it writes. */
 export interface NodeData extends OwnOrigin {
@@ -34,33 +29,25 @@ export interface NodeData extends OwnOrigin {
     | undefined;
 }
 
-/** Opens the data folder and the archive. Throws the errors of `openNodeStore`, `claimFolder` and `Archive.check`. */
+/** Opens the data folder and the archive. Throws the errors of its ports, of `claimFolder` and of `Archive.check`. */
 export async function openData(startup: Startup): Promise<NodeData> {
-  const { config, logger, metrics, opened } = startup;
-  const { dataDir, name } = config.node;
-  const disk = new StoreHealth(metrics, logger);
-  const store = await openNodeStore(dataDir, disk);
+  const { config, folder, clock, logger, metrics, opened } = startup;
+  const disk = new StoreHealth(metrics, logger, clock);
+  const store = await startup.openStore(disk);
   opened.defer(() => store.close());
-  claimFolder(dataDir, name);
-  try {
-    removeUnfinishedRebuild(dataDir);
-  } catch (error) {
-    logger.warn({ err: error }, 'cannot remove the copy that an interrupted rebuild has left');
-  }
+  claimFolder(folder, config.node.name);
   observeUsedBytes(metrics, store.usedBytes);
-  await observeDiskSpace(metrics, dataDir);
+  await observeDiskSpace(metrics, () => folder.space());
   if (store.recovered.length > 0) logger.error({ origins: store.recovered }, 'rebuilt damaged trees or heads');
 
   const identity = await waitForRoom(async () => {
-    await finishCompaction(dataDir);
-    await signLastCommit(store.log, dataDir, logger);
-    retireCopiedOrigin(dataDir, logger);
-    const origin = openOwnOrigin(dataDir, { heads: store.log.heads(), wallMs: systemClock.wallMs(), logger });
-    return { ...origin, bootEpoch: claimBootEpoch(dataDir, systemClock) };
-  }, logger);
+    await startup.finishLeftWork(store.log);
+    retireCopiedOrigin(startup);
+    return { ...openOwnOrigin(startup, store.log.heads(), clock.wallMs()), bootEpoch: claimBootEpoch(folder, clock) };
+  }, startup);
 
-  const reserve = await watchReserve(startup, store, disk);
-  const archive = await openArchive(config.archive, name);
+  const reserve = await createReserve(startup, store, disk);
+  const archive = await startup.openArchive();
   if (archive === undefined) return { ...identity, store, disk, reserve, bodies: localBodies, archived: undefined };
   opened.defer(() => archive.close());
   await archive.check().catch((error: unknown) => {
@@ -76,7 +63,7 @@ export async function openData(startup: Startup): Promise<NodeData> {
     broken,
     data: store.log.flushed,
     hash: nodeTreeHash,
-    clock: systemClock,
+    clock,
     logger,
   });
   store.log.restoreWith((segment) => reader.segment(segment));

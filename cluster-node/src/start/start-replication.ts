@@ -1,12 +1,9 @@
 import type { NodeConfig } from '@grapevine/shared/config/schema.ts';
-import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { ClusterNode } from '../node/cluster-node.ts';
 import { observeNode } from '../node/node-metrics.ts';
 import { timeArrivals } from '../replication/arrival-times.ts';
 import { observeClockDifferences, reportClockDifferences } from '../replication/clock-differences.ts';
 import type { ReplicaOptions } from '../replication/core/replica.ts';
-import { AheadVerifier } from '../replication/crypto/ahead-verifier.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { httpUrl } from '../replication/membership-report.ts';
 import { PeerClient } from '../replication/peers/peer-client.ts';
@@ -14,8 +11,8 @@ import { spokenVersions } from '../replication/wire/version.ts';
 import { raiseBootEpoch } from '../storage/data-folder/boot-epoch.ts';
 import { RetentionRules } from '../storage/retention/rules.ts';
 import { createIntegrity } from './create-integrity.ts';
+import type { NodeNetwork } from './join-network.ts';
 import type { NodeData } from './open-data.ts';
-import type { NodeNetwork } from './open-network.ts';
 import type { Startup } from './startup.ts';
 
 /** Creates the node, which begins to gossip immediately. `stopping` ends its requests for comparisons and repairs. */
@@ -25,13 +22,13 @@ export function startReplication(
   network: NodeNetwork,
   stopping: AbortSignal,
 ): ClusterNode {
-  const { config, logger, metrics, opened } = startup;
+  const { config, clock, random, logger, metrics, opened } = startup;
   const { store, signer } = data;
   const { access, transport } = network;
   const node = new ClusterNode({
     options: replicaOptions(config.node, data, network),
-    ports: { hash: nodeTreeHash, signer, random: systemRandom },
-    verifier: new AheadVerifier(),
+    ports: { hash: nodeTreeHash, signer, random },
+    verifier: startup.verifier,
     segments: (peer, request, signal) =>
       new PeerClient({ name: peer.name, http: httpUrl(peer) }, access, signal).segments(request),
     store: store.log,
@@ -43,19 +40,19 @@ export function startReplication(
     disk: data.disk,
     reserve: data.reserve,
     transport,
-    clock: systemClock,
+    clock,
     logger,
-    raiseBootEpoch: (epoch) => raiseBootEpoch(config.node.dataDir, epoch),
+    raiseBootEpoch: (epoch) => raiseBootEpoch(startup.folder, epoch),
     maxBodyBytes: config.node.maxBodyBytes,
     voters: config.node.queues.voters,
   });
   opened.defer(() => node.stop());
   network.registry.onChange((seeds) => node.driver.applySeeds(seeds));
-  node.driver.events.on('committed', timeArrivals(metrics, systemClock, signer.origin));
-  node.driver.events.on('committed', reportClockDifferences(systemClock, logger));
+  node.driver.events.on('committed', timeArrivals(metrics, clock, signer.origin));
+  node.driver.events.on('committed', reportClockDifferences(clock, logger));
   const { scrubber, forks } = node.integrity;
-  observeNode(metrics, node, scrubber.counts, forks.counts, transport.counts, network.udpCounts);
-  observeClockDifferences(metrics, node.replica, systemClock);
+  observeNode(metrics, node, scrubber.counts, forks.counts, transport.counts, network.datagrams.counts);
+  observeClockDifferences(metrics, node.replica, clock);
   return node;
 }
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { pino } from 'pino';
 import { Registry } from 'prom-client';
 import { StoreHealth } from './store-health.ts';
@@ -14,7 +15,7 @@ async function sample(registry: Registry, series: string): Promise<number> {
 
 test('metrics show a hanging disk during the write and after it', async () => {
   const registry = new Registry();
-  const health = new StoreHealth(registry, pino({ level: 'silent' }));
+  const health = new StoreHealth(registry, pino({ level: 'silent' }), systemClock);
   const oldest = () => sample(registry, 'grapevine_store_oldest_write_seconds');
   assert.equal(await oldest(), 0);
   health.begun();
@@ -30,7 +31,7 @@ test('metrics show a hanging disk during the write and after it', async () => {
 
 test('a failure is visible until the store recovers, and listeners are called each time', async () => {
   const registry = new Registry();
-  const health = new StoreHealth(registry, pino({ level: 'silent' }));
+  const health = new StoreHealth(registry, pino({ level: 'silent' }), systemClock);
   let told = 0;
   health.onRecovered(() => told++);
   assert.equal(await sample(registry, 'grapevine_store_writable'), 1);
@@ -49,7 +50,10 @@ test('a failure is visible until the store recovers, and listeners are called ea
 test('a disk that hangs for long counts as failed until it responds', async () => {
   const registry = new Registry();
   const log = pino({ level: 'silent' });
-  const [patient, health] = [new StoreHealth(new Registry(), log), new StoreHealth(registry, log, 0)];
+  const [patient, health] = [
+    new StoreHealth(new Registry(), log, systemClock),
+    new StoreHealth(registry, log, systemClock, 0),
+  ];
   assert.equal(patient.refusal, undefined);
   patient.begun();
   assert.equal(patient.refusal, undefined, 'the write has just started');

@@ -1,4 +1,5 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Logger } from 'pino';
 import { Counter, Histogram, type Registry } from 'prom-client';
@@ -18,6 +19,7 @@ export class StoreHealth implements StoreObserver {
   /** Why the store rejects writes, or undefined if it accepts them. */
   trouble: GrapevineError | undefined;
   readonly #logger: Logger;
+  readonly #clock: Clock;
   readonly #stallMs: number;
   readonly #recovered = new Set<() => void>();
   readonly #transferred = new Set<() => void>();
@@ -28,7 +30,8 @@ export class StoreHealth implements StoreObserver {
   readonly #transfers: Histogram;
   readonly #failures: Counter;
 
-  constructor(registry: Registry, logger: Logger, stallMs = defaultStallMs) {
+  constructor(registry: Registry, logger: Logger, clock: Clock, stallMs = defaultStallMs) {
+    this.#clock = clock;
     this.#logger = logger;
     this.#stallMs = stallMs;
     const registers = [registry];
@@ -88,17 +91,17 @@ export class StoreHealth implements StoreObserver {
 
   #oldestWriteMs(): number {
     const [oldest] = this.#begun;
-    return oldest === undefined ? 0 : performance.now() - oldest;
+    return oldest === undefined ? 0 : this.#clock.monotonicMs() - oldest;
   }
 
   begun(): void {
-    this.#begun.push(performance.now());
+    this.#begun.push(this.#clock.monotonicMs());
   }
 
   ended(bytes: number | undefined): void {
     const began = this.#begun.shift();
     if (began === undefined || bytes === undefined) return;
-    this.#writes.observe((performance.now() - began) / 1_000);
+    this.#writes.observe((this.#clock.monotonicMs() - began) / 1_000);
     this.#bytes.inc(bytes);
   }
 

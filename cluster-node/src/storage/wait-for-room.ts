@@ -1,12 +1,16 @@
-import { setTimeout } from 'node:timers/promises';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { Logger } from 'pino';
 
 /** Milliseconds between attempts, as in the store. */
 const retryMs = 1_000;
 
 /** Repeats a step of the start while it throws `DISK_FULL`, however long that takes: a restart would free no space. */
-export async function waitForRoom<Result>(step: () => Promise<Result>, logger: Logger): Promise<Result> {
+export async function waitForRoom<Result>(
+  step: () => Promise<Result>,
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+): Promise<Result> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await step();
@@ -14,6 +18,6 @@ export async function waitForRoom<Result>(step: () => Promise<Result>, logger: L
       if (!(error instanceof GrapevineError) || error.code !== 'DISK_FULL') throw error;
       if (attempt === 1) logger.error({ err: error }, 'the start continues when the disk has free space');
     }
-    await setTimeout(retryMs);
+    await pause(retryMs, undefined, clock);
   }
 }

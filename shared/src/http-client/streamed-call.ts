@@ -19,7 +19,7 @@ export class StreamedCall extends Readable implements ResponseSink {
   readonly #outgoing: OutgoingRequest;
   #flow: Flow | undefined;
 
-  constructor(client: HttpClient, request: HttpRequestOptions, signal?: AbortSignal) {
+  constructor(client: Pick<HttpClient, 'send'>, request: HttpRequestOptions, signal?: AbortSignal) {
     super();
     const abort = (): void => void this.destroy(signal?.reason);
     // This listener also keeps a body that fails without a reader from ending the process.

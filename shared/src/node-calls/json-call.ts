@@ -35,7 +35,7 @@ export interface ChannelResponse {
 
 /** Sends one request to a node and collects its response. */
 export class JsonCall implements ResponseSink {
-  readonly #node: { readonly url: string; readonly host: HostWatch };
+  readonly #node: { readonly url: string; readonly host: Pick<HostWatch, 'heard' | 'suspect'> };
   readonly #outcome = Promise.withResolvers<ChannelResponse>();
   readonly #chunks: Buffer[] = [];
   readonly #outgoing: OutgoingRequest;
@@ -46,8 +46,8 @@ export class JsonCall implements ResponseSink {
   #headers: ReceivedHeaders = {};
 
   constructor(
-    node: { readonly url: string; readonly host: HostWatch },
-    client: HttpClient,
+    node: { readonly url: string; readonly host: Pick<HostWatch, 'heard' | 'suspect'> },
+    client: Pick<HttpClient, 'send'>,
     request: HttpRequestOptions,
     onProgress?: () => void,
   ) {

@@ -38,6 +38,18 @@ export function repeat(clock: Clock, callback: () => void, ms: number): Pick<Tim
   return { close: () => timer.close() };
 }
 
+/** Like `AbortSignal.timeout`. */
+export function timeoutSignal(clock: Clock, ms: number): AbortSignal {
+  const controller = new AbortController();
+  clock.setTimer(() => controller.abort(new DOMException('it took too long', 'TimeoutError')), ms).unref();
+  return controller.signal;
+}
+
+/** Options with which the entries of an `LRUCache` age by this clock. The cache takes a time of 0 for none. */
+export function agingBy(clock: Clock) {
+  return { perf: { now: () => clock.monotonicMs() + 1 }, ttlResolution: 0 };
+}
+
 interface PendingTimer {
   readonly dueMs: number;
   readonly callback: () => void;

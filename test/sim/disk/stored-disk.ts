@@ -17,6 +17,7 @@ import { MemoryKeyValue } from '@grapevine/cluster-node/storage/store/memory-key
 import { IndexedLogStore } from '@grapevine/cluster-node/storage/views/indexed-log-store.ts';
 import type { Views } from '@grapevine/cluster-node/storage/views/views.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import type { DiskSchedule, NodeDisk } from './node-disk.ts';
 
 /** The node's own store, with trees, indexes and views, on a key-value store whose writes take simulated time. */
@@ -52,7 +53,7 @@ export class StoredDisk implements NodeDisk {
     // time.
     const data = new TimedKeyValue(memory, this.#schedule);
     await buildMissingStates(data);
-    const store = await IndexedLogStore.open(data, nodeTreeHash);
+    const store = await IndexedLogStore.open(data, nodeTreeHash, systemClock);
     memory.hold();
     if (memory === this.#memory) this.#store = store;
   }

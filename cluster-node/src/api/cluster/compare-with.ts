@@ -4,6 +4,7 @@ import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { HeadVerifier } from '@grapevine/shared/log/head.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import { type Clock, timeoutSignal } from '@grapevine/shared/ports/clock.ts';
 import { findForkAt } from '../../integrity/forks/find-fork-at.ts';
 import { headFromJson } from '../../integrity/forks/signed-head.ts';
 import type { NodeFacade } from '../../node/node-facade.ts';
@@ -16,6 +17,7 @@ export interface CompareOptions {
   readonly headVerifier: HeadVerifier;
   /** How this node calls the peer. */
   readonly access: PeerAccess;
+  readonly clock: Clock;
 }
 
 /**
@@ -28,9 +30,9 @@ const deadlineMs = 5_000;
 /** Compares this node (`a`) with `member` (`b`) by their signed heads. */
 export async function compareWith(
   member: Member,
-  { service, treeHash, headVerifier, access }: CompareOptions,
+  { service, treeHash, headVerifier, access, clock }: CompareOptions,
 ): Promise<Comparison> {
-  const peer = new PeerClient(member, access, AbortSignal.timeout(deadlineMs));
+  const peer = new PeerClient(member, access, timeoutSignal(clock, deadlineMs));
   const { heads } = await peer.heads();
   const checks = { hash: treeHash, verifier: headVerifier };
   const locate = async (origin: string, head: SignedHeadJson): Promise<Pick<OriginComparison, 'fork'>> => {

@@ -26,11 +26,11 @@ export function messageHandlers(
   treeHash: TreeHash,
 ): Handlers<'readMessages' | 'readMessage' | 'proveMessage' | 'sync'> {
   return {
-    async readMessages({ ids }, { identity, response }) {
+    async readMessages({ ids }, { identity, response, clock }) {
       const views = viewsFor(identity, service);
       const stored = await service.bodies.complete(
         ids.flatMap((id) => views.message(id) ?? []),
-        stillWorking(response),
+        stillWorking({ response, clock }),
       );
       const found = new Map(stored.map((one) => [one.id, messageJson(one)]));
       const erased = ids.filter((id) => !found.has(id) && views.locate(id) !== undefined);
@@ -39,27 +39,29 @@ export function messageHandlers(
       const detail = `Expected messages of at most ${limits.endUserPageBytes} bytes (the limit for end users). Request fewer ids.`;
       throw new GrapevineError('QUERY_TOO_COMPLEX', detail);
     },
-    async readMessage({ id }, { identity, request, response }) {
+    async readMessage({ id }, { identity, request, response, clock }) {
       const stored = requireMessage(viewsFor(identity, service), service.name, id);
       // The id is a hash of the content, so it is a strong entity tag.
       if (isUnchanged(request, response, `"${id}"`)) return responded;
-      const [message] = await service.bodies.complete([stored], stillWorking(response));
+      const [message] = await service.bodies.complete([stored], stillWorking({ response, clock }));
       if (message === undefined) throw erasedError(service.name, stored.entry, id);
       return messageJson(message);
     },
-    async proveMessage({ id }, { identity, response }) {
+    async proveMessage({ id }, { identity, response, clock }) {
       const views = viewsFor(identity, service);
       const stored = views.message(id);
-      const [message] = stored === undefined ? [] : await service.bodies.complete([stored], stillWorking(response));
+      const [message] =
+        stored === undefined ? [] : await service.bodies.complete([stored], stillWorking({ response, clock }));
       const { origin, seq } = message?.entry ?? requirePlace(views, service.name, id);
       const proof = messageProof(service, treeHash, { id, origin, seq, entry: message?.entry });
       const erasure = message === undefined ? visibleErasure(service.views, identity, id) : undefined;
-      const [record] = erasure === undefined ? [] : await service.bodies.complete([erasure], stillWorking(response));
+      const [record] =
+        erasure === undefined ? [] : await service.bodies.complete([erasure], stillWorking({ response, clock }));
       if (record === undefined) return proof;
       const place = { id: record.id, origin: record.entry.origin, seq: record.entry.seq, entry: record.entry };
       return { ...proof, erasure: messageProof(service, treeHash, place) };
     },
-    async sync({ limit, erasures, newestPerKey, ...query }, { identity, response }) {
+    async sync({ limit, erasures, newestPerKey, ...query }, { identity, response, clock }) {
       const since = (await resumeVector(service, query.since)) ?? new Map();
       const selection = parseSelection(query.topics ?? ['*'], query.filter);
       const topics = new Set(namedTopics(selection));
@@ -73,7 +75,7 @@ export function messageHandlers(
         const { items, vector, more } = newestPerKey
           ? views.stateSince(since, topics, most, undefined, isWanted)
           : views.since(since, topics, most, undefined, isWanted);
-        const messages = (await service.bodies.complete(items, stillWorking(response))).map(messageJson);
+        const messages = (await service.bodies.complete(items, stillWorking({ response, clock }))).map(messageJson);
         const fitting = countThatFits(identity, messages);
         if (fitting < messages.length) {
           most = fitting;

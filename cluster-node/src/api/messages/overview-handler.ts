@@ -13,7 +13,7 @@ import { stillWorking } from './still-working.ts';
 import { countUnreadMessages } from './unread-messages.ts';
 
 export function overviewHandler(service: NodeFacade): Handler<'readOverview'> {
-  return async ({ topics, positions, limit, after }, { identity, request, response }) => {
+  return async ({ topics, positions, limit, after }, { identity, request, response, clock }) => {
     const access = topicAccess(identity, 'messages:read').within(topics.map(requireTopicPattern));
     const views = readableViews(service.views, access);
     const read = new Map<string, Vector | undefined>();
@@ -26,7 +26,7 @@ export function overviewHandler(service: NodeFacade): Handler<'readOverview'> {
     const vector = views.vector();
     const until = service.views.expand(vector);
 
-    const messages = (await service.bodies.complete(newest, stillWorking(response))).map(messageJson);
+    const messages = (await service.bodies.complete(newest, stillWorking({ response, clock }))).map(messageJson);
     const lasts = names.map((name) => messages.find(({ topic }) => topic === name) ?? null);
     const items = [];
     for (const [index, topic] of names.slice(0, countThatFits(identity, lasts)).entries()) {

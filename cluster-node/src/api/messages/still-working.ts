@@ -1,4 +1,4 @@
-import type { ServerResponse } from 'node:http';
+import type { Exchange } from '../dispatcher.ts';
 
 /** Least time between two interim responses, in milliseconds. Most reads end before the first. */
 const everyMs = 1_000;
@@ -7,12 +7,12 @@ const everyMs = 1_000;
  * Returns a function to call while a read makes progress. It sends `102 Processing`, at which a BFF starts its timeout
  * again. Otherwise the BFF would leave a node that is receiving a large object from a slow archive.
  */
-export function stillWorking(response: ServerResponse, now = () => performance.now()): () => void {
-  let lastMs = now();
+export function stillWorking({ response, clock }: Pick<Exchange, 'response' | 'clock'>): () => void {
+  let lastMs = clock.monotonicMs();
   return () => {
     // HTTP/1.0 has no interim responses.
-    if (now() - lastMs < everyMs || response.headersSent || response.req.httpVersion === '1.0') return;
-    lastMs = now();
+    if (clock.monotonicMs() - lastMs < everyMs || response.headersSent || response.req.httpVersion === '1.0') return;
+    lastMs = clock.monotonicMs();
     response.writeProcessing();
   };
 }

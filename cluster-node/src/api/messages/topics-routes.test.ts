@@ -11,6 +11,7 @@ import {
 import { closingPrefix, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { hlcFromHex, hlcMs } from '@grapevine/shared/log/hlc.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { codeOf, TestNode } from '@grapevine/test/fixtures/nodes/node-http.ts';
 import { overviewHandler } from './overview-handler.ts';
 
@@ -42,7 +43,7 @@ test('an overview stops counting when its caller has left', async (t) => {
     socket.destroyed = true;
     return { items: [], vector, more: false };
   });
-  const exchange = { identity: { subject: 'bob', scopes: ['messages:read'] }, request: { socket } };
+  const exchange = { identity: { subject: 'bob', scopes: ['messages:read'] }, request: { socket }, clock: systemClock };
   await overviewHandler(node.service)({ topics: ['*'], positions: [], limit: 3 }, exchange);
   assert.equal(counts.mock.callCount(), 1);
 });

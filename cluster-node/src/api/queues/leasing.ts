@@ -1,12 +1,12 @@
 import type { LeaseResponse, SettleRequest, WorkResponse } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
-import { systemRandom } from '@grapevine/shared/ports/random.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { LeaseWait, QueueService } from '../../queues/driver/queue-service.ts';
 import { requireGroupAccess } from './queue-access.ts';
 
 /** How the sender of a request for jobs can give it up: by naming its call, or by disconnecting. */
-export type Sender = Pick<LeaseWait, 'calls' | 'signal'>;
+export type Sender = Pick<LeaseWait, 'calls' | 'signal'> & { readonly random: Random };
 
 /**
  * Leases jobs for a worker. The group may get other topics while the request waits for its owner, so the jobs
@@ -36,10 +36,10 @@ export async function workFor(
   identity: Identity,
   group: string,
   settlements: SettleRequest,
-  wait: LeaseWait,
+  { random, ...wait }: LeaseWait & Sender,
 ): Promise<WorkResponse> {
   const { results } = await queues.settle(group, settlements, identity.subject);
-  const [call = toHex(systemRandom.bytes(8)), ...others] = wait.calls ?? [];
+  const [call = toHex(random.bytes(8)), ...others] = wait.calls ?? [];
   try {
     const { jobs } = await leaseFor(queues, identity, group, { ...wait, calls: [call, ...others] });
     return { results, jobs };

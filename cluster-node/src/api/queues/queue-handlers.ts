@@ -109,20 +109,20 @@ export function queueHandlers(
   };
 }
 
-function senderOf({ request: { headers, socket } }: Exchange): Sender {
+function senderOf({ request: { headers, socket }, random }: Exchange): Sender {
   const header = headers[leaseCallHeader];
   const calls = header === undefined ? undefined : [parseInput(leaseCallSchema, header, leaseCallHeader)];
-  return { calls, signal: closeSignal(socket) };
+  return { calls, signal: closeSignal(socket), random };
 }
 
 /** The sender of a batch has a call for each of its requests, or none. */
 function batchSenderOf(exchange: Exchange, requests: number): Sender {
-  const signal = closeSignal(exchange.request.socket);
+  const sender = { signal: closeSignal(exchange.request.socket), random: exchange.random };
   const header = exchange.request.headers[leaseCallsHeader];
-  if (header === undefined) return { calls: undefined, signal };
+  if (header === undefined) return { ...sender, calls: undefined };
   const calls = String(header).split(',');
   if (calls.length !== requests) {
     throw new GrapevineError('INVALID_ARGUMENT', `${leaseCallsHeader}: expected an id for each request.`);
   }
-  return { calls: calls.map((call) => parseInput(leaseCallSchema, call, leaseCallsHeader)), signal };
+  return { ...sender, calls: calls.map((call) => parseInput(leaseCallSchema, call, leaseCallsHeader)) };
 }

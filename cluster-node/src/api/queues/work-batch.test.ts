@@ -12,6 +12,7 @@ import {
 import { leaseCallsHeader } from '@grapevine/shared/contracts/queues/work-batch.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { FakeNode } from '@grapevine/test/fixtures/nodes/fake-node.ts';
 import { MemoryQueues } from '@grapevine/test/fixtures/nodes/memory-queues.ts';
 import { clusterKeys, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
@@ -175,6 +176,7 @@ test('neighbouring requests of one caller for one group are served as one, with 
   const works = [workOf('jobs', 1, 2), workOf('jobs', 3), workOf('jobs', 4), workOf('gone', 5), workOf('gone', 6)];
   const { responses } = await workForEach(queues, options, [...works, many(60), many(40), many(1)], {
     signal: new AbortController().signal,
+    random: systemRandom,
   });
   assert.deepEqual(calls, ['jobs: 4', 'gone: 2', 'mails: 100', 'mails: 1']);
   assert.deepEqual(

@@ -31,7 +31,7 @@ export async function workForEach(
   queues: QueueService,
   options: RequestBatchOptions,
   works: RequestOf<'workBatch'>['works'],
-  { calls, signal }: Sender,
+  { calls, ...sender }: Sender,
 ): Promise<ResponseOf<'workBatch'>> {
   const requests = works.map((work, i) => ({ ...work, call: calls?.[i] }));
   const route: BatchRoute<(typeof requests)[number], SingleWork> = {
@@ -43,7 +43,7 @@ export async function workForEach(
     },
     canJoin: (run, next) =>
       run[0].group === next.group && settlementsIn(run) + next.settlements.length <= limits.leasedJobs,
-    serve: (identity, run) => workForAll(queues, identity, run, signal),
+    serve: (identity, run) => workForAll(queues, identity, run, sender),
   };
   return { responses: await respondToEach(options, route, requests) };
 }
@@ -56,13 +56,13 @@ async function workForAll(
   queues: QueueService,
   identity: Identity,
   run: Run<SingleWork>,
-  signal: AbortSignal,
+  sender: Omit<Sender, 'calls'>,
 ): Promise<RequestOutcome[]> {
   const [{ group }] = run;
   requireGroupAccess(identity, group, await queues.topicsOf(group));
   const settlements = run.flatMap((work) => work.settlements);
   const calls = run.flatMap(({ call }) => call ?? []);
-  const wait = { count: run.length, waitMs: 0, calls, signal };
+  const wait = { count: run.length, waitMs: 0, calls, ...sender };
   const { results, jobs, lostCall } = await workFor(queues, identity, group, { settlements }, wait);
   let end = 0;
   return run.map(({ settlements: { length }, call }, i) => {

@@ -2,6 +2,7 @@ import type { ServerResponse } from 'node:http';
 import { type ChangesEvent, streamKeepAliveMs, type Topic } from '@grapevine/shared/contracts/node-api.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { type Clock, repeat, type Timer } from '@grapevine/shared/ports/clock.ts';
 import type { Views } from '../../storage/views/views.ts';
 
 /** Maximum number of followers. Each is a BFF, not a client of one. */
@@ -24,16 +25,18 @@ export class ChangeHub {
   readonly #views: Pick<Views, 'onTopics' | 'vector'>;
   readonly #followers = new Set<ServerResponse>();
   readonly #unsubscribe: () => void;
-  readonly #heartbeat: NodeJS.Timeout;
+  readonly #clock: Clock;
+  readonly #heartbeat: Pick<Timer, 'close'>;
   /** The latest state of each changed topic, by name. */
   #changed = new Map<string, ChangesEvent['topics'][number]>();
   /** Runs while the next event has to wait. */
-  #timer: NodeJS.Timeout | undefined;
+  #timer: Timer | undefined;
 
-  constructor(views: Pick<Views, 'onTopics' | 'vector'>) {
+  constructor(views: Pick<Views, 'onTopics' | 'vector'>, clock: Clock) {
+    this.#clock = clock;
     this.#views = views;
     this.#unsubscribe = views.onTopics((topics) => this.#collect(topics));
-    this.#heartbeat = setInterval(() => this.#send(': keep-alive\n\n'), streamKeepAliveMs);
+    this.#heartbeat = repeat(clock, () => this.#send(': keep-alive\n\n'), streamKeepAliveMs);
   }
 
   get size(): number {
@@ -68,8 +71,8 @@ export class ChangeHub {
 
   /** Ends all streams. Followers reconnect to other nodes. */
   close(): void {
-    clearInterval(this.#heartbeat);
-    clearTimeout(this.#timer);
+    this.#heartbeat.close();
+    this.#timer?.close();
     this.#unsubscribe();
     for (const response of this.#followers) response.end();
   }
@@ -81,12 +84,12 @@ export class ChangeHub {
   }
 
   #flush(): void {
-    clearTimeout(this.#timer);
+    this.#timer?.close();
     this.#timer = undefined;
     if (this.#changed.size === 0) return;
     const topics = [...this.#changed.values()];
     this.#changed = new Map();
-    this.#timer = setTimeout(() => this.#flush(), pauseMs);
+    this.#timer = this.#clock.setTimer(() => this.#flush(), pauseMs);
     this.#send(eventOf({ token: encodeToken(this.#views.vector()), topics }));
   }
 

@@ -7,6 +7,7 @@ import { parseEventStream } from '@grapevine/shared/bff/cluster-client/streams/e
 import { type ChangesEvent, changesEventSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { MemoryNode } from '@grapevine/test/fixtures/nodes/memory-node.ts';
 import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
@@ -75,7 +76,7 @@ test('combines quick changes into a few events, the last of which covers all', a
 test('reports a change at once, and those that follow closely a moment later', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const node = new MemoryNode('node-1');
-  const hub = new ChangeHub(node.views);
+  const hub = new ChangeHub(node.views, systemClock);
   t.after(() => hub.close());
   const response = new ServerResponse(new IncomingMessage(new Socket()));
   const events = t.mock.method(response, 'write').mock;
@@ -114,7 +115,7 @@ test('ends its streams when the node stops, so that followers continue at other 
 });
 
 test('limits the number of followers, and frees the places of disconnected ones', async (t) => {
-  const hub = new ChangeHub(new MemoryNode('node-1').views);
+  const hub = new ChangeHub(new MemoryNode('node-1').views, systemClock);
   t.after(() => hub.close());
   const unconnected = (): ServerResponse => new ServerResponse(new IncomingMessage(new Socket()));
   const responses = Array.from({ length: 256 }, unconnected);
@@ -130,7 +131,7 @@ test('limits the number of followers, and frees the places of disconnected ones'
 
 test('disconnects a follower that does not read, instead of buffering', async (t) => {
   const node = new MemoryNode('node-1');
-  const hub = new ChangeHub(node.views);
+  const hub = new ChangeHub(node.views, systemClock);
   t.after(() => hub.close());
   const stuck = new ServerResponse(new IncomingMessage(new Socket()));
   hub.open(stuck);
@@ -147,7 +148,7 @@ test('disconnects a follower that does not read, instead of buffering', async (t
 
 test('writes nothing to a follower whose response has ended but is not sent yet', async (t) => {
   const node = new MemoryNode('node-1');
-  const hub = new ChangeHub(node.views);
+  const hub = new ChangeHub(node.views, systemClock);
   t.after(() => hub.close());
   const response = new ServerResponse(new IncomingMessage(new Socket()));
   hub.open(response);

@@ -2,6 +2,7 @@ import type { ServerResponse } from 'node:http';
 import { streamKeepAliveMs } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
+import { type Clock, repeat } from '@grapevine/shared/ports/clock.ts';
 import type { Follower, Relay } from '../../relay/relay.ts';
 import { requireAllTopics } from '../authorize.ts';
 import { type Handlers, responded } from '../dispatcher.ts';
@@ -16,22 +17,22 @@ export function relayHandlers(relay: Relay): Handlers<'relay' | 'followRelay'> {
       if (topicAccess(identity, 'messages:write').isUnlimited) return { hasCopy: relay.update(update) };
       throw new GrapevineError('FORBIDDEN', 'This requires the scope messages:write for all topics.');
     },
-    followRelay({ source }, { identity, request, response }) {
+    followRelay({ source }, { identity, request, response, clock }) {
       requireAllTopics(identity);
       response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' });
       if (request.method === 'HEAD') response.end();
-      else response.once('close', relay.follow(source, followerOf(response)));
+      else response.once('close', relay.follow(source, followerOf(response, clock)));
       return responded;
     },
   };
 }
 
-function followerOf(response: ServerResponse): Follower {
+function followerOf(response: ServerResponse, clock: Clock): Follower {
   const write = (text: string): void => {
     if (!response.writableEnded) response.write(text);
   };
-  const keepAlive = setInterval(write, streamKeepAliveMs, ': keep-alive\n\n');
-  response.once('close', () => clearInterval(keepAlive));
+  const keepAlive = repeat(clock, () => write(': keep-alive\n\n'), streamKeepAliveMs);
+  response.once('close', () => keepAlive.close());
   response.flushHeaders();
   return {
     isFull: () => response.writableLength > maxUnsentBytes,

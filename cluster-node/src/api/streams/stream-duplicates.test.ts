@@ -5,6 +5,7 @@ import test from 'node:test';
 import { parseEventStream } from '@grapevine/shared/bff/cluster-client/streams/event-stream.ts';
 import { messageSchema } from '@grapevine/shared/contracts/messages/message.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { localBodies } from '../../storage/archive/bodies.ts';
@@ -18,7 +19,7 @@ test('does not send a message that has lost its idempotency key in the meantime'
     wake = listener;
     return () => {};
   };
-  const hub = new StreamHub({ bodies: localBodies, views: log.views, onCommit, suspect: () => {} });
+  const hub = new StreamHub({ bodies: localBodies, views: log.views, onCommit, suspect: () => {} }, systemClock);
   const server = createServer((incoming, response) => {
     hub.open(response, incoming.url === '/all' ? {} : { topic: 'orders' }, new Map());
   });

@@ -5,6 +5,7 @@ import { parseEventStream } from '@grapevine/shared/bff/cluster-client/streams/e
 import { erasedMessageSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { erasureRecord } from '../../storage/views/erasure/requested-erasures.ts';
@@ -13,7 +14,7 @@ import { StreamHub } from './stream-hub.ts';
 
 test('a stream of erasures has only those in topics that the caller may read', async (t) => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
-  const hub = new StreamHub({ views: log.views, onCommit: () => () => {}, suspect: () => {} });
+  const hub = new StreamHub({ views: log.views, onCommit: () => () => {}, suspect: () => {} }, systemClock);
   const server = createServer((incoming, response) => {
     const access = new TopicAccess(['shared', `${incoming.url?.slice(1)}/*`]);
     hub.open(response, { access, ofErasures: true }, new Map());

@@ -12,6 +12,7 @@ import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-t
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { fillWithClosedLogs } from '@grapevine/test/fixtures/nodes/closed-logs.ts';
 import { MemoryNode } from '@grapevine/test/fixtures/nodes/memory-node.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
@@ -25,7 +26,7 @@ async function startHub(
   // Only the tests send heartbeats: on a busy machine, others could come in between.
   t.mock.timers.enable({ apis: ['setInterval'] });
   const node = new MemoryNode('node-1');
-  const hub = new StreamHub(node);
+  const hub = new StreamHub(node, systemClock);
   const server = createServer((incoming, response) => {
     try {
       const since = new URL(incoming.url ?? '/', 'http://hub').searchParams.get('since');
@@ -115,7 +116,7 @@ test('a disconnected client can read the reason, and resumes from its last token
 
 test('limits the number of streams of a node', async (t) => {
   const node = new MemoryNode('node-1');
-  const hub = new StreamHub(node, 1_000);
+  const hub = new StreamHub(node, systemClock, 1_000);
   t.after(() => hub.close());
   const responses = Array.from({ length: 1_000 }, unconnected);
   for (const response of responses) hub.open(response, {}, new Map());
@@ -133,7 +134,7 @@ test('limits the number of streams of a node', async (t) => {
 
 test('a closed hub no longer listens for commits', async () => {
   const node = new MemoryNode('node-1');
-  const hub = new StreamHub(node);
+  const hub = new StreamHub(node, systemClock);
   assert.equal(node.listeners, 1);
   hub.close();
   assert.equal(node.listeners, 0);
@@ -147,7 +148,7 @@ function unconnected(): ServerResponse {
 test('a publish makes no reads for the streams of other topics', async (t) => {
   t.mock.timers.enable({ apis: ['setInterval'] });
   const node = new MemoryNode('node-1');
-  const hub = new StreamHub(node);
+  const hub = new StreamHub(node, systemClock);
   t.after(() => hub.close());
   for (let i = 0; i < 50; i++) hub.open(unconnected(), { topic: `t${i}` }, new Map());
   await until(() => node.sinceReads === 50);
@@ -191,7 +192,9 @@ test('a stream whose pages all end early passes more closed logs than a token ca
       fetched = 300;
     },
   };
-  const hub = opened.adopt(new StreamHub({ views, bodies, onCommit: () => () => {} }), (one) => one.close());
+  const hub = opened.adopt(new StreamHub({ views, bodies, onCommit: () => () => {} }, systemClock), (one) =>
+    one.close(),
+  );
   const response = unconnected();
   let messages = 0;
   t.mock.method(response, 'write', (text) => {

@@ -3,6 +3,7 @@ import { streamKeepAliveMs } from '@grapevine/shared/contracts/node-api.ts';
 import { decodeToken, encodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { erasuresTopic } from '@grapevine/shared/log/internal-topics.ts';
+import { type Clock, repeat, type Timer } from '@grapevine/shared/ports/clock.ts';
 import type { NodeFacade } from '../../node/node-facade.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
 import { type ReadableViews, readableViews } from '../../storage/views/reading/readable-views.ts';
@@ -37,11 +38,12 @@ export class StreamHub {
   /** Streams whose next message is being fetched from the archive. */
   readonly #fetching = new Set<EventStream>();
   readonly #unsubscribe: readonly (() => void)[];
-  readonly #heartbeat: NodeJS.Timeout;
+  readonly #heartbeat: Pick<Timer, 'close'>;
   #roundScheduled = false;
 
   constructor(
     service: Pick<NodeFacade, 'bodies' | 'views' | 'onCommit' | 'suspect'>,
+    clock: Clock,
     maxStreams = Number.POSITIVE_INFINITY,
   ) {
     this.#service = service;
@@ -52,7 +54,7 @@ export class StreamHub {
         for (const { name } of topics) this.#wake(this.#byTopic.get(name));
       }),
     ];
-    this.#heartbeat = setInterval(() => this.beat(), streamKeepAliveMs);
+    this.#heartbeat = repeat(clock, () => this.beat(), streamKeepAliveMs);
   }
 
   /** Number of open streams. */
@@ -98,7 +100,7 @@ export class StreamHub {
 
   /** Ends all streams. Readers resume at other nodes with their tokens. */
   close(): void {
-    clearInterval(this.#heartbeat);
+    this.#heartbeat.close();
     for (const unsubscribe of this.#unsubscribe) unsubscribe();
     for (const stream of this.#streams) stream.end();
   }

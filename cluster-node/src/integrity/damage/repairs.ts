@@ -1,7 +1,8 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { type RepairReport, type RepairRequest, repairResponseMs } from '@grapevine/shared/contracts/cluster/repair.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { Logger } from 'pino';
 import { type RepairParts, RepairRun } from './repair-run.ts';
 import type { AdoptRequest, RepairTask } from './repair-task.ts';
@@ -11,6 +12,7 @@ export interface RepairsParts extends RepairParts {
   readonly adopt: (request: AdoptRequest, stop: AbortSignal) => RepairTask;
   /** Name of this node. */
   readonly node: string;
+  readonly clock: Clock;
   readonly logger: Logger;
   /** Milliseconds after which `repair` returns a partial report; `repairResponseMs` when absent. */
   readonly answerMs?: number;
@@ -52,7 +54,7 @@ export class Repairs implements Stoppable {
     // After the response, this is the only place that reports an error.
     running.catch((error: unknown) => logger.error({ err: error }, 'a repair failed'));
     try {
-      await Promise.race([running, pause(answerMs, undefined, { signal: responded.signal })]);
+      await Promise.race([running, pause(answerMs, responded.signal, this.#parts.clock)]);
       return { node, dryRun: request.dryRun, complete: run.complete, indexes: run.indexes ?? 0, origins: run.report() };
     } finally {
       responded.abort();

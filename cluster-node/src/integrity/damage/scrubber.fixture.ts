@@ -12,12 +12,23 @@ import { Scrubber, type ScrubberParts } from './scrubber.ts';
 const noPeers: CopySource = async function* () {};
 
 /** A scrubber at full speed, unless `parts` says otherwise. Call `start` to run it. */
-export function createScrubber(store: LogStore, source = noPeers, parts: Partial<ScrubberParts> = {}): Scrubber {
-  return new Scrubber({
+export function createScrubber(store: LogStore, source = noPeers, parts: Partial<ScrubberParts> = {}) {
+  const scrubber = new Scrubber({
     ...scrubbing(store, source),
     options: { bytesPerSecond: 1024 ** 3, passMs: 0, pauseMs: 1 },
     commits: () => 0,
     ...parts,
+  });
+  const stopping = new AbortController();
+  let running: Promise<void> | undefined;
+  return Object.assign(scrubber, {
+    start(): void {
+      running = scrubber.step(stopping.signal);
+    },
+    async stop(): Promise<void> {
+      stopping.abort();
+      await running;
+    },
   });
 }
 

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
+import type { Task } from '../../background/scheduler.ts';
 import { maxSegmentRecords } from '../../replication/wire/segment.ts';
 import type { DamagedPlace, DataDamage } from '../../storage/store/damage.ts';
 import { readHeads } from '../../storage/store/head-record.ts';
@@ -68,11 +68,13 @@ const retryMs = { first: 1_000, max: 60_000 } as const;
  * match the logs. Other work can run after each segment, and pauses keep the scrub to its rate and spread a pass
  * over `passMs`. Damage that readers report is checked first, without pauses.
  */
-export class Scrubber implements Stoppable {
-  readonly name = 'scrub';
+export class Scrubber implements Task {
+  readonly name = 'the scrub';
+  readonly everyMs = retryMs.first;
+  readonly firstMs = 0;
   readonly counts: DamageCounts;
   readonly #parts: ScrubberParts;
-  readonly #stopped = new AbortController();
+  #isStopped = false;
   readonly #suspects = new Map<string, DamagedPlace>();
   /** When each log was last checked in full because of a report. */
   readonly #examinedAtMs = new Map<string, number>();
@@ -93,7 +95,6 @@ export class Scrubber implements Stoppable {
   #wake = Promise.withResolvers<void>();
   #retryMs: number = retryMs.first;
   #retryAtMs = Number.NEGATIVE_INFINITY;
-  #running: Promise<void> | undefined;
 
   constructor(parts: ScrubberParts) {
     this.#parts = parts;
@@ -102,11 +103,14 @@ export class Scrubber implements Stoppable {
     parts.store.onDamage((damage) => this.suspect(damage));
   }
 
-  start(): void {
+  /** Lasts until `stop`, because a pass keeps its own pace and handles reports during its pauses. */
+  async step(stop: AbortSignal): Promise<undefined> {
     this.#parts.repairer.count();
-    this.#running = this.#run().catch((error: unknown) => {
-      if (!this.#stopped.signal.aborted) this.#parts.logger.error({ err: error }, 'the scrub stopped after an error');
+    stop.addEventListener('abort', () => {
+      this.#isStopped = true;
+      this.#wake.resolve();
     });
+    await this.#run();
   }
 
   /** Reports damage that a reader found. It is checked next, unless it is already known. */
@@ -124,16 +128,6 @@ export class Scrubber implements Stoppable {
   /** Abandons the check of this log that is under way, because another branch replaces the log. */
   logReplaced(origin: string): void {
     this.#replaced.set(origin, this.#timesReplaced(origin) + 1);
-  }
-
-  async stop(): Promise<void> {
-    this.#stopped.abort();
-    this.#wake.resolve();
-    await this.#running;
-  }
-
-  get #isStopped(): boolean {
-    return this.#stopped.signal.aborted;
   }
 
   /** Without its list of runs, every search of an index fails, so that cannot wait for the next pass. */

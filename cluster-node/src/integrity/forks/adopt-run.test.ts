@@ -16,6 +16,7 @@ import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import type { CopySource } from '../../replication/wire/segment-copies.ts';
 import { FrameDecoder } from '../../replication/wire/segment-frames.ts';
 import { localBodies } from '../../storage/archive/bodies.ts';
+import { diskFolder } from '../../storage/data-folder/disk-folder.ts';
 import { readAgeCursor, writeAgeCursor } from '../../storage/retention/progress.ts';
 import type { Table } from '../../storage/store/key-value.ts';
 import { everything, seqKey } from '../../storage/store/keys.ts';
@@ -113,7 +114,7 @@ describe('adopting the other branch of a forked log', () => {
         hold: (origin) => void calls.push(`hold ${origin}`),
         release: (origin) => void calls.push(`release ${origin}`),
       },
-      folder: join(folder, 'set-aside'),
+      folder: diskFolder(folder),
       ownOrigin: successor.id,
       write: (record) => store.log.commit([successor.segment([record])]),
       clock: systemClock,
@@ -214,7 +215,7 @@ describe('adopting the other branch of a forked log', () => {
       if (path.endsWith(refused)) return full();
       const file = await open(path, ...rest);
       opened.push(file);
-      return Object.assign(file, { writeFile: full });
+      return Object.assign(file, path.endsWith('fork.json') ? { appendFile: full } : {});
     });
     t.after(() => {
       mocked.mock.restore();
@@ -222,7 +223,7 @@ describe('adopting the other branch of a forked log', () => {
     });
     syncBuiltinESMExports();
     for (refused of ['messages.jsonl', 'no file']) {
-      const [report] = await adopt({ folder: join(folder, refused) });
+      const [report] = await adopt({ folder: diskFolder(join(folder, refused)) });
       assert.equal(report?.state, 'forked');
     }
     assert.deepEqual(
@@ -342,7 +343,7 @@ describe('adopting the other branch of a forked log', () => {
 
   it('changes nothing if the branch cannot be read, or cannot be written to the folder', async () => {
     const before = contents(store);
-    const [full] = await adopt({ folder: '/dev/null/set-aside' });
+    const [full] = await adopt({ folder: diskFolder('/dev/null') });
     assert.match(full?.left[0]?.why ?? '', /ENOTDIR/);
     assert.deepEqual(contents(store), before);
     await store.disk.write([{ table: 'segments', key: seqKey(alice, 8), value: undefined }]);

@@ -12,6 +12,7 @@ import type { Logger } from 'pino';
 import type { EntryDraft } from '../../replication/wire/entry-draft.ts';
 import type { CopySource } from '../../replication/wire/segment-copies.ts';
 import type { Bodies } from '../../storage/archive/bodies.ts';
+import type { DataFolder } from '../../storage/data-folder/data-folder.ts';
 import { damaged } from '../../storage/store/damage.ts';
 import { sizeOf } from '../../storage/store/head-record.ts';
 import { seqKey } from '../../storage/store/keys.ts';
@@ -48,8 +49,8 @@ export interface AdoptParts {
   /** Marks forks of this log from entry `seq` on as resolved. */
   readonly overcome: (origin: string, seq: number) => Promise<void>;
   readonly holder: LogHolder;
-  /** The folder for branches that are set aside. */
-  readonly folder: string;
+  /** Keeps the branches that are set aside. */
+  readonly folder: DataFolder;
   /** The origin under which this node writes. */
   readonly ownOrigin: string;
   /** Appends a record to that origin's log, in the order of the calls. Resolves once it is on disk. */

@@ -5,6 +5,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { verifyConsistency } from '@grapevine/shared/merkle/verify.ts';
 import { OriginLog, type TestMessage } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import { running } from '../../background/scheduler.fixture.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
@@ -59,7 +60,10 @@ describe('the fork watch', () => {
     };
     watch = createForkWatch(own.log, node, () => history);
   });
-  afterEach(() => watch.stop());
+  const schedulers = [];
+  const start = (one) => schedulers.push(running(one));
+  const stop = () => Promise.all(schedulers.splice(0).map((one) => one.stop()));
+  afterEach(stop);
 
   it('does not report equal, longer or shorter logs as forks', async () => {
     for (const [common, further] of [
@@ -85,7 +89,7 @@ describe('the fork watch', () => {
       await watch.compareWith(peer);
       const [[key, value]] = own.disk.range('forks', everything);
       await own.disk.write([{ table: 'forks', key, value: Buffer.from(change(Buffer.from(value).toString())) }]);
-      watch.start();
+      start(watch);
       await watch.compareWith(peer);
       assert.deepEqual(
         watch.list().map(({ seq, endedMs }) => [seq, endedMs]),
@@ -103,12 +107,12 @@ describe('the fork watch', () => {
       compared.push(name);
       return name === peer.name ? other : equal;
     });
-    busy.start();
+    start(busy);
     await until('each peer was compared once', () => compared.length > others.length);
     assert.equal(busy.counts.open, 1);
     other = equal;
     await until('there was another comparison', () => compared.length > others.length + 1);
-    await busy.stop();
+    await stop();
     assert.equal(busy.counts.open, 0);
   });
 
@@ -159,15 +163,14 @@ describe('the fork watch', () => {
     assert.deepEqual(createForkWatch((await own.crash()).log, { members: () => [] }, () => history).list().length, 1);
   });
 
-  it('ends a fork once its peer is removed from the cluster, but not while it is only down', async (t) => {
+  it('ends a fork once its peer is removed from the cluster, but not while it is only down', async () => {
     const down = historyOf((await storeWith(branch(41, 5, 'a third'))).log);
     history = historyOf((await storeWith(branch(40, 5, 'another'))).log);
     await watch.compareWith(peer);
     history = down;
     await watch.compareWith({ ...peer, name: 'node-3' });
     const alone = createForkWatch(own.log, { members: () => [], roster: { names: ['node-3'] } }, () => history);
-    t.after(() => alone.stop());
-    alone.start();
+    start(alone);
     assert.equal(alone.counts.open, 2);
     await until('a fork has ended', () => alone.counts.open < 2);
     assert.deepEqual(
@@ -182,12 +185,12 @@ describe('the fork watch', () => {
   it('continues with an open fork while the database is closed', async (t) => {
     history = historyOf((await storeWith(branch(40, 5, 'another'))).log);
     await watch.compareWith(peer);
-    watch.start();
+    start(watch);
     const range = t.mock.method(own.disk, 'range', () => {
       throw new GrapevineError('UNAVAILABLE', 'The database is closed.');
     });
     await until('it has tried to read', () => range.mock.callCount() > 0);
-    await watch.stop();
+    await stop();
   });
 
   it('rejects a peer that cannot prove its tree', async () => {
@@ -227,13 +230,13 @@ describe('the fork watch', () => {
     }
     await assert.rejects(watch.compareWith(peer), DataDamage);
     assert.deepEqual(watch.list(), []);
-    watch.start();
+    start(watch);
     await until(() => damage.length > 0);
   });
 
   it('compares with new members by itself', async () => {
     history = historyOf((await storeWith(branch(40, 5, 'another'))).log);
-    watch.start();
+    start(watch);
     await until(() => reported.length > 0);
     assert.equal(watch.counts.comparisons.forked > 0, true);
   });

@@ -3,9 +3,9 @@ import type { Fork, Member, SignedHeadJson } from '@grapevine/shared/contracts/n
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
-import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
+import type { Task } from '../../background/scheduler.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
 import type { LogStore } from '../../storage/store/log-store.ts';
 import type { LogChecks } from '../../storage/store/stored-log.ts';
@@ -72,8 +72,9 @@ const maxRemembered = 4_096;
  * with a random one and one that has a fork. If the roots are equal, that one request is enough. Forks are recorded on
  * disk as evidence. Damaged data is not mistaken for a fork, because both sides must prove their trees.
  */
-export class ForkWatch implements Stoppable {
-  readonly name = 'fork watch';
+export class ForkWatch implements Task {
+  readonly name = 'comparing logs with those of peers';
+  readonly everyMs = checkIntervalMs;
   readonly counts: ForkCounts = { open: 0, found: 0, comparisons: { agreed: 0, forked: 0, failed: 0 } };
   readonly #parts: ForkWatchParts;
   /** Origins of peers that may have a fork or damage. */
@@ -81,17 +82,10 @@ export class ForkWatch implements Stoppable {
   /** When each process of a peer was last compared. */
   readonly #comparedMs = new LRUCache<string, number>({ max: maxRemembered });
   #nextRandomMs = Number.NEGATIVE_INFINITY;
-  #timer: NodeJS.Timeout | undefined;
-  #running: Promise<void> | undefined;
-  #isStopped = false;
 
   constructor(parts: ForkWatchParts) {
     this.#parts = parts;
-  }
-
-  start(): void {
     this.#count();
-    this.#schedule();
   }
 
   /** Reports that the peer with this origin sent something that only a fork or damage explains. */
@@ -102,12 +96,6 @@ export class ForkWatch implements Stoppable {
   /** Every recorded fork, open ones first. */
   list(): Fork[] {
     return listForks(this.#parts.store.flushed);
-  }
-
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    clearTimeout(this.#timer);
-    await this.#running;
   }
 
   /**
@@ -164,19 +152,8 @@ export class ForkWatch implements Stoppable {
     }
   }
 
-  #schedule(): void {
-    this.#timer = setTimeout(() => {
-      this.#running = this.#compareDue()
-        // The database is closed while the store recovers from a failed write.
-        .catch((error: unknown) => this.#parts.logger.warn({ err: error }, 'could not choose peers to compare with'))
-        .finally(() => {
-          this.#running = undefined;
-          if (!this.#isStopped) this.#schedule();
-        });
-    }, checkIntervalMs);
-  }
-
-  async #compareDue(): Promise<void> {
+  /** Compares with the peers that are due. */
+  async step(stop: AbortSignal): Promise<undefined> {
     const { clock, intervalMs } = this.#parts;
     await this.#endWithRemovedPeers();
     const peers = this.#reachable();
@@ -187,7 +164,7 @@ export class ForkWatch implements Stoppable {
       due.push(...this.#pickRandom(forked), ...this.#pickRandom(peers.filter((peer) => !forked.includes(peer))));
     }
     for (const peer of due) {
-      if (this.#isStopped) return;
+      if (stop.aborted) return;
       this.#suspects.delete(peer.origin);
       await this.#tryCompare(peer);
       this.#nextRandomMs = clock.monotonicMs() + intervalMs * (0.5 + this.#parts.random.float());

@@ -3,14 +3,10 @@ import { join } from 'node:path';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
-import {
-  databaseFolder,
-  databaseIdentity,
-  isOriginal,
-  readOriginDatabase,
-  recordOriginDatabase,
-} from '../../storage/data-folder/database-identity.ts';
+import { databaseFolder, databaseIdentity } from '../../storage/data-folder/database-identity.ts';
+import { diskFolder } from '../../storage/data-folder/disk-folder.ts';
 import { lockFolder } from '../../storage/data-folder/folder-lock.ts';
+import { isOriginal, originDatabaseFile, readOriginDatabase } from '../../storage/data-folder/origin-database.ts';
 import { flushPath, renameDurably } from '../../storage/store/disk/durable-file.ts';
 import { readJournaled } from '../../storage/store/journal/journaled-key-value.ts';
 import { dataFile, LmdbKeyValue, requireDatabase } from '../../storage/store/lmdb/lmdb-key-value.ts';
@@ -36,10 +32,10 @@ export async function rebuildFolder(dataDir: string, onProgress: RebuildOptions[
       chmodSync(dataFile(unfinished), original.mode & 0o777);
       giveToOwnerOf(original, dataFile(unfinished));
       await flushPath(dataFile(unfinished));
-      const wasOriginal = isOriginal(readOriginDatabase(dataDir), databaseIdentity(dataDir));
+      const wasOriginal = isOriginal(readOriginDatabase(diskFolder(dataDir)), databaseIdentity(dataDir));
       await renameDurably(dataFile(unfinished), file);
       // The new file has the same logs, so the node keeps its origin.
-      if (wasOriginal) recordOriginDatabase(dataDir, databaseIdentity(dataDir));
+      if (wasOriginal) diskFolder(dataDir).write(originDatabaseFile, databaseIdentity(dataDir));
     } finally {
       removeUnfinishedRebuild(dataDir);
     }

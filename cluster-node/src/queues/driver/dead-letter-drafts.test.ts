@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { damaged } from '../../storage/store/damage.ts';
 import { DeadLetterDrafts } from './dead-letter-drafts.ts';
 
@@ -9,7 +10,11 @@ test('the second try has all archived bodies of a batch, whichever the cache of 
   const withBody = ({ id, entry }) => ({ id, entry: { ...entry, body: Uint8Array.of(entry.seq) } });
   const cached = new Set(['1']);
   const ready = (stored) => (cached.delete(stored.id) ? withBody(stored) : undefined);
-  const drafts = new DeadLetterDrafts({ entry }, { ready, complete: async (items) => items.map(withBody) });
+  const drafts = new DeadLetterDrafts(
+    { entry },
+    { ready, complete: async (items) => items.map(withBody) },
+    new ManualClock(),
+  );
   const letters = [0, 1, 2].map((seq) => ({ origin: 'a', seq, group: 'jobs', reason: 'no', attempts: 1 }));
   const readable = () => letters.map((letter) => drafts.canCopy(letter));
   assert.deepEqual(readable(), [false, true, false]);
@@ -24,6 +29,8 @@ test('the second try has all archived bodies of a batch, whichever the cache of 
 
 test('a damaged message cannot be copied, and is reported for its repair', () => {
   const [damage, reported] = [damaged('a bit has flipped'), []];
-  const drafts = new DeadLetterDrafts({ entry: () => assert.fail(damage) }, {}, (found) => reported.push(found));
+  const drafts = new DeadLetterDrafts({ entry: () => assert.fail(damage) }, {}, new ManualClock(), (found) =>
+    reported.push(found),
+  );
   assert.deepEqual([drafts.canCopy({ origin: 'a', seq: 0 }), reported], [false, [damage]]);
 });

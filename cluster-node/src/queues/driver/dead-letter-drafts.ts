@@ -1,3 +1,4 @@
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { EntryDraft } from '../../replication/wire/entry-draft.ts';
 import { archiveFailure, isArchiveFailure } from '../../storage/archive/archive-failure.ts';
 import type { Bodies } from '../../storage/archive/bodies.ts';
@@ -18,6 +19,7 @@ const keepMs = 30_000;
 export class DeadLetterDrafts {
   readonly #views: Pick<Views, 'entry'>;
   readonly #bodies: Bodies;
+  readonly #clock: Clock;
   readonly #onDamage: (damage: DataDamage) => void;
   /**
    * The bodies fetched for letters that wait, by id, until they are used. They are kept here because the cache of the
@@ -25,7 +27,8 @@ export class DeadLetterDrafts {
    */
   readonly #fetched = new Map<string, CompleteEntry>();
 
-  constructor(views: Pick<Views, 'entry'>, bodies: Bodies, onDamage: (damage: DataDamage) => void) {
+  constructor(views: Pick<Views, 'entry'>, bodies: Bodies, clock: Clock, onDamage: (damage: DataDamage) => void) {
+    this.#clock = clock;
     this.#views = views;
     this.#bodies = bodies;
     this.#onDamage = onDamage;
@@ -70,8 +73,9 @@ export class DeadLetterDrafts {
     for (const entry of entries) this.#fetched.set(entry.id, entry);
     // The timer must not refer to the bodies.
     const ids = entries.map(({ id }) => id);
-    setTimeout(() => {
+    const forget = (): void => {
       for (const id of ids) this.#fetched.delete(id);
-    }, keepMs).unref();
+    };
+    this.#clock.setTimer(forget, keepMs).unref();
   }
 }

@@ -1,5 +1,6 @@
-import { randomBytes } from 'node:crypto';
 import type { JobChangesResponse } from '@grapevine/shared/contracts/queues/job-api.ts';
+import { agingBy, type Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import { LRUCache } from 'lru-cache';
 import { slotOf } from '../core/ownership/slots.ts';
 import type { LogRanges, Place, QueueRecord } from '../core/records/records.ts';
@@ -20,12 +21,14 @@ class GroupChanges {
   readonly #watched = new Map<string, Map<number, Set<string>>>();
   readonly #waiting = new Set<() => void>();
   /** Differs after `reset`, and between processes. */
+  readonly #random: Random;
   #series = '';
   #changed: string[] = [];
   /** Changes of this series before those in `#changed`. */
   #dropped = 0;
 
-  constructor() {
+  constructor(random: Random) {
+    this.#random = random;
     this.reset();
   }
 
@@ -59,7 +62,7 @@ class GroupChanges {
   /** Any job may have changed. */
   reset(): void {
     this.#watched.clear();
-    this.#series = randomBytes(8).toString('hex');
+    this.#series = this.#random.bytes(8).toHex();
     this.#changed = [];
     this.#dropped = 0;
     this.#wake();
@@ -73,15 +76,15 @@ class GroupChanges {
   }
 
   /** Resolves with the next change, after `waitMs`, or when `signal` is aborted. */
-  next(waitMs: number, signal: AbortSignal): Promise<void> {
+  next(clock: Clock, waitMs: number, signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const done = (): void => {
-        clearTimeout(timer);
+        timer.close();
         signal.removeEventListener('abort', done);
         this.#waiting.delete(done);
         resolve();
       };
-      const timer = setTimeout(done, signal.aborted ? 0 : waitMs);
+      const timer = clock.setTimer(done, signal.aborted ? 0 : waitMs);
       signal.addEventListener('abort', done);
       this.#waiting.add(done);
     });
@@ -97,7 +100,15 @@ class GroupChanges {
  * nothing.
  */
 export class JobChanges {
-  readonly #groups = new LRUCache<string, GroupChanges>(followed);
+  readonly #groups: LRUCache<string, GroupChanges>;
+  readonly #clock: Clock;
+  readonly #random: Random;
+
+  constructor(clock: Clock, random: Random) {
+    this.#groups = new LRUCache({ ...followed, ...agingBy(clock) });
+    this.#clock = clock;
+    this.#random = random;
+  }
 
   /** Returns the jobs that have changed since a cursor, as soon as there are any. */
   async wait(
@@ -106,9 +117,9 @@ export class JobChanges {
     waitMs: number,
     signal: AbortSignal,
   ): Promise<JobChangesResponse> {
-    const changes = this.#groups.get(group) ?? new GroupChanges();
+    const changes = this.#groups.get(group) ?? new GroupChanges(this.#random);
     this.#groups.set(group, changes);
-    if (changes.since(after).ids?.length === 0) await changes.next(waitMs, signal);
+    if (changes.since(after).ids?.length === 0) await changes.next(this.#clock, waitMs, signal);
     return changes.since(after);
   }
 

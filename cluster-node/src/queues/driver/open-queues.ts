@@ -1,11 +1,13 @@
 import type { NodeConfig } from '@grapevine/shared/config/schema.ts';
-import { systemRandom } from '@grapevine/shared/ports/random.ts';
+import { type Clock, timeoutSignal } from '@grapevine/shared/ports/clock.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Logger } from 'pino';
 import type { ClusterNode } from '../../node/cluster-node.ts';
 import { httpUrl } from '../../replication/membership-report.ts';
 import { type PeerAccess, PeerClient } from '../../replication/peers/peer-client.ts';
+import type { DataFolder } from '../../storage/data-folder/data-folder.ts';
 import { hasLostVotes, votesRecovered } from '../../storage/data-folder/voter-state.ts';
-import type { NodeStore } from '../../storage/open-node-store.ts';
+import type { NodeStore } from '../../storage/node-store.ts';
 import type { ExpiringRecords } from '../../storage/retention/record-eraser.ts';
 import type { UnfinishedWork } from '../../storage/retention/unfinished-work.ts';
 import { BacklogFigures } from './backlog/backlog-figures.ts';
@@ -23,7 +25,6 @@ import { Expiry } from './retention/expiry.ts';
 import { replacedPlans } from './retention/replaced-plans.ts';
 import { replacedRecords } from './retention/replaced-records.ts';
 import { unlessStalled } from './retention/stalled-work.ts';
-import { suspensionClock } from './suspension-clock.ts';
 
 export interface OpenQueuesParts {
   readonly settings: NodeConfig;
@@ -33,6 +34,10 @@ export interface OpenQueuesParts {
   readonly access: PeerAccess;
   /** The wall-clock time that most members show, in milliseconds. */
   readonly usualMs: () => number;
+  readonly folder: DataFolder;
+  /** Its monotonic time has to count while the machine is suspended. */
+  readonly clock: Clock;
+  readonly random: Random;
   readonly logger: Logger;
 }
 
@@ -55,8 +60,15 @@ export interface OpenQueues {
  * Connects the work queues to a node. Returns undefined if no voters are configured. Throws `DATA_DIR_UNUSABLE` or
  * `DISK_FULL`.
  */
-export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts): OpenQueues | undefined {
-  const { name, dataDir } = settings;
+export function openQueues({
+  settings,
+  node,
+  store,
+  folder,
+  clock,
+  ...parts
+}: OpenQueuesParts): OpenQueues | undefined {
+  const { name } = settings;
   const { voters, leaseMs } = settings.queues;
   if (voters.length === 0) return undefined;
   const queueNode: QueueNode = {
@@ -83,7 +95,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
       boot: parts.bootEpoch,
       voters,
       leaseMs,
-      hasLostVotes: hasLostVotes(dataDir, store.log.heads().length === 0),
+      hasLostVotes: hasLostVotes(folder, store.log.heads().length === 0),
     },
     node: queueNode,
     store: store.log.flushed,
@@ -100,12 +112,12 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
     usualMs: parts.usualMs,
     askVoter: async (voter, request, timeoutMs) => {
       const address = { name: voter.name, http: httpUrl(voter) };
-      const vote = await new PeerClient(address, parts.access, AbortSignal.timeout(timeoutMs)).vote(request);
+      const vote = await new PeerClient(address, parts.access, timeoutSignal(clock, timeoutMs)).vote(request);
       return vote && { ...vote, vector: closedLogs.expand(vote.vector) };
     },
-    onVotesRecovered: () => votesRecovered(dataDir),
-    clock: suspensionClock,
-    random: systemRandom,
+    onVotesRecovered: () => votesRecovered(folder),
+    clock,
+    random: parts.random,
     logger: parts.logger,
   });
   const work = new Expiry(driver, views);
@@ -114,7 +126,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
     flushed: queueNode.flushed,
     survey: () => driver.survey(),
     isUsed: () => driver.queues.isUsed,
-    clock: suspensionClock,
+    clock,
   });
   return {
     driver,
@@ -134,7 +146,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
       store: store.log.flushed,
       views,
       reader,
-      clock: suspensionClock,
+      clock,
       logger: parts.logger,
     }),
     work,

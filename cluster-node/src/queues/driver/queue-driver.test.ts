@@ -133,7 +133,7 @@ test('a voter that accepted messages while its records were damaged does not tak
   await damage.promise;
   await log.commit([origin.segment([{}])]);
   await log.maintain(repair);
-  const later = t.mock.method(performance, 'now', () => Number.MAX_SAFE_INTEGER);
+  const later = t.mock.method(driver.clock, 'monotonicMs', () => Number.MAX_SAFE_INTEGER);
   driver.review();
   later.mock.restore();
   await until('it has read the records', () => driver.hasStarted);

@@ -1,11 +1,11 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import type { Unfitness } from '@grapevine/shared/contracts/cluster/unfitness.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { erasuresTopic, queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
-import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { Logger } from 'pino';
 import type { ClockWindow } from '../../replication/core/commits/clock-window.ts';
 import type { Now } from '../../replication/core/ports.ts';
@@ -119,8 +119,6 @@ const reloadMs = 5_000;
 /** Longest time for handing over all groups: claims, votes and releases take a few tenths of a second. */
 const handOverMs = 1_500;
 const handOverCheckMs = 20;
-/** The longest time that a timer can wait. */
-const maxTimerMs = 2 ** 31 - 1;
 
 type WithoutTicket<Event> = Event extends OwnerRequest ? Omit<Event, 'ticket'> : never;
 /** What a worker or a conditional publish wants. */
@@ -135,7 +133,8 @@ export type QueueResponse = Extract<QueueEffect, { readonly ticket: number }> & 
 export class QueueDriver implements Stoppable {
   readonly name = 'work queues';
   readonly counts = new QueueCounts();
-  readonly jobChanges = new JobChanges();
+  readonly clock: Clock;
+  readonly jobChanges: JobChanges;
   /** Is called for each failed attempt, once its record is on this node's disk. */
   onFailure: ((failure: NewFailure) => void) | undefined;
   readonly #parts: QueueDriverParts;
@@ -168,14 +167,16 @@ export class QueueDriver implements Stoppable {
   #isWanted = false;
   #reviewAtMs = 0;
   #loadAtMs = 0;
-  #timer: NodeJS.Timeout | undefined;
+  #timer: Timer | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #isLeaving = false;
 
   constructor(parts: QueueDriverParts) {
     const { options, node, askVoter } = parts;
     this.#parts = parts;
-    this.#deadLetters = new DeadLetterDrafts(parts.views, node.bodies, (damage) => node.suspect(damage));
+    this.clock = parts.clock;
+    this.jobChanges = new JobChanges(parts.clock, parts.random);
+    this.#deadLetters = new DeadLetterDrafts(parts.views, node.bodies, parts.clock, (damage) => node.suspect(damage));
     this.#ownSizeAtStart = node.flushed().get(options.origin) ?? 0;
     this.#voters = new Voters({
       name: options.name,
@@ -211,7 +212,7 @@ export class QueueDriver implements Stoppable {
     // A voter whose records are damaged (`#loadAtMs` is set) does not count. The repair may need other nodes, so their
     // start must not wait for this voter.
     if (this.#loadAtMs !== 0 || !voters.includes(name)) return false;
-    return this.#fitByMs === undefined || performance.now() < this.#fitByMs;
+    return this.#fitByMs === undefined || this.clock.monotonicMs() < this.#fitByMs;
   }
 
   /** The core, for reading its state. Throws `UNAVAILABLE` while this node is starting. */
@@ -261,15 +262,14 @@ export class QueueDriver implements Stoppable {
   }
 
   now(): Now {
-    const { clock } = this.#parts;
-    return { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() };
+    return { wallMs: this.clock.wallMs(), monotonicMs: this.clock.monotonicMs() };
   }
 
   /** Call this after every step of the node. It costs next to nothing while no records wait for voters. */
   review(): void {
     if (this.#stop.signal.aborted) return;
     if (this.#queues?.isConfirming === true) this.#noteHolders();
-    const nowMs = performance.now();
+    const nowMs = this.clock.monotonicMs();
     if (this.#queues === undefined) {
       if (this.#loading === undefined && nowMs >= this.#loadAtMs && this.#parts.node.hasJoined()) void this.#start();
       return;
@@ -385,15 +385,15 @@ export class QueueDriver implements Stoppable {
     this.#isLeaving = true;
     this.#reviewAtMs = 0;
     this.#voters.ask(this.#available, { requestId: 0, claims: [] });
-    const deadlineMs = performance.now() + handOverMs;
+    const deadlineMs = this.clock.monotonicMs() + handOverMs;
     // If all voters stop, no node can take them over.
     const mayEnd = (): boolean => this.#queues?.isOwner !== true || this.#available.length === 0;
-    while (!mayEnd() && performance.now() < deadlineMs) await pause(handOverCheckMs);
+    while (!mayEnd() && this.clock.monotonicMs() < deadlineMs) await pause(handOverCheckMs, undefined, this.clock);
   }
 
   async stop(): Promise<void> {
     this.#stop.abort();
-    clearTimeout(this.#timer);
+    this.#timer?.close();
   }
 
   async #start(): Promise<void> {
@@ -406,7 +406,7 @@ export class QueueDriver implements Stoppable {
     } catch (error) {
       if (!(error instanceof DataDamage)) throw error;
       node.suspect(error);
-      this.#loadAtMs = performance.now() + reloadMs;
+      this.#loadAtMs = this.clock.monotonicMs() + reloadMs;
       logger.error({ err: error }, 'the records of the work queues cannot be read; waiting for their repair');
       return;
     } finally {
@@ -474,14 +474,14 @@ export class QueueDriver implements Stoppable {
   /** A timer that fires too early is harmless, so a later time needs no new one. */
   #scheduleWake(atMs: number): void {
     if (atMs >= this.#timerAtMs) return;
-    clearTimeout(this.#timer);
+    this.#timer?.close();
     this.#timerAtMs = atMs;
     const wake = (): void => {
       this.#timerAtMs = Number.POSITIVE_INFINITY;
       this.#step({ type: 'wake' });
     };
     const delayMs = Math.ceil(atMs - this.now().monotonicMs);
-    this.#timer = setTimeout(wake, Math.min(Math.max(1, delayMs), maxTimerMs));
+    this.#timer = this.clock.setTimer(wake, Math.max(1, delayMs));
   }
 
   #carryOut(effect: QueueEffect, failure: GrapevineError | undefined): void {

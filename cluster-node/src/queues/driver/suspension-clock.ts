@@ -1,5 +1,4 @@
-import { uptime } from 'node:os';
-import { type Clock, systemClock } from '@grapevine/shared/ports/clock.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 
 /**
  * Milliseconds for which the difference between the two clocks is reused if the wall clock shows no pause. Half of the
@@ -35,6 +34,3 @@ export function countSuspensions(clock: Clock, uptimeMs: () => number): Clock {
     },
   };
 }
-
-/** The clock of this machine. */
-export const suspensionClock: Clock = countSuspensions(systemClock, () => uptime() * 1_000);

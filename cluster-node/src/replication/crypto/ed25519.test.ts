@@ -2,12 +2,13 @@ import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { test } from 'node:test';
 import { type Head, headBytes, nobleHeadVerifier, type SignedHead } from '@grapevine/shared/log/head.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { ED25519_TORSION_SUBGROUP, ed25519 } from '@noble/curves/ed25519.js';
 import { bytesToNumberLE, numberToBytesLE } from '@noble/curves/utils.js';
-import { generateOriginKey, nodeHeadVerifier, signerFromKey, verifyOnOtherThread } from './ed25519.ts';
+import { nodeHeadVerifier, signerFromKey, verifyOnOtherThread } from './ed25519.ts';
 
 const verifiers = { nodeHeadVerifier, nobleHeadVerifier };
-const signer = signerFromKey(generateOriginKey());
+const signer = signerFromKey(systemRandom.bytes(32));
 const head: Head = { origin: signer.origin, size: 7, root: new Uint8Array(32).fill(1), hlc: 99n };
 const signed: SignedHead = { ...head, publicKey: signer.publicKey, signature: signer.sign(headBytes(head)) };
 
@@ -21,7 +22,7 @@ test('the key of RFC 8032 section 7.1, test 2, has the expected public key and s
 });
 
 test('a key always has the same origin, and different keys have different ones', () => {
-  const secret = generateOriginKey();
+  const secret = systemRandom.bytes(32);
   assert.equal(secret.length, 32);
   assert.equal(signerFromKey(secret).origin, signerFromKey(secret).origin);
   assert.notEqual(signerFromKey(secret).origin, signer.origin);
@@ -30,7 +31,7 @@ test('a key always has the same origin, and different keys have different ones',
 });
 
 test('both verifiers accept a signed head and reject every change to it', () => {
-  const other = signerFromKey(generateOriginKey());
+  const other = signerFromKey(systemRandom.bytes(32));
   const changed: Record<string, SignedHead> = {
     'larger size': { ...signed, size: 8 },
     'size that is no number': { ...signed, size: Number.NaN },

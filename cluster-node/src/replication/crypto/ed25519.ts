@@ -1,5 +1,5 @@
 /** Signatures of origins by node:crypto, which is more than ten times faster than the implementation for browsers. */
-import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, sign, verify } from 'node:crypto';
+import { createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import {
   type HeadSigner,
@@ -10,11 +10,6 @@ import {
 } from '@grapevine/shared/log/head.ts';
 import { LRUCache } from 'lru-cache';
 import { sha256 } from './node-tree-hash.ts';
-
-/** Generates the key of a new origin: the 32-byte secret of RFC 8032. */
-export function generateOriginKey(): Uint8Array {
-  return generateKeyPairSync('ed25519').privateKey.export({ format: 'raw-private' });
-}
 
 /** Creates the signer of an origin from its 32-byte secret. Throws if the secret is invalid. */
 export function signerFromKey(secret: Uint8Array): HeadSigner {

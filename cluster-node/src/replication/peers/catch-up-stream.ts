@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import type { ReplicaEffect, ReplicaEvent } from '../core/events.ts';
-import type { AheadVerifier } from '../crypto/ahead-verifier.ts';
+import type { EarlyVerifier } from '../crypto/ahead-verifier.ts';
 import type { MemberDigest } from '../wire/messages.ts';
 import { decodeReceived, type Segment } from '../wire/segment.ts';
 
@@ -21,7 +21,7 @@ export type SegmentSource = (
 
 export interface CatchUpStreamPorts {
   readonly source: SegmentSource;
-  readonly verifier: AheadVerifier;
+  readonly verifier: EarlyVerifier;
   readonly logger: Logger;
   readonly step: (event: ReplicaEvent) => void;
 }

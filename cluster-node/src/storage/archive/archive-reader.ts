@@ -13,10 +13,10 @@ import { segmentAt } from '../store/stored-log.ts';
 import { overheadBytes } from '../views/reading/segment-cache.ts';
 import { type CompleteEntry, isComplete, type StoredEntry } from '../views/stored-entry.ts';
 import type { Archive, OnProgress } from './archive.ts';
+import { callMs, maxCallBytes } from './archive.ts';
 import { archiveFailure, isArchiveFailure } from './archive-failure.ts';
 import type { Bodies } from './bodies.ts';
 import type { BrokenObjects } from './broken-objects.ts';
-import { callMs, maxCallBytes } from './call-archive.ts';
 import { decodeObject, recordIn, type Segments } from './objects.ts';
 
 /** Objects that are fetched at the same time. Each may take 16 MiB of memory. */

@@ -59,3 +59,11 @@ export const absentName = 'checks/absent/object';
 
 /** Largest object in bytes. A larger one is not from a node, and reading it could use up the memory. */
 export const maxObjectBytes = 32 * 1024 * 1024;
+
+/**
+ * Time that a call may take without progress, in milliseconds: less than BFFs wait for a node. Electing a new leader
+ * after a server has failed takes a few seconds.
+ */
+export const callMs = 8_000;
+/** Bytes that earn a call more time: those of the largest object, of its retries, and of others that it waits for. */
+export const maxCallBytes = 4 * maxObjectBytes;

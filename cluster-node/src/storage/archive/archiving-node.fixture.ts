@@ -62,7 +62,7 @@ export async function archivingNode(settings: Settings) {
     run: async (afterMs = 0) => {
       clock.advance(afterMs);
       while (await archiver.step());
-      while (await archiver.repair());
+      while (await archiver.repair(new AbortController().signal));
     },
     /** Erases entries of `own` as a request does. */
     erase: (...seqs: number[]) => remove(seqs, true),

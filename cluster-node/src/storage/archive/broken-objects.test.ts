@@ -135,7 +135,7 @@ test('an outage breaks no object, and peers get no segments without bodies', asy
   const node = await nodeWithTwoBlocks();
   node.archive.isDown = true;
   await assert.rejects(node.reader.complete(node.page()), unavailable);
-  await assert.rejects(node.archiver.repair(), unavailable);
+  await assert.rejects(node.archiver.repair(new AbortController().signal), unavailable);
   assert.deepEqual([node.broken.count, node.log.segmentsFrom(node.own.id, 0, 1e9)], [0, []]);
 });
 

@@ -1,15 +1,7 @@
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { TransferLimit } from '../../background/transfer-limit.ts';
-import { maxObjectBytes, type OnProgress } from './archive.ts';
+import { callMs, maxCallBytes, type OnProgress } from './archive.ts';
 import { archiveFailure } from './archive-failure.ts';
-
-/**
- * Time that a call may take without progress, in milliseconds: less than BFFs wait for a node. Electing a new leader
- * after a server has failed takes a few seconds.
- */
-export const callMs = 8_000;
-/** Bytes that earn a call more time: those of the largest object, of its retries, and of others that it waits for. */
-export const maxCallBytes = 4 * maxObjectBytes;
 
 /**
  * Runs the requests of one call to the archive. Rejects with `ARCHIVE_UNAVAILABLE` if they fail, after `limitMs`

@@ -44,7 +44,7 @@ export async function nodeWithOneBlock({ relay, archive, contents }: Engine) {
       eventually('the archiver has nothing left to do', async () => {
         clock.advance(5_000);
         while (await archiver.step());
-        while (await archiver.repair());
+        while (await archiver.repair(new AbortController().signal));
         return true;
       }),
     erase: () => erase(erased),

@@ -12,7 +12,8 @@ import {
   usernamePasswordAuthenticator,
 } from '@nats-io/transport-node';
 import type { Archive, OnProgress, Orphan, StoredObject } from './archive.ts';
-import { callArchive, callMs } from './call-archive.ts';
+import { callMs } from './archive.ts';
+import { callArchive } from './call-archive.ts';
 import { type ChunkCall, ChunkWindow } from './chunk-window.ts';
 import type { NatsBucket } from './nats-bucket.ts';
 import {

@@ -17,8 +17,8 @@ import {
   S3ServiceException,
 } from '@aws-sdk/client-s3';
 import type { ArchiveConfig } from '@grapevine/shared/config/schema.ts';
-import { maxObjectBytes, type OnProgress, type StoredObject } from './archive.ts';
-import { callArchive, callMs } from './call-archive.ts';
+import { callMs, maxObjectBytes, type OnProgress, type StoredObject } from './archive.ts';
+import { callArchive } from './call-archive.ts';
 
 export type S3Options = NonNullable<ArchiveConfig['s3']>;
 

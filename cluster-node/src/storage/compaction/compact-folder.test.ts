@@ -4,12 +4,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { open } from 'lmdb';
-import {
-  databaseFolder,
-  databaseIdentity,
-  readOriginDatabase,
-  recordOriginDatabase,
-} from '../data-folder/database-identity.ts';
+import { databaseFolder, databaseIdentity } from '../data-folder/database-identity.ts';
+import { diskFolder } from '../data-folder/disk-folder.ts';
+import { originDatabaseFile, readOriginDatabase } from '../data-folder/origin-database.ts';
 import { hasLostVotes, votesRecovered } from '../data-folder/voter-state.ts';
 import { openNodeStore } from '../open-node-store.ts';
 import { tables } from '../store/key-value.ts';
@@ -20,7 +17,10 @@ import { compactCopy, finishCompaction, replaceDatabase } from './replace-databa
 
 const fileOf = (path) => dataFile(databaseFolder(path));
 const namesIn = (path) => readdirSync(path, { recursive: true }).sort();
-const keepsOriginAndVotes = (path) => [readOriginDatabase(path) === databaseIdentity(path), !hasLostVotes(path, false)];
+const keepsOriginAndVotes = (path) => [
+  readOriginDatabase(diskFolder(path)) === databaseIdentity(path),
+  !hasLostVotes(diskFolder(path), false),
+];
 
 async function withDatabase(path, use) {
   const database = LmdbKeyValue.open(databaseFolder(path), { readOnly: false });
@@ -46,8 +46,8 @@ async function sparseFolder(keys = 12) {
     await database.write(changes);
     await database.write(changes.filter((_, i) => i % 3 > 0).map((one) => ({ ...one, value: Uint8Array.of(1) })));
   });
-  recordOriginDatabase(folder.path, databaseIdentity(folder.path));
-  votesRecovered(folder.path);
+  diskFolder(folder.path).write(originDatabaseFile, databaseIdentity(folder.path));
+  votesRecovered(diskFolder(folder.path));
   return folder;
 }
 

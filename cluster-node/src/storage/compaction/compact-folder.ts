@@ -5,8 +5,8 @@ import type { CompactionProgress, CompactionResult } from '@grapevine/shared/con
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { databaseFolder } from '../data-folder/database-identity.ts';
 import { lockFile, lockFolder } from '../data-folder/folder-lock.ts';
-import { diskSpace } from '../store/disk/disk-room.ts';
 import { unusable } from '../store/disk/disk-trouble.ts';
+import { diskSpace } from '../store/disk/file-system-space.ts';
 import { dataFile, LmdbKeyValue, requireDatabase } from '../store/lmdb/lmdb-key-value.ts';
 import { checkSchema } from '../store/schema.ts';
 import { copyDatabase } from './copy-database.ts';

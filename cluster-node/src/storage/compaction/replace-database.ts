@@ -3,15 +3,11 @@
  * any moment. Two small files name the database by its identity, and three files cannot be replaced at once. So a note
  * with the old and the new identity is flushed first, from which the next start can finish the work.
  */
+
 import { existsSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  databaseFolder,
-  databaseIdentity,
-  fileIdentity,
-  isOriginal,
-  originDatabaseFile,
-} from '../data-folder/database-identity.ts';
+import { databaseFolder, databaseIdentity, fileIdentity } from '../data-folder/database-identity.ts';
+import { isOriginal, originDatabaseFile } from '../data-folder/origin-database.ts';
 import { votesFile } from '../data-folder/voter-state.ts';
 import { isSystemError, unusable } from '../store/disk/disk-trouble.ts';
 import { flushPath, readIfPresent, renameDurably } from '../store/disk/durable-file.ts';
@@ -55,7 +51,7 @@ export async function finishCompaction(dataDir: string): Promise<void> {
 async function passOnIdentity(dataDir: string, note: string): Promise<void> {
   const identity = databaseIdentity(dataDir);
   const [before = '', after] = note.split(/(?<=\n)/);
-  for (const path of [originDatabaseFile(dataDir), votesFile(dataDir)]) {
+  for (const path of [originDatabaseFile, votesFile].map((name) => join(dataDir, name))) {
     const recorded = readIfPresent(path);
     // A folder that was copied before or after the replacement must still count as a copy (R4).
     if (!isOriginal(recorded, before) || !isOriginal(after, identity)) continue;

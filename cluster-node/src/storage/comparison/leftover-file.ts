@@ -1,10 +1,11 @@
 import type { Logger } from 'pino';
-import { appendLines, messageLine } from '../../integrity/forks/set-aside.ts';
+import { messageLine, setAsideFolder } from '../../integrity/forks/set-aside.ts';
+import type { DataFolder } from '../data-folder/data-folder.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
 import type { CompleteEntry } from '../views/stored-entry.ts';
 
 export interface LeftoverFileParts {
-  readonly folder: string;
+  readonly folder: DataFolder;
   readonly reserve: Pick<DiskReserve, 'fileRoomBytes'>;
   readonly logger: Logger;
 }
@@ -33,7 +34,9 @@ export class LeftoverFile {
       logger.warn({ messages: messages.length }, 'no room to set messages aside that the other nodes have erased');
       return;
     }
-    await appendLines(folder, this.#name, lines);
+    await using file = await folder.open(`${setAsideFolder}/${this.#name}`);
+    await file.append(lines);
+    await file.flush();
     this.#bytes += bytes;
     logger.warn({ messages: messages.length, file: this.#name }, 'set messages aside that the other nodes have erased');
   }

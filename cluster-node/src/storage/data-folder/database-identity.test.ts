@@ -3,25 +3,25 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it, mock } from 'node:test';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { retireCopiedOrigin } from '../../replication/own-origin.ts';
 import { compactCopy, finishCompaction, replaceDatabase } from '../compaction/replace-database.ts';
 import { dataFile } from '../store/lmdb/lmdb-key-value.ts';
-import {
-  databaseFolder,
-  databaseIdentity,
-  isCopy,
-  readOriginDatabase,
-  recordOriginDatabase,
-} from './database-identity.ts';
+import { databaseFolder, databaseIdentity } from './database-identity.ts';
+import { diskFolder } from './disk-folder.ts';
 import { claimFolder } from './folder-owner.ts';
+import { isCopy, originDatabaseFile, readOriginDatabase } from './origin-database.ts';
 import { hasLostVotes, votesFile } from './voter-state.ts';
 
 const { statSync } = fs;
 const fileOf = (path) => dataFile(databaseFolder(path));
-const looksCopied = (path) => [isCopy(readOriginDatabase(path), databaseIdentity(path)), hasLostVotes(path, false)];
+const looksCopied = (path) => [
+  isCopy(readOriginDatabase(diskFolder(path)), databaseIdentity(path)),
+  hasLostVotes(diskFolder(path), false),
+];
 
 /** Writes to the database until its time of change is a later one, which takes a tick of the file system's clock. */
 function write(path) {
@@ -66,10 +66,10 @@ for (const [system, birthOf] of [
         fs.mkdirSync(databaseFolder(path), { recursive: true });
         // In the order of a first start.
         fs.writeFileSync(fileOf(path), '');
-        claimFolder(path, 'node-1');
+        claimFolder(diskFolder(path), 'node-1');
         await write(path);
-        recordOriginDatabase(path, identityOf(path));
-        fs.writeFileSync(votesFile(path), identityOf(path));
+        diskFolder(path).write(originDatabaseFile, identityOf(path));
+        fs.writeFileSync(join(path, votesFile), identityOf(path));
         await write(path);
       });
       afterEach(async () => {
@@ -79,7 +79,7 @@ for (const [system, birthOf] of [
       });
 
       it('is no copy after writes, a restart and a move', () => {
-        claimFolder(path, 'node-1');
+        claimFolder(diskFolder(path), 'node-1');
         fs.renameSync(path, `${path}-moved`);
         assert.deepEqual(looksCopied(`${path}-moved`), [false, false]);
       });
@@ -94,8 +94,12 @@ for (const [system, birthOf] of [
       it('is a copy after it was copied, also with its times and to the same inode', async () => {
         // Release 0.4.0 recorded only the inode there, so this release has to have started once.
         if (identityOf(path).endsWith(' 0\n')) {
-          retireCopiedOrigin(path, createLogger({ name: 'test', level: 'silent' }));
-          hasLostVotes(path, false);
+          retireCopiedOrigin({
+            folder: diskFolder(path),
+            random: systemRandom,
+            logger: createLogger({ name: 'test', level: 'silent' }),
+          });
+          hasLostVotes(diskFolder(path), false);
           await write(path);
         }
         reusedInode = statSync(fileOf(path), { bigint: true }).ino;

@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { diskFolder } from './disk-folder.ts';
 import { claimFolder } from './folder-owner.ts';
 
 function folder(t: TestContext): string {
@@ -13,9 +14,9 @@ function folder(t: TestContext): string {
 
 test('a folder belongs to the node that claims it first', (t) => {
   const path = folder(t);
-  claimFolder(path, 'node-1');
-  claimFolder(path, 'node-1');
-  assert.throws(() => claimFolder(path, 'node-2'), {
+  claimFolder(diskFolder(path), 'node-1');
+  claimFolder(diskFolder(path), 'node-1');
+  assert.throws(() => claimFolder(diskFolder(path), 'node-2'), {
     code: 'DATA_DIR_FOREIGN',
     message: /belongs to node-1, this is node-2/,
   });
@@ -25,10 +26,13 @@ test('a folder belongs to the node that claims it first', (t) => {
 test('a claim interrupted by a crash does not count', (t) => {
   const path = folder(t);
   writeFileSync(join(path, 'owner'), '');
-  claimFolder(path, 'node-2');
-  assert.throws(() => claimFolder(path, 'node-1'), { code: 'DATA_DIR_FOREIGN' });
+  claimFolder(diskFolder(path), 'node-2');
+  assert.throws(() => claimFolder(diskFolder(path), 'node-1'), { code: 'DATA_DIR_FOREIGN' });
 });
 
 test('a folder that cannot be written is unusable', (t) => {
-  assert.throws(() => claimFolder(join(folder(t), 'gone'), 'node-1'), { code: 'DATA_DIR_UNUSABLE', message: /gone/ });
+  assert.throws(() => claimFolder(diskFolder(join(folder(t), 'gone')), 'node-1'), {
+    code: 'DATA_DIR_UNUSABLE',
+    message: /gone/,
+  });
 });

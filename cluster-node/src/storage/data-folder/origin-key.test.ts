@@ -6,7 +6,9 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { signerFromKey } from '../../replication/crypto/ed25519.ts';
+import { diskFolder } from './disk-folder.ts';
 import { readOrCreateOriginKey, retireOriginKey } from './origin-key.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'grapevine-key-'));
@@ -15,30 +17,30 @@ after(() => rmSync(root, { recursive: true }));
 describe('the key of an origin', () => {
   test('is created at the first start, readable only by its owner, and never changes', () => {
     const folder = join(root, 'a');
-    const secret = readOrCreateOriginKey(folder);
-    assert.equal(toHex(readOrCreateOriginKey(folder)), toHex(secret));
+    const secret = readOrCreateOriginKey(diskFolder(folder), systemRandom);
+    assert.equal(toHex(readOrCreateOriginKey(diskFolder(folder), systemRandom)), toHex(secret));
     assert.equal(statSync(join(folder, 'origin.key')).mode & 0o777, 0o600);
     assert.deepEqual(readdirSync(folder), ['origin.key']);
     assert.match(signerFromKey(secret).origin, /^[0-9a-f]{32}$/);
-    assert.notEqual(toHex(readOrCreateOriginKey(join(root, 'b'))), toHex(secret));
+    assert.notEqual(toHex(readOrCreateOriginKey(diskFolder(join(root, 'b')), systemRandom)), toHex(secret));
   });
 
   test('is renamed when it is retired, and never used again', () => {
     const folder = join(root, 'retired');
-    const secret = readOrCreateOriginKey(folder);
+    const secret = readOrCreateOriginKey(diskFolder(folder), systemRandom);
     const { origin } = signerFromKey(secret);
-    retireOriginKey(folder, origin);
+    retireOriginKey(diskFolder(folder), origin);
     assert.deepEqual(readdirSync(folder), [`retired-${origin}.key`]);
-    assert.notEqual(toHex(readOrCreateOriginKey(folder)), toHex(secret));
+    assert.notEqual(toHex(readOrCreateOriginKey(diskFolder(folder), systemRandom)), toHex(secret));
     assert.equal(readFileSync(join(folder, `retired-${origin}.key`), 'latin1'), `${toHex(secret)}\n`);
   });
 
   test('is created again if the first attempt was interrupted', () => {
     const folder = mkdtempSync(join(root, 'c'));
     writeFileSync(join(folder, 'origin.key.new'), 'half a k');
-    const secret = readOrCreateOriginKey(folder);
+    const secret = readOrCreateOriginKey(diskFolder(folder), systemRandom);
     assert.equal(secret.length, 32);
-    assert.equal(toHex(readOrCreateOriginKey(folder)), toHex(secret));
+    assert.equal(toHex(readOrCreateOriginKey(diskFolder(folder), systemRandom)), toHex(secret));
   });
 
   test('leaves no file open when the disk is full, because the start repeats the attempt', (t) => {
@@ -51,7 +53,7 @@ describe('the key of an origin', () => {
       syncBuiltinESMExports();
     });
     const before = readdirSync('/dev/fd').length;
-    assert.throws(() => readOrCreateOriginKey(join(root, 'full')), { code: 'DISK_FULL' });
+    assert.throws(() => readOrCreateOriginKey(diskFolder(join(root, 'full')), systemRandom), { code: 'DISK_FULL' });
     assert.equal(readdirSync('/dev/fd').length, before);
   });
 
@@ -60,7 +62,7 @@ describe('the key of an origin', () => {
     for (const content of ['', 'x', 'ab'.repeat(31), `${'AB'.repeat(32)}\n`, `${'ab'.repeat(32)}\n\n`]) {
       writeFileSync(join(folder, 'origin.key'), content);
       assert.throws(
-        () => readOrCreateOriginKey(folder),
+        () => readOrCreateOriginKey(diskFolder(folder), systemRandom),
         (error) => error instanceof GrapevineError && error.code === 'DATA_DAMAGED',
       );
     }
@@ -70,7 +72,7 @@ describe('the key of an origin', () => {
     const file = join(root, 'file');
     writeFileSync(file, '');
     assert.throws(
-      () => readOrCreateOriginKey(join(file, 'folder')),
+      () => readOrCreateOriginKey(diskFolder(join(file, 'folder')), systemRandom),
       (error) => error instanceof GrapevineError && error.code === 'DATA_DIR_UNUSABLE' && error.message.includes(file),
     );
   });

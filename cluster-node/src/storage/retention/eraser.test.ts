@@ -6,6 +6,7 @@ import { erasuresTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
+import { running } from '../../background/scheduler.fixture.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { wasRequested } from '../erasure-notes/erased-on-request.ts';
 import { noteOwnRemains, remains } from '../erasure-notes/remains.ts';
@@ -105,7 +106,7 @@ test('files are wiped of a message whose key another one took over, also after a
   const wiped = [];
   const eraser = newEraser(restarted, async (places) => void wiped.push(...places));
   while (await eraser.slice());
-  await eraser.wipe();
+  await eraser.wipe(new AbortController().signal);
   const place = toHex(seqKey(segments[0].segment.origin, 0));
   assert.ok(wiped.some(({ table, key }) => table === 'segments' && toHex(key) === place));
 });
@@ -140,7 +141,7 @@ test('files are wiped after erasures, and again after a failure or a restart, bu
     throw new Error('no space left');
   });
   while (await eraser.slice());
-  await assert.rejects(eraser.wipe(), /no space/);
+  await assert.rejects(eraser.wipe(new AbortController().signal), /no space/);
   store = await store.crash();
   const next = newEraser(store, async (places) => void wiped.push(...places));
   while (await next.slice());
@@ -328,7 +329,7 @@ test('a request for a message that retention has erased is marked and wiped once
     restarted = await restarted.crash();
     const eraser = newEraser(restarted, async () => void wipes++);
     while (await eraser.slice());
-    await eraser.wipe();
+    await eraser.wipe(new AbortController().signal);
     assert.deepEqual([wasRequested(restarted.log.flushed, segment.origin, 0), wipes], [true, 1]);
   }
 });
@@ -346,7 +347,7 @@ test('a wipe that has to wait follows after its pause, also on a node without re
     await new Promise(setImmediate);
     return remains(log.flushed).length > 0;
   };
-  eraser.start();
+  const scheduler = running(eraser);
   const left = [];
   for (const seq of [0, 1]) {
     await log.maintain((batch) => noteOwnRemains(batch, new OriginLog('a').id, seq));
@@ -355,6 +356,6 @@ test('a wipe that has to wait follows after its pause, also on a node without re
   }
   clock.advance(2_000);
   left.push(await pass());
-  await eraser.stop();
+  await scheduler.stop();
   assert.deepEqual(left, [false, true, false]);
 });

@@ -1,8 +1,6 @@
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
-import type { Logger } from 'pino';
-import { BackgroundTask } from '../../background/background-task.ts';
+import type { Hurry, Pause, Task } from '../../background/scheduler.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
 import { wasRequested } from '../erasure-notes/erased-on-request.ts';
 import { forgetRemains, noteRemains, remains } from '../erasure-notes/remains.ts';
@@ -47,7 +45,6 @@ export interface EraserParts {
   readonly wipe: (places: readonly Place[], stop: AbortSignal) => Promise<void>;
   readonly hash: TreeHash;
   readonly clock: Clock;
-  readonly logger: Logger;
   /** Called for segments that could not be read. */
   readonly onDamage: (damage: DataDamage) => void;
 }
@@ -56,9 +53,9 @@ export interface EraserParts {
  * Removes the bodies of messages whose erasure was requested, and their results as jobs, from this node's disk, in the
  * background: first from the store, and then also from the unused parts of its files.
  */
-export class Eraser implements Stoppable {
-  readonly name = 'eraser';
-  readonly #task: BackgroundTask;
+export class Eraser implements Task {
+  readonly name = 'erasing requested messages';
+  readonly everyMs = passEveryMs;
   /** Bodies removed since the start. */
   erased = 0;
   readonly #parts: EraserParts;
@@ -72,39 +69,29 @@ export class Eraser implements Stoppable {
 
   constructor(parts: EraserParts) {
     this.#parts = parts;
-    this.#task = new BackgroundTask({
-      name: this.name,
-      everyMs: passEveryMs,
-      run: async (stop) => {
-        // A failed transaction changed nothing; the next pass repeats it.
-        while (!stop.aborted && (await this.slice()));
-        await this.wipe();
-        // Most clusters never erase a message. The first request hurries the next pass.
-        return parts.erasures.any || remains(parts.store.flushed).length > 0 ? undefined : idleMs;
-      },
-      activity: 'erasing requested messages',
-      logger: parts.logger,
-    });
-    parts.erasures.onDue = () => this.#task.hurry(gatherMs);
   }
 
-  start(): void {
-    this.#task.start();
+  hurryWith(hurry: Hurry): void {
+    this.#parts.erasures.onDue = () => hurry(gatherMs);
   }
 
-  /** Waits for the transaction in progress. */
-  stop(): Promise<void> {
-    return this.#task.stop();
+  async step(stop: AbortSignal): Promise<Pause> {
+    const { erasures, store } = this.#parts;
+    // A failed transaction changed nothing; the next pass repeats it.
+    while (!stop.aborted && (await this.slice()));
+    await this.wipe(stop);
+    // Most clusters never erase a message. The first request hurries the next pass.
+    return erasures.any || remains(store.flushed).length > 0 ? undefined : idleMs;
   }
 
   /** Wipes the node's files if they may contain erased texts, unless that was done a moment ago. */
-  async wipe(): Promise<void> {
+  async wipe(stop: AbortSignal): Promise<void> {
     const { store, wipe, clock } = this.#parts;
     const startedMs = clock.monotonicMs();
     const places = startedMs < this.#wipeAtMs ? [] : remains(store.flushed);
     if (places.length === 0) return;
     try {
-      await wipe(places, this.#task.stopSignal);
+      await wipe(places, stop);
       await store.maintain((batch) => forgetRemains(batch, places));
     } finally {
       const endedMs = clock.monotonicMs();

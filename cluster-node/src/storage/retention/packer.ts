@@ -1,7 +1,4 @@
-import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
-import type { Logger } from 'pino';
-import { BackgroundTask } from '../../background/background-task.ts';
+import type { Pause, Task } from '../../background/scheduler.ts';
 import { forgetBlock, type LooseBlock, nextDueBlock, segmentsOf } from '../erasure-notes/loose-blocks.ts';
 import type { KeyRange, Table } from '../store/key-value.ts';
 import type { LogStore } from '../store/log-store.ts';
@@ -15,18 +12,16 @@ const passEveryMs = 1_500;
 export interface PackerParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly pack: (table: Table, range: KeyRange) => Promise<void>;
-  readonly clock: Clock;
-  readonly logger: Logger;
 }
 
 /**
  * Makes the space of erased and archived bodies available for new messages, in the background. It packs one block in
  * each transaction, and then pauses for as long as that took.
  */
-export class Packer implements Stoppable {
-  readonly name = 'packer';
+export class Packer implements Task {
+  readonly name = 'packing the database';
+  readonly everyMs = passEveryMs;
   readonly #parts: PackerParts;
-  readonly #task: BackgroundTask;
   /** The block of this pass that was tried last. A block that fails does not hold up those after it. */
   #last: LooseBlock | undefined;
   /**
@@ -35,27 +30,11 @@ export class Packer implements Stoppable {
   readonly #seen = new Map<string, number>();
 
   constructor(parts: PackerParts) {
-    const { clock, logger } = parts;
     this.#parts = parts;
-    this.#task = new BackgroundTask({
-      name: this.name,
-      everyMs: passEveryMs,
-      run: async () => {
-        const startedMs = clock.monotonicMs();
-        return (await this.packNext()) ? clock.monotonicMs() - startedMs : undefined;
-      },
-      activity: 'packing the database',
-      logger,
-    });
   }
 
-  start(): void {
-    this.#task.start();
-  }
-
-  /** Waits for the transaction in progress. */
-  stop(): Promise<void> {
-    return this.#task.stop();
+  async step(): Promise<Pause> {
+    return (await this.packNext()) ? 'more' : undefined;
   }
 
   /** Goes to the next block, and packs it unless it is still losing bytes. Returns false at the end of a pass. */

@@ -1,8 +1,6 @@
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
-import type { Logger } from 'pino';
-import { BackgroundTask } from '../../background/background-task.ts';
+import type { Pause, Task } from '../../background/scheduler.ts';
 import type { Batch } from '../store/batch.ts';
 import type { DataDamage } from '../store/damage.ts';
 import type { Indexes } from '../store/indexes/indexes.ts';
@@ -47,7 +45,6 @@ export interface RetentionParts {
   readonly mayHaveLeftovers?: (reader: KeyValueReader) => boolean;
   readonly hash: TreeHash;
   readonly clock: Clock;
-  readonly logger: Logger;
   /** Called for segments that could not be read. */
   readonly onDamage: (damage: DataDamage) => void;
 }
@@ -65,9 +62,10 @@ export interface RetentionCount {
  * to process become dead letters first. Works in slices of one transaction each, and pauses after each slice for as
  * long as it took.
  */
-export class Retention implements Stoppable {
+export class Retention implements Task {
   readonly name = 'retention';
-  readonly #task: BackgroundTask;
+  readonly everyMs = passEveryMs;
+  readonly firstMs = 0;
   readonly counts: readonly RetentionCount[];
   /** Damaged segments that were skipped since the start. */
   skipped = 0;
@@ -89,29 +87,12 @@ export class Retention implements Stoppable {
     this.#parts = parts;
     this.#rules = parts.rules;
     this.counts = parts.rules.all.map(({ topics }) => ({ topics, entries: 0, bytes: 0 }));
-    const { clock, logger } = parts;
-    this.#task = new BackgroundTask({
-      name: this.name,
-      everyMs: passEveryMs,
-      run: async () => {
-        const startedMs = clock.monotonicMs();
-        const hasMore = await this.slice();
-        if (!hasMore && this.#lastPostponed === undefined) return undefined;
-        return Math.min(passEveryMs, (hasMore ? 1 : waitingPause) * (clock.monotonicMs() - startedMs));
-      },
-      activity: 'retention',
-      logger,
-    });
   }
 
-  /** Schedules the first slice. Does nothing without rules. */
-  start(): void {
-    if (this.#rules.all.length > 0) this.#task.start(0);
-  }
-
-  /** Waits for the slice under way. */
-  stop(): Promise<void> {
-    return this.#task.stop();
+  async step(_stop: AbortSignal, tookMs: () => number): Promise<Pause> {
+    const hasMore = await this.slice();
+    if (!hasMore && this.#lastPostponed === undefined) return undefined;
+    return Math.min(passEveryMs, (hasMore ? 1 : waitingPause) * tookMs());
   }
 
   /** Runs one slice. Returns whether more is left to do immediately. */

@@ -1,8 +1,6 @@
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
-import type { Logger } from 'pino';
-import { BackgroundTask } from '../../background/background-task.ts';
+import type { Task } from '../../background/scheduler.ts';
 import type { DataDamage } from '../store/damage.ts';
 import type { LogStore } from '../store/log-store.ts';
 import type { GracePeriod } from './grace-period.ts';
@@ -26,7 +24,6 @@ export interface SweeperParts {
   readonly store: Pick<LogStore, 'maintain'>;
   readonly hash: TreeHash;
   readonly clock: Clock;
-  readonly logger: Logger;
   /** Called for segments that could not be read. */
   readonly onDamage: (damage: DataDamage) => void;
   /** Undefined without pruning. */
@@ -42,47 +39,30 @@ export interface SweeperParts {
 const pauseFactor = 50;
 
 /** Repeats a sweep in the background, one transaction at a time, and pauses after each for as long as it computed. */
-export class Sweeper<Position> implements Stoppable {
+export class Sweeper<Position> implements Task {
   readonly name: string;
+  readonly everyMs: number;
   readonly #parts: SweeperParts;
   readonly #sweep: Sweep<Position>;
-  readonly #everyMs: number;
-  readonly #task: BackgroundTask;
   #position: Position | undefined;
   /** Time of the slices of this search that erased nothing. */
   #inVainMs = 0;
 
   constructor(parts: SweeperParts, sweep: Sweep<Position>) {
-    this.name = `eraser of ${sweep.name}`;
+    this.name = `erasing obsolete ${sweep.name}`;
     this.#parts = parts;
     this.#sweep = sweep;
-    this.#everyMs = Math.min(sweep.everyMs, parts.grace?.ms ?? sweep.everyMs);
-    this.#task = new BackgroundTask({
-      name: this.name,
-      everyMs: this.#everyMs,
-      run: () => this.slice(),
-      activity: `erasing obsolete ${sweep.name}`,
-      logger: parts.logger,
-    });
-  }
-
-  start(): void {
-    this.#task.start();
-  }
-
-  /** Waits for the transaction in progress. */
-  stop(): Promise<void> {
-    return this.#task.stop();
+    this.everyMs = Math.min(sweep.everyMs, parts.grace?.ms ?? sweep.everyMs);
   }
 
   /** Runs a search to its end, without timers. */
   async run(): Promise<void> {
-    do await this.slice();
+    do await this.step();
     while (this.#position !== undefined);
   }
 
   /** Runs one transaction. Returns the pause before the next one, in milliseconds. */
-  async slice(): Promise<number> {
+  async step(): Promise<number> {
     const { store, hash, work, clock, onDamage } = this.#parts;
     if (this.#position === undefined) this.#inVainMs = 0;
     const { slice, next, tookMs } = await store.maintain((batch, indexes) => {
@@ -94,6 +74,6 @@ export class Sweeper<Position> implements Stoppable {
     this.#position = next;
     if (slice.erased.length === 0) this.#inVainMs += tookMs;
     for (const damage of slice.damage) onDamage(damage);
-    return next === undefined ? Math.max(this.#everyMs, pauseFactor * this.#inVainMs) : tookMs;
+    return next === undefined ? Math.max(this.everyMs, pauseFactor * this.#inVainMs) : tookMs;
   }
 }

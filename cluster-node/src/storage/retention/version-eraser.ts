@@ -1,8 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
-import type { Logger } from 'pino';
-import { BackgroundTask } from '../../background/background-task.ts';
+import type { Task } from '../../background/scheduler.ts';
 import { type ErasedVersions, includesAuthor, type Versions } from '../views/erasure/erased-versions.ts';
 import type { TopicPlace } from '../views/postings.ts';
 import type { Views } from '../views/views.ts';
@@ -43,36 +41,20 @@ export async function eraseVersions(node: Node, versions: Versions, beforePart: 
  * Erases versions that the node which accepted their erasure did not have. It writes ordinary erasures, so subscribers
  * are told. Several nodes may write the same ones, which does no harm.
  */
-export class VersionEraser implements Stoppable {
-  readonly name = 'eraser of versions';
-  readonly #task: BackgroundTask;
-
-  constructor(node: Node, erased: ErasedVersions, logger: Logger) {
-    this.#task = new BackgroundTask({
-      name: this.name,
-      everyMs: idleMs,
-      retryMs,
-      run: async (stop) => {
-        await eraseDue(node, erased.due, stop);
-        return undefined;
-      },
-      activity: 'erasing earlier versions of erased messages',
-      logger,
-    });
-    erased.onDue = () => this.#task.hurry(gatherMs);
-  }
-
-  start(): void {
-    this.#task.start(gatherMs);
-  }
-
-  /** Waits for the erasure in progress. */
-  stop(): Promise<void> {
-    return this.#task.stop();
-  }
+export function versionEraser(node: Node, erased: ErasedVersions): Task {
+  return {
+    name: 'erasing earlier versions of erased messages',
+    everyMs: idleMs,
+    firstMs: gatherMs,
+    retryMs,
+    step: (stop) => eraseDue(node, erased.due, stop),
+    hurryWith(hurry) {
+      erased.onDue = () => hurry(gatherMs);
+    },
+  };
 }
 
-async function eraseDue(node: Node, due: Map<string, Versions>, stop: AbortSignal): Promise<void> {
+async function eraseDue(node: Node, due: Map<string, Versions>, stop: AbortSignal): Promise<undefined> {
   for (const [name, versions] of due) {
     due.delete(name);
     try {

@@ -8,6 +8,7 @@ import {
 } from '@grapevine/shared/log/internal-topics.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { isGap, type Segment, segmentFirstSeq } from '../../replication/wire/segment.ts';
@@ -47,14 +48,15 @@ export class IndexedLogStore implements LogStore {
   readonly erasures = new RequestedErasures();
   readonly erasedVersions: ErasedVersions;
   readonly schemas = new TopicSchemas();
-  readonly revocations = new LoggedRevocations();
+  readonly revocations: LoggedRevocations;
   readonly closedLogs: ClosedLogs;
   readonly #segments: SegmentCache;
   readonly #writes: WriteQueue;
   #onDamage: (damage: DataDamage) => void = () => undefined;
   #restore: (segment: Segment) => Uint8Array | undefined = () => undefined;
 
-  private constructor(data: KeyValueStore, hash: TreeHash) {
+  private constructor(data: KeyValueStore, hash: TreeHash, clock: Clock) {
+    this.revocations = new LoggedRevocations(clock);
     this.#data = data;
     this.#hash = hash;
     this.flushed = data;
@@ -87,9 +89,9 @@ export class IndexedLogStore implements LogStore {
    * Opens the store on `data`, which then belongs to it. The migrations must have run. Throws `DATA_FORMAT_UNKNOWN` or
    * `DATA_DAMAGED`.
    */
-  static async open(data: KeyValueStore, hash: TreeHash): Promise<IndexedLogStore> {
+  static async open(data: KeyValueStore, hash: TreeHash, clock: Clock): Promise<IndexedLogStore> {
     await requireSchema(data);
-    const store = new IndexedLogStore(data, hash);
+    const store = new IndexedLogStore(data, hash, clock);
     store.#indexes.load(data);
     store.#loadRecords();
     return store;

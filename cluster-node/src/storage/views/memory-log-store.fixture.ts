@@ -1,4 +1,5 @@
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { buildMissingStates } from '../../migrations/build-states.ts';
 import { MemoryKeyValue } from '../store/memory-key-value.fixture.ts';
 import { IndexedLogStore } from './indexed-log-store.ts';
@@ -17,7 +18,7 @@ export class MemoryLogStore {
 
   static async open(hash: TreeHash, disk = new MemoryKeyValue()): Promise<MemoryLogStore> {
     await buildMissingStates(disk);
-    return new MemoryLogStore(disk, await IndexedLogStore.open(disk, hash), hash);
+    return new MemoryLogStore(disk, await IndexedLogStore.open(disk, hash, systemClock), hash);
   }
 
   /** The store as a restarted process finds it, without unflushed data. Do not use the old store afterwards. */

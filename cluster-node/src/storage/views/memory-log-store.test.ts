@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog, type TestMessage } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { cutLog } from '../../integrity/forks/cut-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
@@ -161,7 +162,7 @@ describe('opening a log store with invalid data', () => {
   const schema = { table: 'meta', key: new TextEncoder().encode('schema') } as const;
   const opening = async (disk: MemoryKeyValue) => {
     try {
-      await IndexedLogStore.open(disk, nodeTreeHash);
+      await IndexedLogStore.open(disk, nodeTreeHash, systemClock);
       return 'open';
     } catch (error) {
       return error instanceof GrapevineError ? error.code : error;

@@ -8,7 +8,6 @@ import type {
 import { deadLetterTopic, jobKeyOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
-import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { DataDamage, unlessDamaged } from '../../../storage/store/damage.ts';
 import type { KeyValueReader } from '../../../storage/store/key-value.ts';
 import { idAt } from '../../../storage/store/stored-log.ts';
@@ -46,7 +45,7 @@ export class GroupReports {
   constructor(parts: GroupReportsParts, activity: WorkerActivity) {
     this.#parts = parts;
     this.#activity = activity;
-    this.#depths = new BacklogDepths(parts.store, systemClock);
+    this.#depths = new BacklogDepths(parts.store, parts.driver.clock);
   }
 
   /**

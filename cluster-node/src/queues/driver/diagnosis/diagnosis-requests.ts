@@ -6,7 +6,6 @@ import type {
   LetterSummary,
 } from '@grapevine/shared/contracts/queues/diagnosis-api.ts';
 import type { ListPart } from '@grapevine/shared/contracts/queues/queue-api.ts';
-import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { unlessDamaged } from '../../../storage/store/damage.ts';
 import { GroupState } from '../../core/groups/group-state.ts';
 import type { JobQuery } from '../../core/jobs/job-states.ts';
@@ -21,7 +20,7 @@ import { PacedReads } from './paced-reads.ts';
 import { stacksOf } from './stored-stacks.ts';
 
 interface Parts extends DiagnosisParts {
-  readonly driver: Pick<QueueDriver, 'queues'>;
+  readonly driver: Pick<QueueDriver, 'queues' | 'clock'>;
   readonly owner: OwnerRequests;
 }
 
@@ -60,7 +59,7 @@ export class DiagnosisRequests implements Diagnosis {
   }
 
   #reads(): PacedReads {
-    return new PacedReads(this.#parts.store, systemClock);
+    return new PacedReads(this.#parts.store, this.#parts.driver.clock);
   }
 
   async #stateOf(group: string): Promise<GroupState> {

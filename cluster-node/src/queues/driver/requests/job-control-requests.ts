@@ -17,7 +17,7 @@ import { fencingToken } from './receipts.ts';
 import { RecentCancellations } from './recent-cancellations.ts';
 
 export interface JobControlParts {
-  readonly driver: Pick<QueueDriver, 'queues'>;
+  readonly driver: Pick<QueueDriver, 'queues' | 'clock'>;
   readonly views: JobViews;
   /** Everything that is flushed. */
   readonly store: KeyValueReader;
@@ -37,10 +37,11 @@ const ownerCheckMs = 2_000;
 /** Serves the requests about single jobs at this node. */
 export class JobControlRequests implements JobControl {
   readonly #parts: JobControlParts;
-  readonly #cancellations = new RecentCancellations();
+  readonly #cancellations: RecentCancellations;
 
   constructor(parts: JobControlParts) {
     this.#parts = parts;
+    this.#cancellations = new RecentCancellations(parts.driver.clock);
   }
 
   async cancel(group: string, id: string, isAllowed: JobFilter): Promise<void> {
@@ -61,11 +62,11 @@ export class JobControlRequests implements JobControl {
     { after, waitMs }: CancellationsRequest,
     signal: AbortSignal,
   ): Promise<Cancellation[]> {
-    const { stopping } = this.#parts;
-    const deadlineMs = performance.now() + waitMs;
+    const { stopping, driver } = this.#parts;
+    const deadlineMs = driver.clock.monotonicMs() + waitMs;
     for (;;) {
       await this.#parts.owner.requireOwnership(group);
-      const leftMs = Math.max(0, Math.ceil(deadlineMs - performance.now()));
+      const leftMs = Math.max(0, Math.ceil(deadlineMs - driver.clock.monotonicMs()));
       const found = await this.#cancellations.after(group, BigInt(after), Math.min(leftMs, ownerCheckMs), [
         signal,
         stopping,

@@ -1,6 +1,7 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { repeat } from '@grapevine/shared/ports/clock.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { Refusal } from '../../core/events.ts';
 import { slotOf } from '../../core/ownership/slots.ts';
 import type { QueueDriver, QueueNode, QueueRequest, QueueResponse } from '../queue-driver.ts';
@@ -34,8 +35,9 @@ export class OwnerRequests {
 
   /** A node that has just started still reads the records of the queues. Waits a short time for that. */
   async waitForStart(): Promise<void> {
-    const deadlineMs = performance.now() + ownerWaitMs;
-    while (!this.#parts.driver.hasStarted && performance.now() < deadlineMs) await pause(retryMs);
+    const { clock } = this.#parts.driver;
+    const deadlineMs = clock.monotonicMs() + ownerWaitMs;
+    while (!this.#parts.driver.hasStarted && clock.monotonicMs() < deadlineMs) await pause(retryMs, undefined, clock);
   }
 
   /** Like `request`, for requests that are complete once a majority of the voters has their records. */
@@ -43,17 +45,18 @@ export class OwnerRequests {
     const { promise, resolve, reject } = Promise.withResolvers<QueueResponse>();
     const { driver } = this.#parts;
     let waitedMs = 0;
-    const timer = setInterval(() => {
+    const check = (): void => {
       waitedMs += ownerWaitMs;
       // If this node is cut off, the worker should go to the next owner.
       const isCutOff = driver.hasStarted && !driver.isWorthWaiting(request.group);
       if (waitedMs < confirmationMs && !isCutOff) return;
-      clearInterval(timer);
+      timer.close();
       reject(notConfirmed());
-    }, ownerWaitMs).unref();
+    };
+    const timer = repeat(driver.clock, check, ownerWaitMs);
     void this.request(() => request, 0, [])
       .then(resolve, reject)
-      .then(() => clearInterval(timer));
+      .then(() => timer.close());
     return promise;
   }
 
@@ -62,7 +65,8 @@ export class OwnerRequests {
    * `abandoned`.
    */
   async request(request: () => QueueRequest, waitMs: number, signals: readonly AbortSignal[]): Promise<QueueResponse> {
-    const startedMs = performance.now();
+    const { clock } = this.#parts.driver;
+    const startedMs = clock.monotonicMs();
     for (let retry = 0; ; retry++) {
       const attempt = request();
       const { group } = attempt;
@@ -78,9 +82,9 @@ export class OwnerRequests {
       // The next owner may know of leases for this request. An error makes the BFF abandon them.
       const mayHaveLeased = attempt.type === 'lease' && why === 'not-confirmed';
       const isEnded = mayHaveLeased || signals.some(({ aborted }) => aborted);
-      if (!isTemporary || isEnded || performance.now() - startedMs >= patienceMs) throw error;
+      if (!isTemporary || isEnded || clock.monotonicMs() - startedMs >= patienceMs) throw error;
       const pauseMs = backoffMs({ firstMs: firstRetryMs, maxMs: retryMs }, retry);
-      await pause(pauseMs, undefined, { signal: AbortSignal.any([...signals]) }).catch(() => undefined);
+      await pause(pauseMs, AbortSignal.any([...signals]), clock);
     }
   }
 

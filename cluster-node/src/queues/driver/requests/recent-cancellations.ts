@@ -1,6 +1,7 @@
 import { EventEmitter, once } from 'node:events';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Cancellation } from '@grapevine/shared/contracts/queues/job-control-api.ts';
+import { agingBy, type Clock } from '@grapevine/shared/ports/clock.ts';
 import { LRUCache } from 'lru-cache';
 
 /**
@@ -16,8 +17,14 @@ const keepMs = 30_000;
 
 /** The last cancellations of jobs that workers may have, for the workers that wait for them. */
 export class RecentCancellations {
-  readonly #byGroup = new LRUCache<string, readonly Cancellation[]>({ max: maxGroups, ttl: keepMs });
+  readonly #byGroup: LRUCache<string, readonly Cancellation[]>;
+  readonly #clock: Clock;
   readonly #added = new EventEmitter().setMaxListeners(0);
+
+  constructor(clock: Clock) {
+    this.#byGroup = new LRUCache({ max: maxGroups, ttl: keepMs, ...agingBy(clock) });
+    this.#clock = clock;
+  }
 
   /** Call this in the order of the tokens. */
   add(group: string, cancellation: Cancellation): void {
@@ -33,10 +40,10 @@ export class RecentCancellations {
     const find = () => (this.#byGroup.get(group) ?? []).filter(({ fencingToken }) => BigInt(fencingToken) > after);
     if (find().length > 0) return find();
     const timeout = new AbortController();
-    const timer = setTimeout(() => timeout.abort(), waitMs);
+    const timer = this.#clock.setTimer(() => timeout.abort(), waitMs);
     const signal = AbortSignal.any([timeout.signal, ...signals]);
     await once(this.#added, eventOf(group), { signal }).catch(() => undefined);
-    clearTimeout(timer);
+    timer.close();
     return find();
   }
 }

@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SingleNode } from '../../core/queues.fixture.ts';
 import { WorkerRequests } from './worker-requests.ts';
 
 test('an owner without its right takes abandoned jobs back, and sends the BFF on to the next owner', async () => {
   const node = new SingleNode();
   const driver = {
+    clock: systemClock,
     queues: node.queues,
     now: () => node.now,
     request: async (request) => node.request({ ...request, ticket: node.nextTicket() }),
@@ -26,6 +28,7 @@ test('an owner without its right takes abandoned jobs back, and sends the BFF on
 test('in a shared request, no job moves into the place of an erased one, whose worker could not abandon it', async () => {
   const node = new SingleNode();
   const driver = {
+    clock: systemClock,
     queues: node.queues,
     jobChanges: { noteJobs: () => {} },
     isWorthWaiting: () => true,

@@ -22,7 +22,6 @@ import {
   runHeader,
 } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import type { ClosedLogs } from '../../../replication/closed-logs/closed-logs.ts';
 import type { KeyValueReader } from '../../../storage/store/key-value.ts';
 import { messageJson } from '../../../storage/views/reading/message-json.ts';
@@ -77,7 +76,7 @@ export class WorkerRequests implements QueueService {
   readonly #reports: GroupReports;
   readonly #stacks: StackWriter;
   readonly #messages: JobMessages;
-  readonly #activity = new WorkerActivity(systemClock);
+  readonly #activity: WorkerActivity;
   readonly #stop = new AbortController();
   readonly #settlements = new SettlementBatches(async (group, settlements) => {
     const response = await this.#owner.confirmed({ type: 'settle', group, settlements });
@@ -86,6 +85,7 @@ export class WorkerRequests implements QueueService {
 
   constructor(parts: WorkerRequestsParts) {
     this.#parts = parts;
+    this.#activity = new WorkerActivity(parts.driver.clock);
     this.#owner = new OwnerRequests(parts);
     this.#reports = new GroupReports(parts, this.#activity);
     this.#messages = new JobMessages(parts);
@@ -123,8 +123,9 @@ export class WorkerRequests implements QueueService {
     { count, waitMs, signal, calls = [] }: LeaseWait,
     principal: string,
   ): Promise<LeaseResponse> {
-    const deadlineMs = performance.now() + waitMs;
-    const leftMs = (): number => Math.max(0, deadlineMs - performance.now());
+    const { clock } = this.#parts.driver;
+    const deadlineMs = clock.monotonicMs() + waitMs;
+    const leftMs = (): number => Math.max(0, deadlineMs - clock.monotonicMs());
     const signals = [signal, this.#stop.signal];
     for (;;) {
       const timeoutMs = (): number => (this.#parts.driver.isWorthWaiting(group) ? leftMs() : 0);

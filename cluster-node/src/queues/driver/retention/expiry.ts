@@ -1,3 +1,4 @@
+import { timeoutSignal } from '@grapevine/shared/ports/clock.ts';
 import type { UnfinishedMessage, UnfinishedWork } from '../../../storage/retention/unfinished-work.ts';
 import { unlessDamaged } from '../../../storage/store/damage.ts';
 import type { Views } from '../../../storage/views/views.ts';
@@ -44,7 +45,10 @@ export class Expiry implements UnfinishedWork {
         group,
         needed.map(({ place }) => place),
       );
-      const response = await this.#driver.request({ type: 'expire', group, places }, AbortSignal.timeout(waitMs));
+      const response = await this.#driver.request(
+        { type: 'expire', group, places },
+        timeoutSignal(this.#driver.clock, waitMs),
+      );
       return response.type === 'expired' ? response.count : 0;
     });
     return (await Promise.all(counts)).some((count) => count > 0);

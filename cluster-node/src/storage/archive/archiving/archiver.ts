@@ -1,8 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
-import { BackgroundTask } from '../../../background/background-task.ts';
+import type { Task } from '../../../background/scheduler.ts';
 import type { Segment } from '../../../replication/wire/segment.ts';
 import type { CopySource } from '../../../replication/wire/segment-copies.ts';
 import { useArchive } from '../../erasure-notes/archived-remains.ts';
@@ -95,11 +94,7 @@ interface Removable {
  * - It erases from the archive what was erased on request, or has expired on every member.
  * - It repairs broken objects, and removes what interrupted writes have left.
  */
-export class Archiver implements Stoppable {
-  readonly name = 'archiver';
-  readonly #task: BackgroundTask;
-  readonly #repairTask: BackgroundTask;
-  readonly #orphansTask: BackgroundTask;
+export class Archiver {
   /** Counts since the start. */
   readonly counts = { uploads: 0, uploadedBytes: 0, removedBytes: 0, failures: 0 };
   readonly #parts: ArchiverParts;
@@ -127,45 +122,33 @@ export class Archiver implements Stoppable {
     const offsetMs = Number.parseInt(parts.ownOrigin.slice(0, 8), 16) % maxOffsetMs;
     this.#eraser = new ObjectEraser({ ...parts, updater, offsetMs });
     this.#repairer = new ObjectRepairer({ ...parts, updater, inTurn: (work) => this.#inTurn(work) });
-    this.#task = new BackgroundTask({
-      name: this.name,
+  }
+
+  tasks(): Task[] {
+    const parts = this.#parts;
+    const archiving: Task = {
+      name: 'archiving',
       everyMs: pauseMs,
       retryMs,
-      run: (stop) => this.#repeat(() => this.step(), stop),
-      activity: 'archiving',
-      logger: parts.logger,
-    });
-    this.#repairTask = new BackgroundTask({
-      name: 'archive repairs',
+      step: (stop) => this.#repeat(() => this.step(), stop),
+    };
+    const repairing: Task = {
+      name: 'repairing objects of the archive',
       everyMs: repairMs,
-      run: (stop) => this.#repeat(() => this.repair(), stop),
-      activity: 'repairing objects of the archive',
-      logger: parts.logger,
-    });
-    parts.broken.onSuspect = () => this.#repairTask.hurry(pauseMs);
-    this.#orphansTask = new BackgroundTask({
-      name: 'archive orphans',
-      everyMs: orphansMs,
-      retryMs: orphansRetryMs,
-      run: async (stop) => {
-        await removeOrphans(parts, stop);
-        return undefined;
+      firstMs: retryMs,
+      step: (stop) => this.#repeat(() => this.repair(stop), stop),
+      hurryWith(hurry) {
+        parts.broken.onSuspect = () => hurry(pauseMs);
       },
-      activity: 'removing orphans from the archive',
-      logger: parts.logger,
-    });
-  }
-
-  start(): void {
-    this.#task.start();
-    if (this.#parts.isReadOnly === true) return;
-    this.#repairTask.start(retryMs);
-    this.#orphansTask.start(retryMs);
-  }
-
-  /** Waits for the blocks in progress. */
-  async stop(): Promise<void> {
-    await Promise.all([this.#task.stop(), this.#repairTask.stop(), this.#orphansTask.stop()]);
+    };
+    const removingOrphans: Task = {
+      name: 'removing orphans from the archive',
+      everyMs: orphansMs,
+      firstMs: retryMs,
+      retryMs: orphansRetryMs,
+      step: async (stop) => void (await removeOrphans(parts, stop)),
+    };
+    return parts.isReadOnly === true ? [archiving] : [archiving, repairing, removingOrphans];
   }
 
   /** For how long the oldest work has been due, in milliseconds: a block that is not stored, or an erasure. */
@@ -199,9 +182,8 @@ export class Archiver implements Stoppable {
   }
 
   /** Examines objects that reads have reported, and some of the broken ones. Returns whether to go on at once. */
-  async repair(): Promise<boolean> {
+  async repair(stop: AbortSignal): Promise<boolean> {
     const { clock } = this.#parts;
-    const stop = this.#repairTask.stopSignal;
     await this.#repairer.examineSuspects(stop);
     if (clock.monotonicMs() < this.#repairAtMs) return false;
     this.#repairAtMs = clock.monotonicMs() + repairMs / 2;

@@ -1,17 +1,20 @@
 import { exposeGauge, type Sample } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Registry } from 'prom-client';
-import { diskSpace } from './disk-room.ts';
+import type { DiskSpace } from './disk-room.ts';
 
 /**
- * Exposes the space in the file system of `folder`. Each scrape measures it for the next one, so that a disk that hangs
- * delays none.
+ * Exposes the space in the file system of the data folder. Each scrape measures it for the next one, so that a disk
+ * that hangs delays none.
  */
-export async function observeDiskSpace(registry: Registry, folder: string): Promise<void> {
-  let space = await diskSpace(folder);
+export async function observeDiskSpace(
+  registry: Registry,
+  diskSpace: () => Promise<DiskSpace | undefined>,
+): Promise<void> {
+  let space = await diskSpace();
   let isMeasuring = false;
   const measure = async (): Promise<void> => {
     isMeasuring = true;
-    space = await diskSpace(folder);
+    space = await diskSpace();
     isMeasuring = false;
   };
   const samplesOf = (bytes: number | undefined): Sample[] => (bytes === undefined ? [] : [[{}, bytes]]);

@@ -3,8 +3,8 @@ import { rename } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { test } from 'node:test';
 import { getSystemErrorMessage, getSystemErrorName } from 'node:util';
-import { requireRoom } from './disk-room.ts';
 import { diskTrouble, unusable } from './disk-trouble.ts';
+import { requireRoom } from './file-system-space.ts';
 
 test('free pages of the database count as room for a transaction', async () => {
   assert.ok((await requireRoom(import.meta.dirname, 2 ** 60, () => 2 ** 61)) < 0);

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
@@ -75,12 +76,12 @@ describe('a database behind a journal', () => {
 
   test('keeps the digest of a topic if it rejects a commit after a start on a full disk', async (t) => {
     const [folder, database, origin] = [newFolder(), new MemoryKeyValue(), new OriginLog('a')];
-    const log = await IndexedLogStore.open(await open(database, folder), nodeTreeHash);
+    const log = await IndexedLogStore.open(await open(database, folder), nodeTreeHash, systemClock);
     database.hold();
     await log.commit([origin.segment([{ topic: 'news' }])]);
     const full = database.crash();
     t.mock.method(full, 'write', () => Promise.reject(new Error('no space left')));
-    const restarted = await IndexedLogStore.open(await open(full, folder), nodeTreeHash);
+    const restarted = await IndexedLogStore.open(await open(full, folder), nodeTreeHash, systemClock);
     await assert.rejects(restarted.commit([origin.segment([{ topic: 'news' }])]), { code: 'DISK_FULL' });
     assert.deepEqual(restarted.views.topic('news'), log.views.topic('news'));
   });

@@ -3,8 +3,9 @@ import { join } from 'node:path';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Database as LmdbDatabase, open, type RangeOptions, type RootDatabase } from 'lmdb';
 import { z } from 'zod';
-import { diskSpace, marginBytes, requireRoom, transactionSpace, usualSpace } from '../disk/disk-room.ts';
+import { marginBytes, transactionSpace, usualSpace } from '../disk/disk-room.ts';
 import { diskTrouble } from '../disk/disk-trouble.ts';
+import { diskSpace, requireRoom } from '../disk/file-system-space.ts';
 import {
   type Change,
   type Database,

@@ -7,6 +7,7 @@ import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-t
 import { historyKinds } from '@grapevine/shared/contracts/positions/expired-history.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { StreamHub } from '../../../api/streams/stream-hub.ts';
 import { cutLog } from '../../../integrity/forks/cut-log.ts';
@@ -120,7 +121,10 @@ test('a stream tells its BFF before it skips something', async (t) => {
   const { log, add, expire } = await openStore();
   await expire(await add(end));
   await add(value);
-  const hub = new StreamHub({ views: log.views, bodies: { ready: (one) => one }, onCommit: () => () => {} });
+  const hub = new StreamHub(
+    { views: log.views, bodies: { ready: (one) => one }, onCommit: () => () => {} },
+    systemClock,
+  );
   t.after(() => hub.close());
   const response = Object.assign(new PassThrough(), { writeHead() {} });
   hub.open(response, { newestPerKey: true }, new Map());

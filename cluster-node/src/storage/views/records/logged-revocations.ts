@@ -5,7 +5,7 @@ import {
   type RevocationPosition,
 } from '@grapevine/shared/contracts/edge/revocation.ts';
 import { hlcMs, hlcToHex, maxAheadMs } from '@grapevine/shared/log/hlc.ts';
-import { type Clock, systemClock } from '@grapevine/shared/ports/clock.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { LocalEntry } from '../../../replication/wire/archived-record.ts';
 import type { CheckedSegment } from '../../store/log-store.ts';
 import { revocationIn } from './revocation-record.ts';
@@ -37,7 +37,7 @@ export class LoggedRevocations {
   #onChange: () => void = () => undefined;
   readonly #clock: Clock;
 
-  constructor(clock = systemClock) {
+  constructor(clock: Clock) {
     this.#clock = clock;
   }
 

@@ -1,4 +1,4 @@
-import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import type { Task } from '../background/scheduler.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
 import { UsageMeter } from '../storage/usage/usage-meter.ts';
 import type { NodeData } from './open-data.ts';
@@ -8,14 +8,14 @@ import type { Startup } from './startup.ts';
 const intervalMs = 5_000;
 
 /** Keeps up to date what the node reports about its disk, so that requests for its status measure nothing. */
-export function watchUsage({ opened }: Startup, { store, reserve }: NodeData, node: ClusterNode): void {
+export function measuringUsage({ clock }: Startup, { store, reserve }: NodeData, node: ClusterNode): Task {
   const meter = new UsageMeter({
     sizes: store.sizes,
     roomBytes: () => reserve.roomBytes,
     isCatchingUp: () => node.catchUp() !== null,
-    clock: systemClock,
+    clock,
   });
-  const measure = (): void => {
+  const measure = (): undefined => {
     try {
       node.diskUsage = meter.measure();
     } catch {
@@ -24,6 +24,5 @@ export function watchUsage({ opened }: Startup, { store, reserve }: NodeData, no
     }
   };
   measure();
-  const timer = setInterval(measure, intervalMs).unref();
-  opened.defer(() => clearInterval(timer));
+  return { name: 'measuring what takes the space', everyMs: intervalMs, step: async () => measure() };
 }

@@ -1,21 +1,18 @@
-import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
-import { BackgroundTask } from '../background/background-task.ts';
+import type { Task } from '../background/scheduler.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
 import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { Pruning, type PruningParts } from '../storage/pruning/pruning.ts';
 import type { NodeData } from './open-data.ts';
-import { runTask, type Startup } from './startup.ts';
+import type { Startup } from './startup.ts';
 
-/** Starts the background task that prunes. */
-export function startPruning(
-  startup: Startup,
+export function createPruning(
+  { config, metrics }: Startup,
   { store, archived }: NodeData,
   node: ClusterNode,
   others: Pick<PruningParts, 'members' | 'comparison'>,
 ): Pruning {
-  const { config, logger, metrics } = startup;
   const pruning = new Pruning({
     ...others,
     pruneAfterSeconds: config.node.pruneAfterSeconds,
@@ -26,15 +23,6 @@ export function startPruning(
     checks: { hash: nodeTreeHash, verifier: nodeHeadVerifier },
     onDamage: (damage) => node.suspect(damage),
   });
-  const prune = async (): Promise<number | undefined> => {
-    const startedMs = systemClock.monotonicMs();
-    // The pause after a slice is as long as the slice took.
-    return (await pruning.prune()) ? systemClock.monotonicMs() - startedMs : undefined;
-  };
-  runTask(
-    startup,
-    new BackgroundTask({ name: 'pruner', activity: 'pruning', everyMs: pruning.everyMs, run: prune, logger }),
-  );
   const { counter, gauge } = scrapedMetrics(metrics);
   counter(
     'grapevine_pruned_entries_total',
@@ -47,4 +35,12 @@ export function startPruning(
     () => pruning.report()?.heldUpBy.length ?? 0,
   );
   return pruning;
+}
+
+export function pruningEntries(pruning: Pruning): Task {
+  return {
+    name: 'pruning',
+    everyMs: pruning.everyMs,
+    step: async () => ((await pruning.prune()) ? 'more' : undefined),
+  };
 }

@@ -1,16 +1,13 @@
 import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
+import type { Task } from '../background/scheduler.ts';
 import { DiskReserve, type MeasuredSpace } from '../storage/disk-reserve.ts';
-import type { NodeStore } from '../storage/open-node-store.ts';
-import { diskSpace } from '../storage/store/disk/disk-room.ts';
+import type { NodeStore } from '../storage/node-store.ts';
 import type { StoreHealth } from '../storage/store-health.ts';
 import type { Startup } from './startup.ts';
 
-/** Milliseconds between measurements that notice what other programs do to the disk. */
-const intervalMs = 1_000;
-
-/** Measures the room for new messages whenever the database has been written, and regularly. */
-export async function watchReserve(
-  { config, logger, metrics, opened }: Startup,
+/** Measures the room for new messages whenever the database has been written. */
+export async function createReserve(
+  { config, folder, logger, metrics }: Startup,
   store: NodeStore,
   disk: StoreHealth,
 ): Promise<DiskReserve> {
@@ -23,7 +20,7 @@ export async function watchReserve(
     }
   };
   const measure = async (): Promise<MeasuredSpace | undefined> => {
-    const space = await diskSpace(config.node.dataDir);
+    const space = await folder.space();
     return space && { ...space, ...pages() };
   };
   const reserve = new DiskReserve({ measure, written: store.space, logger }, config.node.reserveBytes);
@@ -33,12 +30,15 @@ export async function watchReserve(
     reserve.recovered();
     void reserve.measure();
   });
-  const timer = setInterval(() => void reserve.measure(), intervalMs).unref();
-  opened.defer(() => clearInterval(timer));
   exposeGauge(metrics, {
     name: 'grapevine_disk_room_bytes',
     help: 'Space for new messages: free space and free pages of the database, without the reserve. At 0, publishes are refused.',
     samples: () => (reserve.roomBytes === undefined ? [] : [[{}, reserve.roomBytes]]),
   });
   return reserve;
+}
+
+/** Notices what other programs do to the disk. A measurement that hangs does not delay the node's stop. */
+export function measuringRoom(reserve: DiskReserve): Task {
+  return { name: 'measuring the free space', everyMs: 1_000, step: async () => void reserve.measure() };
 }

@@ -3,7 +3,7 @@ import fs from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';
 import { afterEach, mock, test } from 'node:test';
-import { diskSpace } from './disk-room.ts';
+import { diskSpace } from './file-system-space.ts';
 
 afterEach(() => {
   mock.restoreAll();
@@ -18,7 +18,7 @@ function reportSpace(space) {
 test('blocks that are reserved for root are not free, because the root of a container may not use them', async () => {
   mock.method(os, 'userInfo', () => ({ uid: 0 }));
   reportSpace({ bavail: 5 });
-  const loadedAgain = await import('./disk-room.ts?as-root');
+  const loadedAgain = await import('./file-system-space.ts?as-root');
   assert.equal((await loadedAgain.diskSpace('.')).freeBytes, 5 * 4096);
 });
 

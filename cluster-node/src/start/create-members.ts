@@ -1,14 +1,13 @@
-import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import { BackgroundTask } from '../background/background-task.ts';
+import type { Task } from '../background/scheduler.ts';
 import { TransferLimit } from '../background/transfer-limit.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
 import { httpUrl } from '../replication/membership-report.ts';
 import { PeerClient } from '../replication/peers/peer-client.ts';
 import { Members } from '../storage/members/members.ts';
 import { RetentionRules } from '../storage/retention/rules.ts';
+import type { NodeNetwork } from './join-network.ts';
 import type { NodeData } from './open-data.ts';
-import type { NodeNetwork } from './open-network.ts';
-import { runTask, type Startup } from './startup.ts';
+import type { Startup } from './startup.ts';
 
 /**
  * Time limit for one request to another member, in milliseconds. It reads for some milliseconds to respond. Segments
@@ -20,17 +19,16 @@ const everyMs = 1_000;
 /** Members that change within this time are asked in one roll call, in milliseconds. */
 const gatherMs = 20;
 
-/** Starts to follow the other members, their clocks and their rules. `stopping` ends all requests to them. */
-export function watchMembers(
-  startup: Startup,
+/** Creates what follows the other members, their clocks and their rules. `stopping` ends all requests to them. */
+export function createMembers(
+  { config, clock }: Startup,
   { store }: NodeData,
   { access }: NodeNetwork,
-  { replica, driver, fitness }: ClusterNode,
+  { replica }: ClusterNode,
   stopping: AbortSignal,
 ): Members {
-  const { config, logger } = startup;
   const { pruneAfterSeconds, gossip, retention, queues } = config.node;
-  const members = new Members({
+  return new Members({
     rules: new RetentionRules(retention),
     pruneAfterSeconds,
     voters: queues.voters,
@@ -38,22 +36,26 @@ export function watchMembers(
     store: store.log,
     views: store.views,
     replica,
-    clock: systemClock,
+    clock,
     peerNamed(name) {
       const member = replica.membership.reachable().find((one) => one.name === name);
       if (member === undefined) return undefined;
-      const limit = new TransferLimit(systemClock, requestMs);
+      const limit = new TransferLimit(clock, requestMs);
       return new PeerClient({ name, http: httpUrl(member) }, access, stopping, limit);
     },
   });
-  const run = async (): Promise<number> => {
-    await members.watch();
-    fitness.events.emit('compared');
-    return Math.max(gatherMs, Math.min(everyMs, members.nextRollCallInMs));
+}
+
+export function askingMembers(members: Members, { driver, fitness }: ClusterNode): Task {
+  return {
+    name: 'asking the other members',
+    everyMs,
+    firstMs: 0,
+    async step() {
+      await members.watch();
+      fitness.events.emit('compared');
+      return Math.max(gatherMs, Math.min(everyMs, members.nextRollCallInMs));
+    },
+    hurryWith: (hurry) => driver.events.on('membersChanged', () => hurry(gatherMs)),
   };
-  const task = new BackgroundTask({ name: 'members', activity: 'asking the other members', everyMs, run, logger });
-  runTask(startup, task);
-  task.hurry(0);
-  driver.events.on('membersChanged', () => task.hurry(gatherMs));
-  return members;
 }

@@ -29,7 +29,7 @@ import { erasureRecord } from '../storage/views/erasure/requested-erasures.ts';
 import { MemoryLogStore } from '../storage/views/memory-log-store.fixture.ts';
 import { walkForward } from '../storage/views/postings.ts';
 import { revocationRecord } from '../storage/views/records/revocation-record.ts';
-import { createSweepers } from './start-sweepers.ts';
+import { createSweepers } from './create-sweepers.ts';
 
 const graceMs = 100_000;
 const startMs = hlcMs(startHlc);
@@ -280,5 +280,5 @@ test('only searching in vain makes the pause longer than the grace period', asyn
     for (const { segment, seq } of due.splice(0)) slice.erase(segment, [seq]);
   };
   const sweeper = new Sweeper(parts, { name: 'test', everyMs: keepMs, step });
-  assert.deepEqual([await sweeper.slice(), await sweeper.slice(), await sweeper.slice()], [graceMs, 500_000, 500_000]);
+  assert.deepEqual([await sweeper.step(), await sweeper.step(), await sweeper.step()], [graceMs, 500_000, 500_000]);
 });

@@ -1,0 +1,24 @@
+import type { RequestListener } from 'node:http';
+import { type ListeningServer, type ListenOptions, listen } from '@grapevine/shared/http/listen.ts';
+import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
+import { createInternalServer } from '@grapevine/shared/http/tls-server.ts';
+
+/**
+ * Timeout for idle connections, in milliseconds. It must exceed that of all callers' pools (4 s). Otherwise a caller
+ * could send a request on a connection that is being closed.
+ */
+const keepAliveTimeoutMs = 65_000;
+/** Time limit for receiving a whole request, in milliseconds. */
+const requestTimeoutMs = 30_000;
+/** Maximum size of the request line and headers: two consistency tokens of 1,024 origins (30 KiB each) and the rest. */
+const maxHeaderBytes = 80 * 1024;
+
+/** Serves a node's API on a port. With `tls`, callers need client certificates. */
+export function listenForApi(api: RequestListener, options: ListenOptions, tls?: MutualTls): Promise<ListeningServer> {
+  const limits = {
+    maxHeaderSize: maxHeaderBytes,
+    keepAliveTimeout: keepAliveTimeoutMs,
+    requestTimeout: requestTimeoutMs,
+  };
+  return listen(createInternalServer(limits, api, tls), options);
+}

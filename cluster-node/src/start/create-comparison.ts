@@ -1,0 +1,94 @@
+import { pause } from '@grapevine/shared/resilience/pause.ts';
+import type { Task } from '../background/scheduler.ts';
+import type { ClusterNode } from '../node/cluster-node.ts';
+import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
+import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
+import { Comparison } from '../storage/comparison/comparison.ts';
+import { observeComparison } from '../storage/comparison/comparison-metrics.ts';
+import { hasHoles } from '../storage/comparison/holes-in.ts';
+import { LeftoverFile } from '../storage/comparison/leftover-file.ts';
+import type { Members } from '../storage/members/members.ts';
+import { RetentionRules } from '../storage/retention/rules.ts';
+import { DataDamage } from '../storage/store/damage.ts';
+import type { NodeData } from './open-data.ts';
+import type { Startup } from './startup.ts';
+
+/**
+ * Limits of the time between two rounds of a search, in milliseconds. Within them, rounds that leave something
+ * undecided again take a tenth of the time, because they repeat for as long as a member is down.
+ */
+const betweenRoundsMs = { min: 1_000, max: 60_000 };
+/** Pause after each part of a log, in milliseconds: about as long as reading it takes. */
+const pauseMs = 2;
+
+/** Creates what compares this node's messages with those of the other members. */
+export function createComparison(
+  { config, folder, clock, logger, metrics }: Startup,
+  { store, reserve }: NodeData,
+  node: ClusterNode,
+  members: Members,
+): Comparison {
+  const { pruneAfterSeconds, retention } = config.node;
+  const file = new LeftoverFile({ folder, reserve, logger }, clock.wallMs());
+  let fetched = 0;
+  const comparison = new Comparison({
+    pruneAfterSeconds,
+    rules: new RetentionRules(retention),
+    members,
+    store: store.log,
+    views: store.views,
+    erasures: store.erasures,
+    replica: node.replica,
+    checks: { hash: nodeTreeHash, verifier: nodeHeadVerifier },
+    pause: () => pause(pauseMs, undefined, clock),
+    setAside: (messages) => file.append(messages),
+    requireRoom: () => reserve.requireRoom(),
+    onFetched(messages, peer) {
+      if (fetched === 0) logger.warn({ peer }, 'fetching messages that this node lacks although its rules keep them');
+      fetched += messages;
+    },
+    retire: (reason) => node.driver.retire(reason),
+  });
+  observeComparison(metrics, comparison, () => fetched);
+  return comparison;
+}
+
+export function removingLeftovers(comparison: Comparison, node: ClusterNode): Task {
+  return inRounds('catching up with pruned logs', node, (stop) => comparison.removeLeftovers(stop));
+}
+
+export function fillingHoles(comparison: Comparison, node: ClusterNode): Task {
+  return inRounds('fetching messages that were erased too early', node, (stop) => comparison.fillHoles(stop));
+}
+
+/** Until its rounds end, the node's slots pause. So it hurries whenever there may be something to ask. */
+export function askingToVouch(comparison: Comparison, node: ClusterNode): Task {
+  const { events } = node.driver;
+  return {
+    ...inRounds('asking other members to vouch for holes', node, (stop) => comparison.vouch(stop)),
+    firstMs: 0,
+    hurryWith(hurry) {
+      events.on('membersChanged', () => hurry(0));
+      events.on('committed', (segments) => segments.some(({ segment }) => hasHoles(segment)) && hurry(0));
+    },
+  };
+}
+
+/** `round` resolves with whether it has left something undecided. */
+function inRounds(name: string, node: ClusterNode, round: (stop: AbortSignal) => Promise<boolean>): Task {
+  const { min, max } = betweenRoundsMs;
+  let undecidedRounds = 0;
+  return {
+    name,
+    everyMs: min,
+    async step(stop, tookMs) {
+      const isUndecided = await round(stop).catch((error: unknown) => {
+        if (error instanceof DataDamage) node.suspect(error);
+        throw error;
+      });
+      node.fitness.events.emit('compared');
+      undecidedRounds = isUndecided ? undecidedRounds + 1 : 0;
+      return undecidedRounds < 2 ? min : Math.max(min, Math.min(max, 9 * tookMs()));
+    },
+  };
+}

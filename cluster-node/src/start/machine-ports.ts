@@ -1,0 +1,51 @@
+import { uptime } from 'node:os';
+import type { Config } from '@grapevine/shared/config/schema.ts';
+import { ignoreInGit } from '@grapevine/shared/files/ignore-in-git.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
+import type { Logger } from 'pino';
+import { removeUnfinishedRebuild } from '../integrity/fsck/rebuild-folder.ts';
+import { signLastCommit } from '../migrations/unsigned-commit.ts';
+import { countSuspensions } from '../queues/driver/suspension-clock.ts';
+import { AheadVerifier } from '../replication/crypto/ahead-verifier.ts';
+import { openArchive } from '../storage/archive/open-archive.ts';
+import { finishCompaction } from '../storage/compaction/replace-database.ts';
+import { diskFolder } from '../storage/data-folder/disk-folder.ts';
+import { openNodeStore } from '../storage/open-node-store.ts';
+import type { LogStore } from '../storage/store/log-store.ts';
+import { openMachineNetwork } from './machine-network.ts';
+import type { NodePorts } from './node-ports.ts';
+
+/** The clock, disk and network of this machine. Nothing is opened yet. */
+export function machinePorts(config: Config, observers: Pick<NodePorts, 'logger' | 'metrics' | 'tracing'>): NodePorts {
+  const { dataDir, name } = config.node;
+  return {
+    ...observers,
+    clock: systemClock,
+    lastingClock: countSuspensions(systemClock, () => uptime() * 1_000),
+    random: systemRandom,
+    verifier: new AheadVerifier(),
+    folder: diskFolder(dataDir),
+    openStore: (observer) => openNodeStore(dataDir, observer),
+    finishLeftWork: (log) => finishLeftWork(dataDir, log, observers.logger),
+    openArchive: () => openArchive(config.archive, name),
+    openNetwork: () => openMachineNetwork(config, { ...observers, clock: systemClock }),
+  };
+}
+
+async function finishLeftWork(dataDir: string, log: LogStore, logger: Logger): Promise<void> {
+  const attempt = (failure: string, work: () => void): void => {
+    try {
+      work();
+    } catch (error) {
+      // A node starts on a full disk too.
+      logger.warn({ err: error }, failure);
+    }
+  };
+  attempt('cannot remove the copy that an interrupted rebuild has left', () => removeUnfinishedRebuild(dataDir));
+  await finishCompaction(dataDir);
+  await signLastCommit(log, dataDir, logger);
+  attempt('cannot write the .gitignore of the data folder', () =>
+    ignoreInGit(dataDir, ['/origin.key', '/retired-*.key']),
+  );
+}

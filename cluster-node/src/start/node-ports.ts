@@ -1,0 +1,57 @@
+/** Everything outside a node. `machine-ports.ts` has the real parts, and the simulator has parts in memory. */
+import type { RequestListener } from 'node:http';
+import type { PeerFetch } from '@grapevine/shared/http-client/peer-fetch.ts';
+import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { PeerRegistry } from '@grapevine/shared/registry/peer-registry.ts';
+import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
+import type { Logger } from 'pino';
+import type { Registry } from 'prom-client';
+import type { EarlyVerifier } from '../replication/crypto/ahead-verifier.ts';
+import type { Transport } from '../replication/transport/transport.ts';
+import type { UdpCounts } from '../replication/transport/udp-transport.ts';
+import type { Opener, Sealer } from '../replication/wire/seal.ts';
+import type { Archive } from '../storage/archive/archive.ts';
+import type { DataFolder } from '../storage/data-folder/data-folder.ts';
+import type { NodeStore } from '../storage/node-store.ts';
+import type { LogStore } from '../storage/store/log-store.ts';
+import type { StoreObserver } from '../storage/store/store-observer.ts';
+
+/** The node calls each function once, in this order, and closes what they return. */
+export interface NodePorts {
+  readonly clock: Clock;
+  /** Its monotonic time also counts while the machine is suspended. Ownership of groups depends on that. */
+  readonly lastingClock: Clock;
+  readonly random: Random;
+  readonly verifier: EarlyVerifier;
+  readonly folder: DataFolder;
+  readonly logger: Logger;
+  readonly metrics: Registry;
+  readonly tracing?: Tracing | undefined;
+  /** Opens the database, for this process only. */
+  openStore(observer: StoreObserver): Promise<NodeStore>;
+  /** Completes what commands and earlier releases have left in the folder. It is repeated after `DISK_FULL`. */
+  finishLeftWork(log: LogStore): Promise<void>;
+  /** Resolves with undefined if there is no archive. */
+  openArchive(): Promise<Archive | undefined>;
+  openNetwork(): Promise<Network>;
+}
+
+/** How a node reaches other processes, and how they reach it. */
+export interface Network extends AsyncDisposable {
+  /** The host under which other nodes reach this one. */
+  readonly host: string;
+  readonly registry: Pick<PeerRegistry, 'peers' | 'onChange'>;
+  readonly datagrams: Transport & { readonly counts: UdpCounts };
+  /** The largest datagram that passes it whole. */
+  readonly maxDatagramBytes: number;
+  /** Returns what seals and opens this start's datagrams with the cluster's keys. */
+  seal(origin: string, bootEpoch: number): Promise<{ readonly sealer: Sealer; readonly opener: Opener }>;
+  readonly identityKeys: IdentityKeys;
+  readonly fetch: PeerFetch;
+  /** Passes requests to `api` until the result is stopped. That calls `endStreams`, and lets open requests finish. */
+  serve(api: RequestListener, endStreams: () => void): Promise<{ readonly port: number; stop(): Promise<void> }>;
+  /** Checks keys and certificates for changes immediately. */
+  reload(): Promise<void>;
+}

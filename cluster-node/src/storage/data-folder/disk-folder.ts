@@ -1,0 +1,75 @@
+import { readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
+import { diskTrouble, unusable } from '../store/disk/disk-trouble.ts';
+import { flushPath, readIfPresent, syncFolder } from '../store/disk/durable-file.ts';
+import { diskSpace } from '../store/disk/file-system-space.ts';
+import type { DataFolder, GrowingFile } from './data-folder.ts';
+import { databaseIdentity } from './database-identity.ts';
+
+/** Only the node's user may read its keys and messages. */
+const mode = 0o600;
+
+/** The data folder at `dataDir`. Whoever writes to it must hold its lock. */
+export function diskFolder(dataDir: string): DataFolder {
+  const pathOf = (name: string): string => join(dataDir, name);
+  const change = (name: string, write: (path: string) => void): void => {
+    try {
+      write(pathOf(name));
+    } catch (error) {
+      throw unusable(`write ${pathOf(name)}`, error);
+    }
+  };
+  const rename = (path: string, to: string): void => {
+    renameSync(path, to);
+    syncFolder(dataDir);
+  };
+  return {
+    pathOf,
+    read: (name) => readIfPresent(pathOf(name)),
+    write: (name, text) => change(name, (path) => writeFileSync(path, text, { mode, flush: true })),
+    create: (name, text) =>
+      change(name, (path) => {
+        makeFolder(dataDir);
+        rmSync(`${path}.new`, { force: true });
+        writeFileSync(`${path}.new`, text, { flag: 'wx', mode, flush: true });
+        rename(`${path}.new`, path);
+      }),
+    overwrite: (name, text) => change(name, (path) => writeFileSync(path, text, { flag: 'r+', flush: true })),
+    rename: (name, to) => change(name, (path) => rename(path, pathOf(to))),
+    names() {
+      try {
+        return readdirSync(dataDir);
+      } catch (error) {
+        throw unusable(`read ${dataDir}`, error);
+      }
+    },
+    databaseIdentity: () => databaseIdentity(dataDir),
+    open: (name) => onDisk(() => openFile(dataDir, name)),
+    space: () => diskSpace(dataDir),
+  };
+}
+
+async function openFile(dataDir: string, name: string): Promise<GrowingFile> {
+  makeFolder(join(dataDir, dirname(name)));
+  const file = await open(join(dataDir, name), 'a', mode);
+  return {
+    append: (content) => onDisk(() => file.appendFile(content)),
+    flush: () =>
+      onDisk(async () => {
+        await file.sync();
+        // Otherwise the file, or a new folder above it, could disappear in a crash.
+        for (let below = name; below !== '.'; below = dirname(below)) await flushPath(join(dataDir, dirname(below)));
+      }),
+    [Symbol.asyncDispose]: () => file.close().catch(() => undefined),
+  };
+}
+
+async function onDisk<Result>(use: () => Promise<Result>): Promise<Result> {
+  try {
+    return await use();
+  } catch (error) {
+    throw diskTrouble(error);
+  }
+}

@@ -1,0 +1,88 @@
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { recoverLogs } from '../integrity/damage/recover.ts';
+import { buildMissingStates } from '../migrations/build-states.ts';
+import { unsignedPlace } from '../migrations/formats/unsigned-record.ts';
+import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
+import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
+import type { JournaledKeyValue } from './store/journal/journaled-key-value.ts';
+import type { WrittenSpace } from './store/journal/unapplied-writes.ts';
+import type { KeyValueStore } from './store/key-value.ts';
+import type { DatabaseSizes, LmdbKeyValue } from './store/lmdb/lmdb-key-value.ts';
+import type { LogStore } from './store/log-store.ts';
+import type { ErasedVersions } from './views/erasure/erased-versions.ts';
+import type { RequestedErasures } from './views/erasure/requested-erasures.ts';
+import { IndexedLogStore } from './views/indexed-log-store.ts';
+import type { LoggedRevocations } from './views/records/logged-revocations.ts';
+import type { TopicSchemas } from './views/records/topic-schemas.ts';
+import type { EntryReader } from './views/stored-entry.ts';
+import type { Views } from './views/views.ts';
+
+export interface NodeStore {
+  readonly log: LogStore;
+  readonly views: Views;
+  /** Reads an entry that clients may see, with the start of its segment. It is faster than `views.entry`. */
+  readonly readEntry: EntryReader;
+  /** The same for the records of the nodes. */
+  readonly readRecord: EntryReader;
+  /** Messages whose erasure was requested. */
+  readonly erasures: RequestedErasures;
+  readonly erasedVersions: ErasedVersions;
+  /** See `LmdbKeyValue.usedBytes`. */
+  readonly usedBytes: () => number;
+  /** See `LmdbKeyValue.reusableBytes`. */
+  readonly reusableBytes: () => number;
+  readonly space: WrittenSpace;
+  /** See `LmdbKeyValue.sizes`. */
+  readonly sizes: () => DatabaseSizes;
+  /** See `JournaledKeyValue.wipe`. */
+  readonly wipe: JournaledKeyValue['wipe'];
+  /** See `JournaledKeyValue.pack`. */
+  readonly pack: JournaledKeyValue['pack'];
+  /** The schemas of messages. */
+  readonly schemas: TopicSchemas;
+  readonly revocations: LoggedRevocations;
+  /** Origins whose head or tree was damaged and has been rebuilt. */
+  readonly recovered: readonly string[];
+  /** Waits for pending commits, then releases the folder. */
+  close(): Promise<void>;
+}
+
+/** A node's database, open. */
+export interface OpenDatabase {
+  /** Takes all reads and writes. */
+  readonly data: KeyValueStore & Pick<JournaledKeyValue, 'space' | 'wipe' | 'pack'>;
+  /** Tells what takes the space. */
+  readonly database: Pick<LmdbKeyValue, 'usedBytes' | 'reusableBytes' | 'sizes'>;
+  /** Called after `data` is closed. */
+  release(): void;
+}
+
+/** Repairs and converts what a database has, and reads its logs. Throws like `openNodeStore`. */
+export async function nodeStoreOn({ data, database, release }: OpenDatabase, clock: Clock): Promise<NodeStore> {
+  const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
+  const recovered = await recoverLogs(data, checks, clock.wallMs());
+  await buildMissingStates(data);
+  const store = await IndexedLogStore.open(data, nodeTreeHash, clock);
+  return {
+    recovered,
+    log: store,
+    views: store.views,
+    readEntry: (origin, firstSeq, seq) => store.views.readable(origin, firstSeq, seq)?.entry,
+    readRecord: (origin, firstSeq, seq) => store.views.record(origin, firstSeq, seq),
+    erasures: store.erasures,
+    erasedVersions: store.erasedVersions,
+    usedBytes: () => database.usedBytes,
+    reusableBytes: () => database.reusableBytes,
+    space: data.space,
+    sizes: () => database.sizes(),
+    // A crash of release 0.2.0 may have left a copy of a text there.
+    wipe: (places, stop) => data.wipe([...places, unsignedPlace], stop),
+    pack: (table, range) => data.pack(table, range),
+    schemas: store.schemas,
+    revocations: store.revocations,
+    close: async () => {
+      await store.close();
+      release();
+    },
+  };
+}
