@@ -1,0 +1,34 @@
+import type { Ledger, Sent } from '../model/ledger.ts';
+import { service, type World } from '../world.ts';
+
+/** Publishes a batch once. Returns whether it was acknowledged. */
+export async function publish(world: World, batch: readonly Sent[]): Promise<boolean> {
+  const [hasKeys, acks] = [world.random.float() < 0.8, Math.min(world.nodes.length, 1 + world.random.below(2))];
+  const messages = batch.map(({ topic, body, key }) => ({
+    topic,
+    body,
+    key,
+    idempotencyKey: hasKeys ? body : undefined,
+  }));
+  const what = `publish ${batch.map(({ body }) => body).join(' ')}`;
+  const startedMs = world.time.nowMs;
+  const outcome = await world.call(what, (bff) => bff.publish(service, { messages, acks, timeoutMs: 2_000 }));
+  if (outcome === 'failed') return false;
+  const { results, token } = outcome;
+  for (const [i, { id, origin, heldBy }] of results.entries()) {
+    const sent = batch[i];
+    if (sent !== undefined) sent.acknowledged = { id, origin, heldBy, token, startedMs };
+  }
+  const node = world.nodes.find(({ origins }) => origins.has(results[0]?.origin ?? ''));
+  world.story.note('call', `${what}: stored at ${node?.name}, held by ${results[0]?.heldBy}`);
+  return true;
+}
+
+/** Returns one of the last messages of a topic that were acknowledged. */
+export function recentIn(world: World, ledger: Ledger, topic: string, count: number): Sent | undefined {
+  const recent = ledger
+    .in(topic)
+    .slice(-count)
+    .filter(({ acknowledged }) => acknowledged !== undefined);
+  return recent.length === 0 ? undefined : world.pick(recent);
+}

@@ -1,0 +1,21 @@
+import type { NodeHost } from '../machine/node-host.ts';
+import type { World } from '../world.ts';
+
+/** One occurrence of a fault. */
+export interface Occurrence {
+  readonly world: World;
+  readonly node: NodeHost;
+  /** Tells the story what has begun, and resolves when it should end. */
+  last(what: string): Promise<void>;
+}
+
+export interface Fault {
+  /** The fewest nodes among which the manual promises that it does no harm. Default: 1. */
+  readonly fewestNodes?: number;
+  /** Whether it befalls only `World.suspect`. Such faults never overlap. */
+  readonly isForSuspect?: boolean;
+  /** Whether `status` has to name its node if it lasts. */
+  readonly isReported?: boolean;
+  /** Resolves once it has ended. */
+  occur(occurrence: Occurrence): Promise<void>;
+}

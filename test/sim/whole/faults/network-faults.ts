@@ -1,0 +1,51 @@
+import type { Disturbance } from '../machine/links.ts';
+import type { Fault, Occurrence } from './fault.ts';
+
+async function disturb({ world, last }: Occurrence, what: string, disturbance: Disturbance): Promise<void> {
+  using _harm = world.excuses.begin('cut off');
+  const sparing: Disturbance = (from, to, protocol) =>
+    from === 'operator' || to === 'operator' ? 0 : disturbance(from, to, protocol);
+  world.links.disturbances.add(sparing);
+  await last(what);
+  world.links.disturbances.delete(sparing);
+}
+
+/** Cuts one or two hosts off, in one or both directions, for one or both protocols. */
+export const partition: Fault = {
+  occur(occurrence) {
+    const { world, node } = occurrence;
+    const others = [node.name, node.name, 'edge', world.pick(world.nodes).name];
+    const side = new Set([node.name, world.pick(others)]);
+    const lost = world.pick(['all packets', 'all packets', 'udp', 'tcp'] as const);
+    const direction = world.pick(['to and from', 'to and from', 'to', 'from'] as const);
+    return disturb(occurrence, `${lost} ${direction} ${[...side].join(' and ')}: lost`, (from, to, protocol) => {
+      const isAcross = side.has(from) !== side.has(to) && (lost === 'all packets' || lost === protocol);
+      const isLost = isAcross && direction !== (side.has(from) ? 'to' : 'from');
+      return isLost ? Number.POSITIVE_INFINITY : 0;
+    });
+  },
+};
+
+/** Some packets are lost, and some so late that their requests have been repeated. */
+export const badNetwork: Fault = {
+  occur(occurrence) {
+    const { random } = occurrence.world;
+    return disturb(occurrence, 'the network loses and delays packets', () => {
+      const chance = random.float();
+      if (chance < 0.05) return Number.POSITIVE_INFINITY;
+      return (chance < 0.08 ? 15_000 : 40) * random.float();
+    });
+  },
+};
+
+export const archiveOutage: Fault = {
+  async occur({ world: { archive, random }, last }) {
+    const { callMs } = archive;
+    const isDown = random.float() < 0.5;
+    if (isDown) archive.stored.isDown = true;
+    else archive.callMs = 3_000;
+    await last(`the archive is ${isDown ? 'down' : 'slow'}`);
+    archive.stored.isDown = false;
+    if (!isDown) archive.callMs = Math.min(callMs, 5);
+  },
+};

@@ -1,0 +1,67 @@
+import type { Fault } from './fault.ts';
+
+export const kill: Fault = {
+  isReported: true,
+  async occur({ node, last }) {
+    node.kill();
+    await last(`${node.name} is killed`);
+    node.start();
+  },
+};
+
+export const restart: Fault = {
+  async occur({ world, node }) {
+    world.story.note('fault', `${node.name} is restarted`);
+    await node.stop();
+    node.start();
+  },
+};
+
+export const powerCut: Fault = {
+  async occur({ world, last }) {
+    for (const node of world.nodes) node.kill();
+    await last('all nodes are killed');
+    for (const node of world.nodes) world.time.after(3_000 * world.random.float(), () => node.start());
+  },
+};
+
+export const freeze: Fault = {
+  isReported: true,
+  async occur({ node: { name, process }, last }) {
+    process?.freeze();
+    await last(`${name} is frozen`);
+    process?.thaw();
+  },
+};
+
+/** The node starts with a rule by which everything expires at once, and later with the right rules again. */
+export const wrongRule: Fault = {
+  fewestNodes: 3,
+  isForSuspect: true,
+  isReported: true,
+  async occur({ world, node, last }) {
+    using _harm = world.excuses.begin('wrong rule');
+    const right = node.config;
+    const restartWith = async (config: typeof right): Promise<void> => {
+      node.config = config;
+      await node.stop();
+      node.start();
+    };
+    await restartWith({ ...right, node: { ...right.node, retention: [{ topics: '*', maxAgeSeconds: 2 }] } });
+    await last(`${node.name} has a wrong retention rule`);
+    await restartWith(right);
+  },
+};
+
+export const wrongClock: Fault = {
+  fewestNodes: 3,
+  isForSuspect: true,
+  isReported: true,
+  async occur({ world, node, last }) {
+    using _harm = world.excuses.begin('wrong clock');
+    const seconds = world.pick([-86_400, -120, 100, 400 * 86_400]);
+    node.clockAheadMs = seconds * 1_000;
+    await last(`the clock of ${node.name} is ahead by ${seconds} s`);
+    node.clockAheadMs = 0;
+  },
+};

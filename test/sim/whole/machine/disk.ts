@@ -1,0 +1,133 @@
+import type { DataFolder } from '@grapevine/cluster-node/storage/data-folder/data-folder.ts';
+import type { OpenDatabase } from '@grapevine/cluster-node/storage/node-store.ts';
+import { type DiskSpace, overheadBytes, usualSpace } from '@grapevine/cluster-node/storage/store/disk/disk-room.ts';
+import type { Change, KeyValueStore } from '@grapevine/cluster-node/storage/store/key-value.ts';
+import { MemoryKeyValue } from '@grapevine/cluster-node/storage/store/memory-key-value.fixture.ts';
+import type { StoreObserver } from '@grapevine/cluster-node/storage/store/store-observer.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { SimProcess } from './sim-process.ts';
+
+export const diskBytes = 256 * 1024 * 1024;
+/** Time after which a store that has refused a write looks for room again, in milliseconds. */
+const retryMs = 1_000;
+
+/** A node's data folder on its disk. A write is on it completely or not at all. */
+export class Disk {
+  database = new MemoryKeyValue();
+  files = new Map<string, string>();
+  usedBytes = 0;
+  /** What other programs have stored. */
+  otherBytes = 0;
+  /** How long a flush takes on average, in milliseconds. */
+  flushMs = 1;
+  readonly #random: Random;
+  readonly #identity: string;
+
+  constructor(random: Random) {
+    this.#random = random;
+    this.#identity = `${random.below(2 ** 32)} 1\n`;
+  }
+
+  get space(): DiskSpace {
+    return { totalBytes: diskBytes, freeBytes: Math.max(0, diskBytes - this.usedBytes - this.otherBytes) };
+  }
+
+  /** A copy of the folder, as a backup makes it. */
+  copy(): Disk {
+    const { database, files, usedBytes } = this;
+    return Object.assign(new Disk(this.#random), { database: database.copy(), files: new Map(files), usedBytes });
+  }
+
+  folder(process: SimProcess): DataFolder {
+    const { files } = this;
+    const write = (name: string, text: string): void => void (process.isAlive && files.set(name, text));
+    return {
+      pathOf: (name) => `data/${name}`,
+      read: (name) => files.get(name),
+      write,
+      create: write,
+      overwrite: write,
+      rename(name, to) {
+        write(to, files.get(name) ?? '');
+        if (process.isAlive) files.delete(name);
+      },
+      names: () => [...files.keys()],
+      databaseIdentity: () => this.#identity,
+      open: async (name) => ({
+        append: async (content) => write(name, (files.get(name) ?? '') + Buffer.from(content).toString()),
+        flush: () => process.wait(this.flushMs),
+        [Symbol.asyncDispose]: async () => {},
+      }),
+      space: async () => this.space,
+    };
+  }
+
+  /** Like the journal, it flushes all waiting writes together, and refuses them while the disk has no room. */
+  open(process: SimProcess, observer: StoreObserver): OpenDatabase {
+    const { database } = this;
+    const space = { writtenBytes: 0, appliedBytes: 0 };
+    const waiting: ({ readonly changes: readonly Change[] } & PromiseWithResolvers<void>)[] = [];
+    let trouble: GrapevineError | undefined;
+    const flush = (): void => {
+      for (const { changes, resolve } of waiting.splice(0)) {
+        this.#apply(changes);
+        space.appliedBytes += usualSpace(changes);
+        observer.ended(usualSpace(changes));
+        resolve();
+      }
+      observer.transferred(0);
+    };
+    const awaitRoom = async (): Promise<void> => {
+      do await process.wait(retryMs);
+      while (this.space.freeBytes < overheadBytes);
+      trouble = undefined;
+      observer.recovered();
+    };
+    const write: KeyValueStore['write'] = (given) => {
+      const write = { changes: [...given], ...Promise.withResolvers<void>() };
+      if (trouble === undefined && this.space.freeBytes < overheadBytes) {
+        trouble = new GrapevineError('DISK_FULL', 'The store accepts no writes until there is free space.');
+        observer.failed(trouble);
+        void awaitRoom();
+      }
+      if (trouble !== undefined) return Promise.reject(trouble);
+      observer.begun();
+      space.writtenBytes += usualSpace(write.changes);
+      if (waiting.push(write) === 1) void process.wait(2 * this.flushMs * this.#random.float()).then(flush);
+      return write.promise;
+    };
+    // Some of the writes that were under way have reached the disk.
+    process.onKilled(() => {
+      for (const { changes } of waiting.splice(0, this.#random.below(waiting.length + 1))) this.#apply(changes);
+    });
+    const disk = this;
+    return {
+      data: {
+        get: (table, key) => database.get(table, key),
+        range: (table, range) => database.range(table, range),
+        write,
+        close: async () => void (await waiting.at(-1)?.promise),
+        space,
+        wipe: async () => {},
+        pack: async () => {},
+      },
+      database: {
+        get usedBytes() {
+          return disk.usedBytes;
+        },
+        reusableBytes: 0,
+        sizes: () => ({ usedBytes: this.usedBytes, reusableBytes: 0, byTable: new Map() }),
+      },
+      release: () => {},
+    };
+  }
+
+  #apply(changes: readonly Change[]): void {
+    for (const change of changes) {
+      const sizeWith = (value: Uint8Array | undefined): number => (value ? change.key.length + value.length : 0);
+      this.usedBytes += sizeWith(change.value) - sizeWith(this.database.get(change.table, change.key));
+      void this.database.write([change]);
+    }
+  }
+}

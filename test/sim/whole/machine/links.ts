@@ -1,0 +1,23 @@
+import type { Random } from '@grapevine/shared/ports/random.ts';
+
+export type Protocol = 'udp' | 'tcp';
+
+/** What a fault does to a packet from one host to another: its delay in milliseconds, which is infinite if it is lost. */
+export type Disturbance = (from: string, to: string, protocol: Protocol) => number;
+
+/** The network between the hosts. */
+export class Links {
+  readonly disturbances = new Set<Disturbance>();
+  readonly #random: Random;
+
+  constructor(random: Random) {
+    this.#random = random;
+  }
+
+  delayMs(from: string, to: string, protocol: Protocol): number {
+    let delayMs = 0.2 + this.#random.float();
+    if (from === to) return delayMs;
+    for (const disturbance of this.disturbances) delayMs += disturbance(from, to, protocol);
+    return delayMs;
+  }
+}

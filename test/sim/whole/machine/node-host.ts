@@ -1,0 +1,111 @@
+import { nodeHeadVerifier } from '@grapevine/cluster-node/replication/crypto/ed25519.ts';
+import { StaticRegistry } from '@grapevine/cluster-node/replication/registry/static-registry.ts';
+import { Opener, Sealer } from '@grapevine/cluster-node/replication/wire/seal.ts';
+import { type AssembledNode, assembleNode } from '@grapevine/cluster-node/start/assemble-node.ts';
+import type { Network, NodePorts } from '@grapevine/cluster-node/start/node-ports.ts';
+import { nodeStoreOn } from '@grapevine/cluster-node/storage/node-store.ts';
+import type { Config } from '@grapevine/shared/config/schema.ts';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { Registry } from 'prom-client';
+import { clusterKeys } from '../../cluster-keys.ts';
+import { Disk } from './disk.ts';
+import { fetchFrom, serveOn } from './http.ts';
+import { type Host, SimProcess } from './sim-process.ts';
+import { identityKeys, type Surroundings } from './surroundings.ts';
+
+/** Time after which a supervisor kills a node that does not stop, in milliseconds. */
+const stopMs = 9_000;
+
+/** A machine that runs the real node, with all its ports in memory. */
+export class NodeHost implements Host {
+  readonly name: string;
+  clockAheadMs = 0;
+  /** Both apply from the next start on. */
+  config: Config;
+  disk: Disk;
+  /** Undefined while no node runs. */
+  process: SimProcess | undefined;
+  /** Undefined until the node has started. */
+  running: AssembledNode | undefined;
+  /** The logs that it has written. */
+  readonly origins = new Set<string>();
+  readonly #world: Surroundings;
+
+  constructor(config: Config, world: Surroundings) {
+    this.name = config.node.name;
+    this.config = config;
+    this.disk = new Disk(world.random);
+    this.#world = world;
+  }
+
+  /** Does nothing if a node runs. Like a supervisor, it restarts a node that asks for that. */
+  start(): void {
+    if (this.process !== undefined) return;
+    const process = new SimProcess(this, this.#world.time);
+    this.process = process;
+    const run = async (): Promise<void> => {
+      const running = await assembleNode(this.config, this.#portsOf(process));
+      if (!process.isAlive) return;
+      this.running = running;
+      this.origins.add(running.node.origin);
+      await running.ended;
+      if (this.running !== running) return;
+      await this.stop();
+      this.start();
+    };
+    run().catch((error: unknown) => this.#world.story.crashed(this.name, error));
+  }
+
+  kill(): void {
+    this.process?.kill();
+    this.process = undefined;
+    this.running = undefined;
+  }
+
+  /** Stops the node gracefully. */
+  async stop(): Promise<void> {
+    const { process, running } = this;
+    this.running = undefined;
+    if (running !== undefined) await Promise.race([running.stop(), this.#world.time.sleep(stopMs)]);
+    if (this.process === process) this.kill();
+  }
+
+  #portsOf(process: SimProcess): NodePorts {
+    const { random, archive, story } = this.#world;
+    const { disk, config } = this;
+    return {
+      clock: process,
+      lastingClock: process,
+      random: new SeededRandom(random.below(2 ** 32)),
+      verifier: { verify: nodeHeadVerifier.verify, verifyAhead: () => process.wait(0.1) },
+      folder: disk.folder(process),
+      logger: story.loggerOf(this.name),
+      metrics: new Registry(),
+      openStore: (observer) => nodeStoreOn(disk.open(process, observer), process),
+      finishLeftWork: async () => {},
+      openArchive: async () => (config.archive.servers.length > 0 ? archive.connect(process) : undefined),
+      openNetwork: async () => this.#networkOf(process, config),
+    };
+  }
+
+  #networkOf(process: SimProcess, { node }: Config): Network {
+    const { connections } = this.#world;
+    const datagrams = this.#world.datagrams.open(process, node.udpPort);
+    const keys = clusterKeys([1]);
+    return {
+      host: this.name,
+      registry: new StaticRegistry(node.seeds),
+      datagrams,
+      maxDatagramBytes: 1_400,
+      seal: async (sender, bootEpoch) => ({
+        sealer: new Sealer({ key: keys.sealing, sender, bootEpoch }),
+        opener: new Opener(keys, sender),
+      }),
+      identityKeys,
+      fetch: fetchFrom(connections, process),
+      serve: serveOn(connections, process, node.httpPort),
+      reload: async () => {},
+      [Symbol.asyncDispose]: datagrams.close,
+    };
+  }
+}

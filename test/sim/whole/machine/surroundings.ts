@@ -1,0 +1,30 @@
+import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { Story } from '../story.ts';
+import { ArchiveServer } from './archive-server.ts';
+import { Connections } from './connections.ts';
+import { Datagrams } from './datagrams.ts';
+import { Links } from './links.ts';
+import { Time } from './time.ts';
+
+/** With these, nodes and BFFs sign their requests to nodes. */
+export const identityKeys = fixedKey(new Uint8Array(32).fill(7));
+
+/** What all machines of a simulation share. */
+export class Surroundings {
+  readonly time = new Time();
+  readonly story = new Story(this.time);
+  readonly random: SeededRandom;
+  readonly links: Links;
+  readonly datagrams: Datagrams;
+  readonly connections: Connections;
+  readonly archive: ArchiveServer;
+
+  constructor(seed: number) {
+    this.random = new SeededRandom(seed);
+    this.links = new Links(this.random);
+    this.datagrams = new Datagrams(this.time, this.links, this.story.trace);
+    this.connections = new Connections(this.time, this.links, this.story.trace);
+    this.archive = new ArchiveServer(this.random);
+  }
+}

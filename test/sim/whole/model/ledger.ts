@@ -1,0 +1,83 @@
+import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
+import { maxAgeMs } from '../setting.ts';
+import type { World } from '../world.ts';
+import type { Written } from './excuses.ts';
+
+/** A message that a caller has tried to publish. Its body is its name. */
+export interface Sent {
+  readonly body: string;
+  readonly topic: string;
+  readonly key?: string;
+  readonly startedMs: number;
+  /** Whether it was certainly not stored. */
+  isRefused?: boolean;
+  acknowledged?: Written & { readonly id: string; readonly token: string };
+  isBeingErased?: boolean;
+  erased?: Written & { readonly token: string };
+}
+
+/** What callers have written, and so what any reader must and may see. */
+export class Ledger {
+  readonly #sent = new Map<string, Sent>();
+  readonly #world: World;
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  add(topic: string, key?: string): Sent {
+    const sent = { body: `m${this.#sent.size}.`, topic, startedMs: this.#world.time.nowMs, ...(key && { key }) };
+    this.#sent.set(sent.body, sent);
+    return sent;
+  }
+
+  of(body: string): Sent | undefined {
+    return this.#sent.get(body);
+  }
+
+  in(topic: string): Sent[] {
+    return [...this.#sent.values().filter((sent) => sent.topic === topic)];
+  }
+
+  /** Whether it was acknowledged, and no erasure, rule or fault may have removed it. */
+  isKept(sent: Sent): boolean {
+    const { setting, excuses, time } = this.#world;
+    const { acknowledged, topic, startedMs } = sent;
+    if (acknowledged === undefined || sent.isBeingErased === true || excuses.mayBeLost(acknowledged)) return false;
+    if (!setting.hasRetention || /^(log|jobs)\//.test(topic)) return true;
+    // Clocks that differ by up to 30 s count as right, but those of the simulation are either exact or far off.
+    return time.nowMs - startedMs < maxAgeMs && !excuses.mayExpireEarly(acknowledged);
+  }
+
+  /** Checks a message that any read, subscription or worker has got. */
+  seen({ body, topic }: Message, by: string): void {
+    const sent = this.of(body);
+    const { story } = this.#world;
+    story.expect(sent?.topic === topic, 'only what was published is read', `${by} got ${body} in ${topic}`, body);
+    story.expect(sent?.isRefused !== true, 'a refused message is never stored', `${by} got ${body}`, body);
+  }
+
+  /** Checks all messages of a topic at one node, once the cluster has come to rest. */
+  checkWhole(topic: string, messages: readonly Message[], node: string): void {
+    const { story, excuses, setting, time } = this.#world;
+    const byBody = Map.groupBy(messages, ({ body }) => body);
+    for (const message of messages) this.seen(message, node);
+    for (const sent of this.in(topic)) {
+      const { body, erased, acknowledged } = sent;
+      const copies = byBody.get(body) ?? [];
+      story.expect(
+        copies.length > 0 || !this.isKept(sent),
+        'nothing acknowledged is lost',
+        `${node} lacks ${body}`,
+        body,
+      );
+      story.expect(copies.length < 2, 'a message is stored once', `${node} has ${body} ${copies.length} times`, body);
+      const isBack = erased !== undefined && copies.some(({ id }) => id === acknowledged?.id);
+      story.expect(!isBack || excuses.mayBeLost(erased), 'nothing erased returns', `${node} has ${body}`, body);
+      const isOverdue =
+        setting.hasRetention && topic.startsWith('short/') && time.nowMs - sent.startedMs > 10 * maxAgeMs;
+      const mayStay = copies.length === 0 || excuses.had('wrong clock');
+      story.expect(!isOverdue || mayStay, 'messages expire', `${node} still has ${body}`, body);
+    }
+  }
+}

@@ -1,0 +1,17 @@
+import { consistencyReport } from '@grapevine/shared/bff/cluster-client/operators/consistency-report.ts';
+import { nodeProblems } from '@grapevine/shared/health/node-problems.ts';
+import { voterProblems } from '@grapevine/shared/health/voter-problems.ts';
+import { trueWallMs } from '../../node-clock.ts';
+import { service, type World } from '../world.ts';
+
+/**
+ * Returns the problems of nodes and voters that `grapevine status` lists, and its verdict. Past damage is left out,
+ * because that is meant to stay for hours.
+ */
+export async function statusOf(world: World): Promise<{ readonly problems: string[]; readonly verdict: string }> {
+  const report = await world.call('status', (bff) => consistencyReport(bff, service), [], world.operator);
+  if (report === 'failed') return { problems: ['no node responds'], verdict: 'unreachable' };
+  const nodes = report.nodes.map((node) => ({ ...node, damage: null }));
+  const problems = [...nodeProblems(nodes, trueWallMs(world.time.nowMs)), ...voterProblems(nodes)];
+  return { problems: problems.map(({ sentence }) => sentence), verdict: report.verdict };
+}
