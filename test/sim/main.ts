@@ -5,6 +5,7 @@ import { runOne } from './command/run-one.ts';
 import { runQueuesSweep } from './command/run-queues-sweep.ts';
 import { runReport } from './command/run-report.ts';
 import { runSweep } from './command/run-sweep.ts';
+import { runWholeSweep, tellWholeStory } from './command/run-whole-sweep.ts';
 
 async function main(): Promise<number> {
   const command = commandOf(process.argv.slice(2));
@@ -29,6 +30,10 @@ async function run(command: Command, signal: AbortSignal): Promise<boolean> {
       return runOne(command, process.stderr, signal);
     case 'sweep':
       return runSweep(command, process.stderr, signal);
+    case 'whole':
+      return runWholeSweep(command, process.stderr, signal);
+    case 'story':
+      return tellWholeStory(command.seed);
     case 'queues':
       return runQueuesSweep(command, process.stderr, signal);
     case 'report':

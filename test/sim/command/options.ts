@@ -4,7 +4,12 @@ import type { PlanOverrides } from '../plan/draw-plan.ts';
 
 export const help = `Runs a whole cluster in one process on simulated time, network, disks and clocks.
 
-One run:
+Real nodes with all their parts, behind the BFFs' cluster client:
+  npm run sim -- --whole 100 [--from 1] [--jobs 2]
+                                        runs so many seeds, and prints a short story for each that breaks a promise
+  npm run sim -- --story 7              prints all that happens with one of those seeds
+
+The other commands simulate parts of a node. One run:
   npm run sim -- [--seed 7]             runs the plan of a seed
   npm run sim -- --replay FILE          runs a saved plan
   npm run sim -- --plan WORD            runs an encoded plan, as the simulator prints it
@@ -66,6 +71,8 @@ export type Command =
       readonly jobs: number;
       readonly overrides: PlanOverrides;
     }
+  | { readonly kind: 'whole'; readonly from: number; readonly count: number; readonly jobs: number }
+  | { readonly kind: 'story'; readonly seed: number }
   | { readonly kind: 'queues'; readonly from: number; readonly count: number }
   | { readonly kind: 'report'; readonly nodes: number }
   | { readonly kind: 'mutants'; readonly names: readonly string[]; readonly jobs: number };
@@ -82,6 +89,8 @@ export function readCommand(args: readonly string[], cores: number): Command {
       save: { type: 'string' },
       shrink: { type: 'boolean', default: false },
       sweep: { type: 'string' },
+      whole: { type: 'string' },
+      story: { type: 'string' },
       queues: { type: 'string' },
       mutants: { type: 'boolean', default: false },
       report: { type: 'boolean', default: false },
@@ -97,7 +106,7 @@ export function readCommand(args: readonly string[], cores: number): Command {
     },
   });
   if (values.help) return { kind: 'help' };
-  const given = (['seed', 'replay', 'plan', 'sweep', 'queues', 'mutants', 'report'] as const).filter(
+  const given = (['seed', 'replay', 'plan', 'sweep', 'whole', 'story', 'queues', 'mutants', 'report'] as const).filter(
     (name) => values[name] !== undefined && values[name] !== false,
   );
   if (given.length > 1) throw new RangeError(`Found ${given.map((name) => `--${name}`).join(' and ')}, expected one.`);
@@ -107,10 +116,13 @@ export function readCommand(args: readonly string[], cores: number): Command {
   const jobs = wholeNumber('jobs', values.jobs, 1, 256);
   if (values.mutants) return { kind: 'mutants', names: positionals, jobs };
   if (values.report) return { kind: 'report', nodes: wholeNumber('nodes', values.nodes ?? '1000', 8, 1_000) };
-  if (values.queues !== undefined) {
-    const from = wholeNumber('from', values.from, 0, 0xffff_ffff);
-    return { kind: 'queues', from, count: wholeNumber('queues', values.queues, 1, 10_000_000) };
-  }
+  if (values.story !== undefined) return { kind: 'story', seed: wholeNumber('story', values.story, 0, 0xffff_ffff) };
+  const seedsOf = (name: string, count: string) => ({
+    from: wholeNumber('from', values.from, 0, 0xffff_ffff),
+    count: wholeNumber(name, count, 1, 10_000_000),
+  });
+  if (values.whole !== undefined) return { kind: 'whole', ...seedsOf('whole', values.whole), jobs };
+  if (values.queues !== undefined) return { kind: 'queues', ...seedsOf('queues', values.queues) };
   const unfit = (['for', 'prune', 'faults'] as const).find((name) => values[name] !== undefined);
   if (values['bad-member'] && unfit !== undefined)
     throw new RangeError(`Found --bad-member and --${unfit}, expected one.`);
@@ -122,15 +134,7 @@ export function readCommand(args: readonly string[], cores: number): Command {
     ...(values['no-push'] ? { pushes: false } : {}),
     ...(values.faults === undefined ? {} : { faults: faultKinds(values.faults) }),
   };
-  if (values.sweep !== undefined) {
-    return {
-      kind: 'sweep',
-      from: wholeNumber('from', values.from, 0, 0xffff_ffff),
-      count: wholeNumber('sweep', values.sweep, 1, 10_000_000),
-      jobs,
-      overrides,
-    };
-  }
+  if (values.sweep !== undefined) return { kind: 'sweep', ...seedsOf('sweep', values.sweep), jobs, overrides };
   const { save, shrink: shrinks } = values;
   if (values.replay !== undefined) return { kind: 'run', source: { file: values.replay }, save, shrinks };
   if (values.plan !== undefined) return { kind: 'run', source: { word: values.plan }, save, shrinks };

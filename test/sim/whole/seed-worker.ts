@@ -1,0 +1,16 @@
+/** A thread of a sweep: receives seeds, one at a time, and posts the outcome of each. */
+import { parentPort } from 'node:worker_threads';
+import { runSeed } from './run-seed.ts';
+
+export interface WholeOutcome {
+  readonly seed: number;
+  readonly trace: string;
+  /** The first broken promise, with its story; undefined if there is none. */
+  readonly failure: string | undefined;
+}
+
+parentPort?.on('message', async (seed: number) => {
+  const story = await runSeed(seed);
+  const failure = story.broken.length > 0 ? story.tell() : undefined;
+  parentPort?.postMessage({ seed, trace: story.trace.digest(), failure } satisfies WholeOutcome);
+});

@@ -1,0 +1,11 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { sweepSeeds } from './sweep-seeds.ts';
+
+test('real nodes keep the promises of the manual, and one seed gives one trace', async () => {
+  const seeds = Array.from({ length: 12 }, (_, i) => i + 1);
+  const outcomes = await sweepSeeds({ seeds: [...seeds, 2], jobs: 1 });
+  for (const { failure } of outcomes) assert.equal(failure, undefined, failure);
+  assert.equal(new Set(outcomes.map(({ trace }) => trace)).size, seeds.length);
+  assert.equal(outcomes.at(-1).trace, outcomes[1].trace);
+});
