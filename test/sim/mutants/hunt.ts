@@ -13,7 +13,7 @@ export interface SweepHunt {
   /** Seeds to try, from 1 on. */
   readonly seeds: number;
   /** The kinds of faults and their duration, or the part that is simulated instead of a whole cluster. */
-  readonly overrides: Pick<PlanOverrides, 'faults' | 'endMs' | 'hasBadMember'> | 'queues' | 'conditions';
+  readonly overrides: Pick<PlanOverrides, 'faults' | 'endMs' | 'hasBadMember'> | 'queues' | 'conditions' | 'whole';
 }
 
 /** The first seed that broke a guarantee, if any did. */
@@ -22,7 +22,12 @@ export type SweepHuntResult = { readonly seed: number; readonly message: string 
 /** With the right faults, the first ten seeds catch nearly every mutant. */
 const mostSeeds = 300;
 const endMs = 6_000;
-const overridesOf = { queues: 'queues', conditions: 'conditions', 'bad member': { hasBadMember: true } } as const;
+const overridesOf = {
+  queues: 'queues',
+  conditions: 'conditions',
+  whole: 'whole',
+  'bad member': { hasBadMember: true },
+} as const;
 /** A test file takes seconds. A mutant may make it hang, which counts as caught. */
 const testTimeoutMs = 120_000;
 const maxOutputBytes = 16 * 1024 * 1024;

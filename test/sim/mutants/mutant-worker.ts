@@ -30,4 +30,13 @@ async function inQueues(part: 'queues' | 'conditions'): Promise<SweepHuntResult>
   });
 }
 
-parentPort?.postMessage(await (typeof overrides === 'string' ? inQueues(overrides) : inCluster(overrides)));
+async function inWholeNodes(): Promise<SweepHuntResult> {
+  const { runSeed } = await import('../whole/run-seed.ts');
+  return hunt(async (seed) => {
+    const [first] = (await runSeed(seed)).broken;
+    return first && `${first.promise}: ${first.found}`;
+  });
+}
+
+if (overrides === 'whole') parentPort?.postMessage(await inWholeNodes());
+else parentPort?.postMessage(await (typeof overrides === 'string' ? inQueues(overrides) : inCluster(overrides)));

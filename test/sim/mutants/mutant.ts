@@ -20,8 +20,8 @@ export interface SweepCatch {
 }
 
 export interface SimulationCatch {
-  /** The simulation of work queues exposes it, that of conditional publishes, or a cluster with one bad member. */
-  readonly simulation: 'queues' | 'conditions' | 'bad member';
+  /** The simulation of work queues exposes it, that of conditional publishes, of a bad member, or of whole nodes. */
+  readonly simulation: 'queues' | 'conditions' | 'bad member' | 'whole';
 }
 
 export interface TestCatch {

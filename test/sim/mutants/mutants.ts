@@ -5,6 +5,7 @@
 
 import { badMemberMutants } from './bad-member-mutants.ts';
 import { conditionMutants } from './condition-mutants.ts';
+import { fitnessMutants } from './fitness-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { pruningMutants } from './pruning-mutants.ts';
 import { queueMutants } from './queue-mutants.ts';
@@ -532,6 +533,7 @@ export const mutants: readonly Mutant[] = [
   },
   ...queueMutants,
   ...conditionMutants,
+  ...fitnessMutants,
   ...pruningMutants,
   ...badMemberMutants,
 ];

@@ -2,9 +2,13 @@ import process from 'node:process';
 import { mock } from 'node:test';
 import { timeBreakersBy } from '../../fixtures/breaker-timers.ts';
 import type { Activity } from './callers/activity.ts';
+import { firstScreens } from './callers/first-screens.ts';
 import { jobs } from './callers/jobs.ts';
 import { keys } from './callers/keys.ts';
+import { locks } from './callers/locks.ts';
 import { messages } from './callers/messages.ts';
+import { revocations, schemas } from './callers/operators.ts';
+import { ownWrites } from './callers/own-writes.ts';
 import { subscribers } from './callers/subscribers.ts';
 import { causeFaults } from './faults/all-faults.ts';
 import { SimProcess } from './machine/sim-process.ts';
@@ -41,12 +45,19 @@ async function play(world: World): Promise<void> {
   for (const node of world.nodes) node.start();
   if (!(await comesToRest(world, []))) return;
   const ledger = new Ledger(world);
-  const activities = [messages, subscribers, keys, jobs].map((start) => start(world, ledger));
+  const further = [subscribers, firstScreens, locks, ownWrites, revocations, schemas];
+  const kinds = [messages, keys, jobs, ...further.filter(() => world.random.float() < 0.6)];
+  const activities = kinds.map((start) => start(world, ledger));
   const running = Promise.all(activities.map((activity) => activity.run()));
   await Promise.race([causeFaults(world, time.nowMs + faultsMs), running]);
   story.note('fault', 'all faults have ended');
   world.isBusy = false;
-  await running;
+  const hasEnded = await Promise.race([running.then(() => true), time.sleep(healingMs)]);
+  story.expect(
+    hasEnded === true,
+    `everything works within ${healingMs / 1_000} s after the faults`,
+    'a caller still waits',
+  );
   if (!(await comesToRest(world, activities))) return;
   for (const activity of activities) await activity.check?.();
 }

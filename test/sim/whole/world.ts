@@ -58,6 +58,8 @@ export class World extends Surroundings {
     try {
       return await send(bff);
     } catch (error) {
+      // The caller has given up.
+      if (error instanceof DOMException && error.name === 'TimeoutError') return 'failed';
       if (!(error instanceof GrapevineError)) throw error;
       this.story.note('call', `${what}: ${error.code} (${error.message})`);
       const code = expected.find((one) => one === error.code);

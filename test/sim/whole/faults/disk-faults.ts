@@ -1,5 +1,6 @@
 import { decodeSegment } from '@grapevine/cluster-node/replication/wire/segment.ts';
 import { Disk } from '../machine/disk.ts';
+import type { NodeHost } from '../machine/node-host.ts';
 import type { Fault } from './fault.ts';
 
 const mebibyte = 1024 * 1024;
@@ -33,6 +34,30 @@ export const emptyDisk: Fault = {
     node.disk = new Disk(world.random);
     await last(`${node.name} is killed, and gets an empty disk`);
     node.start();
+  },
+};
+
+/** Any node, even a sole voter, starts with an empty folder at a moment when the others have all that it has. */
+export const replacement: Fault = {
+  fewestNodes: 2,
+  isAlone: true,
+  async occur({ world: { nodes, time, random, story, excuses }, node }) {
+    const others = nodes.filter((other) => other !== node);
+    const hasAll = ({ running }: NodeHost, sizes: ReadonlyMap<string, number> | undefined): boolean =>
+      sizes?.entries().every(([origin, size]) => (running?.node.head(origin)?.size ?? 0) >= size) === true;
+    const sizesOf = ({ running }: NodeHost) => running?.node.replica.flushed.vector;
+    const becomes = async (isSo: () => boolean): Promise<boolean> => {
+      for (let ms = 0; ms < 30_000 && !isSo(); ms += 10) await time.sleep(10);
+      return isSo();
+    };
+    if (excuses.had('damage') || excuses.had('wrong rule')) return;
+    if (!(await becomes(() => others.every((other) => hasAll(other, sizesOf(node)))))) return;
+    story.note('fault', `${node.name} is replaced by a node with an empty disk`);
+    const sizes = new Map(sizesOf(node));
+    node.kill();
+    node.disk = new Disk(random);
+    node.start();
+    story.expect(await becomes(() => hasAll(node, sizes)), 'a new node catches up', node.name);
   },
 };
 

@@ -14,6 +14,8 @@ export interface Fault {
   readonly fewestNodes?: number;
   /** Whether it befalls only `World.suspect`. Such faults never overlap. */
   readonly isForSuspect?: boolean;
+  /** Whether no other fault may occur at the same time. */
+  readonly isAlone?: boolean;
   /** Whether `status` has to name its node if it lasts. */
   readonly isReported?: boolean;
   /** Resolves once it has ended. */
