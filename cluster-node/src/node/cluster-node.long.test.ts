@@ -32,7 +32,7 @@ const maxDatagramBytes = 1_400;
 /** Time limit for waits, in milliseconds. */
 const patienceMs = 10_000;
 const log = createLogger({ name: 'test', level: 'silent' });
-const running: ClusterNode[] = [];
+const started: ClusterNode[] = [];
 const stores = new Map<number, MemoryLogStore>();
 
 interface TestNode {
@@ -114,7 +114,7 @@ async function startNode(network: MemoryNetwork, address: Address, seeds: readon
     maxBodyBytes: 1_000,
     voters: [],
   });
-  running.push(node);
+  started.push(node);
   const publish = (request: PublishRequestInput) => node.publish('ada', publishRequestSchema.parse(request));
   return { node, store, publish };
 }
@@ -126,7 +126,7 @@ function sole(nodes: readonly TestNode[]): TestNode {
 }
 
 afterEach(async () => {
-  await Promise.all(running.splice(0).map((node) => node.stop()));
+  await Promise.all(started.splice(0).map((node) => node.stop()));
 });
 
 describe('a node', () => {
@@ -312,7 +312,7 @@ describe('a node', () => {
       true,
       'a publish that does not wait for other nodes is accepted',
     );
-    await Promise.all(running.splice(0).map((node) => node.stop()));
+    await Promise.all(started.splice(0).map((node) => node.stop()));
     for (const { acknowledged } of await Promise.all(waiting)) assert.equal(acknowledged, false);
   });
 
