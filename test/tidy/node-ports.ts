@@ -15,7 +15,7 @@ export const nodeAdapters = [
   /^storage\/compaction\//,
   /^storage\/data-folder\/(database-identity|disk-folder|folder-lock)\.ts$/,
   /^storage\/open-node-store\.ts$/,
-  /^storage\/store\/(journal|lmdb)\//,
+  /^storage\/store\/(journal\/(?!changes\.ts)|lmdb\/)/,
   /^storage\/store\/disk\/(durable-file|file-system-space)\.ts$/,
 ];
 
