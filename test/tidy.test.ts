@@ -69,9 +69,17 @@ const rules: readonly {
       'cluster-node/src/api/a.ts': 'setInterval(f, 1);\nresponse.setTimeout(1);\nsetImmediate(f);',
       'cluster-node/src/node/b.ts': "import { readFile } from 'node:fs/promises';\nrandomBytes(1);",
       'cluster-node/src/queues/c.ts': "import { machinePorts } from '../start/machine-ports.ts';",
+      'cluster-node/src/relay/d.ts': 'pause(1, signal);\npause(1, signal, clock);\nnew LRUCache({ ttl: 1 });',
       'cluster-node/src/start/machine-ports.ts': "import { statSync } from 'node:fs';\nDate.now();",
     },
-    found: [/a\.ts:1: setInterval/, /b\.ts:2: randomBytes/, /b\.ts:1: node:fs/, /c\.ts:1: \.\.\/start\/machine-ports/],
+    found: [
+      /a\.ts:1: setInterval/,
+      /b\.ts:2: randomBytes/,
+      /b\.ts:1: node:fs/,
+      /c\.ts:1: \.\.\/start\/machine-ports/,
+      /d\.ts:1: pause/,
+      /d\.ts:3: ttl/,
+    ],
   },
   {
     name: 'browser code imports no Node modules',

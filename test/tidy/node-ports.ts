@@ -24,11 +24,17 @@ const seedsItself = `${root}storage/store/change-map.ts`;
 
 /** `setImmediate` is allowed: it lets other work run, and takes no time. */
 const banned = [
-  /\b(Date\.now|performance\.now|AbortSignal\.timeout|systemClock)\b|\bnew Date\(\)|(?<!\.)\bset(Timeout|Interval)\b/,
-  /\b(Math\.random|getRandomValues|random(Bytes|UUID|Int|Fill)|generateKeyPair\w*|systemRandom)\b/,
+  /\b(Date\.now|performance\.now|AbortSignal\.timeout|systemClock)\b|\bnew Date\(\)|\b(uptime|hrtime)\(/,
+  /(?<!\.)\b(globalThis\.)?set(Timeout|Interval)\b/,
+  // Without a clock, it takes the timers of the system.
+  /(?<![.#])\bpause\((?!\)|.*\bclock\b)/,
+  /\b(Math\.random|getRandomValues|random(Bytes|UUID|Int|Fill\w*)|generateKeyPair\w*|systemRandom)\b/,
   /\b(directFetch|globalThis\.fetch)\b/,
 ];
-const bannedModules = /^(node:(child_process|dgram|dns|fs|http2?|https|sqlite|tls|worker_threads)|lmdb|undici)\b/;
+const bannedModules = [
+  /^(node:(child_process|dgram|dns|fs|http2?|https|sqlite|tls|worker_threads)|lmdb|undici)\b/,
+  /^@grapevine\/shared\/(files|http\/listen)\b/,
+];
 
 /** A node gets time, randomness, files and connections only from its ports. */
 export function checkNodePorts(tree: SourceTree): string[] {
@@ -42,8 +48,11 @@ export function checkNodePorts(tree: SourceTree): string[] {
     for (const [index, line] of code.entries()) {
       for (const [found] of banned.map((pattern) => pattern.exec(line) ?? [])) if (found) report(index + 1, found);
     }
+    // Otherwise an `LRUCache` ages by the system's clock.
+    const cacheAt = code.findIndex((line) => /\bttl:/.test(line));
+    if (cacheAt >= 0 && !code.some((line) => line.includes('agingBy('))) report(cacheAt + 1, 'ttl without agingBy');
     for (const { specifier, line, isType, target } of imports) {
-      if (!isType && (bannedModules.test(specifier) || isAdapter(target))) report(line, specifier);
+      if (!isType && (bannedModules.some((name) => name.test(specifier)) || isAdapter(target))) report(line, specifier);
     }
   }
   return problems;

@@ -9,7 +9,7 @@ import { costPerMessage, unsettledMessages } from './unsettled-messages.ts';
 export interface DepthEstimateParts {
   /** Everything that is flushed. */
   readonly store: KeyValueReader;
-  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly clock: Clock;
   readonly onError: (error: unknown) => void;
 }
 
@@ -88,7 +88,7 @@ export class DepthEstimate {
     const isDue = isOutdated || (isHalfUsed && this.#parts.clock.monotonicMs() >= this.#restsUntilMs);
     if (isDue && this.#counting === undefined) {
       const ended = new AbortController();
-      this.#counting = pause(maxWaitMs, ended.signal);
+      this.#counting = pause(maxWaitMs, ended.signal, this.#parts.clock);
       void this.#count()
         .catch(this.#parts.onError)
         .finally(() => {
