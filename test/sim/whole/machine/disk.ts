@@ -42,23 +42,29 @@ export class Disk {
   folder(process: SimProcess): DataFolder {
     const { files } = this;
     const write = (name: string, text: string): void => void (process.isAlive && files.set(name, text));
+    const existing = (name: string): string => {
+      const text = files.get(name);
+      if (text === undefined) throw new GrapevineError('DATA_DIR_UNUSABLE', `Cannot write data/${name}: ENOENT`);
+      return text;
+    };
     return {
       pathOf: (name) => `data/${name}`,
       read: (name) => files.get(name),
       write,
       create: write,
-      overwrite: write,
+      overwrite: (name, text) => write(name, text + existing(name).slice(text.length)),
       rename(name, to) {
-        write(to, files.get(name) ?? '');
+        write(to, existing(name));
         if (process.isAlive) files.delete(name);
       },
-      names: () => [...files.keys()],
+      names: () => [...new Set(files.keys().map((name) => name.replace(/\/.*/, '')))],
       databaseIdentity: () => this.#identity,
-      open: async (name) => ({
-        append: async (content) => write(name, (files.get(name) ?? '') + Buffer.from(content).toString()),
-        flush: () => process.wait(this.flushMs),
-        [Symbol.asyncDispose]: async () => {},
-      }),
+      open: async (name) => {
+        const append = async (content: string | Uint8Array): Promise<void> =>
+          write(name, (files.get(name) ?? '') + Buffer.from(content).toString());
+        await append('');
+        return { append, flush: () => process.wait(this.flushMs), [Symbol.asyncDispose]: async () => {} };
+      },
       space: async () => this.space,
     };
   }
