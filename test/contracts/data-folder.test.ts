@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { readdirSync, statSync } from 'node:fs';
+import fs, { readdirSync, statSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { describe, it, test } from 'node:test';
 import { diskFolder } from '@grapevine/cluster-node/storage/data-folder/disk-folder.ts';
@@ -81,4 +82,19 @@ test('only the owner may use the files and folders on disk', async (t) => {
   const root = folder.pathOf('.');
   const modes = readdirSync(root, { recursive: true }).map((name) => [name, statSync(join(root, name)).mode & 0o777]);
   assert.deepEqual(Object.fromEntries(modes), { a: 0o600, b: 0o600, c: 0o700, 'c/d': 0o600 });
+});
+
+test('the name of a new file is flushed too', async (t) => {
+  const folder = await onDisk(t);
+  const flushed = [];
+  const mocked = t.mock.method(fs, 'fsyncSync', (file) => flushed.push(fs.fstatSync(file).isDirectory()));
+  syncBuiltinESMExports();
+  t.after(() => {
+    mocked.mock.restore();
+    syncBuiltinESMExports();
+  });
+  for (const method of ['write', 'create']) {
+    folder[method](method, 'text');
+    assert.equal(flushed.splice(0).at(-1), true, method);
+  }
 });

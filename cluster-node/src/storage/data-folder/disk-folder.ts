@@ -28,7 +28,11 @@ export function diskFolder(dataDir: string): DataFolder {
   return {
     pathOf,
     read: (name) => readIfPresent(pathOf(name)),
-    write: (name, text) => change(name, (path) => writeFileSync(path, text, { mode, flush: true })),
+    write: (name, text) =>
+      change(name, (path) => {
+        writeFileSync(path, text, { mode, flush: true });
+        syncFolder(dataDir);
+      }),
     create: (name, text) =>
       change(name, (path) => {
         makeFolder(dataDir);
