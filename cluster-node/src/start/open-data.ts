@@ -37,7 +37,6 @@ export async function openData(startup: Startup): Promise<NodeData> {
   opened.defer(() => store.close());
   claimFolder(folder, config.node.name);
   observeUsedBytes(metrics, store.usedBytes);
-  await observeDiskSpace(metrics, () => folder.space());
   if (store.recovered.length > 0) logger.error({ origins: store.recovered }, 'rebuilt damaged trees or heads');
 
   const identity = await waitForRoom(async () => {
@@ -46,6 +45,7 @@ export async function openData(startup: Startup): Promise<NodeData> {
     return { ...openOwnOrigin(startup, store.log.heads(), clock.wallMs()), bootEpoch: claimBootEpoch(folder, clock) };
   }, startup);
 
+  await observeDiskSpace(metrics, () => folder.space());
   const reserve = await createReserve(startup, store, disk);
   const archive = await startup.openArchive();
   if (archive === undefined) return { ...identity, store, disk, reserve, bodies: localBodies, archived: undefined };
