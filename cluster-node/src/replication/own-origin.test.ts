@@ -25,16 +25,9 @@ function headAt(origin: string, lastMs: number): SignedHead {
 
 function open(dataDir: string, lastMs: number, nowMs = wallMs) {
   const { log, lines } = recordingLog();
-  const { origin } = openOwnOrigin(
-    { folder: diskFolder(dataDir), random: systemRandom, logger: log },
-    [],
-    wallMs,
-  ).signer;
-  const opened = openOwnOrigin(
-    { folder: diskFolder(dataDir), random: systemRandom, logger: log },
-    [headAt(origin, lastMs)],
-    nowMs,
-  );
+  const parts = { folder: diskFolder(dataDir), random: systemRandom, logger: log };
+  const { origin } = openOwnOrigin(parts, [], wallMs).signer;
+  const opened = openOwnOrigin(parts, [headAt(origin, lastMs)], nowMs);
   return { isNew: opened.signer.origin !== origin, keepsOrigin: opened.keepsOrigin, lines };
 }
 

@@ -30,7 +30,7 @@ export function messageHandlers(
       const views = viewsFor(identity, service);
       const stored = await service.bodies.complete(
         ids.flatMap((id) => views.message(id) ?? []),
-        stillWorking({ response, clock }),
+        stillWorking(response, clock),
       );
       const found = new Map(stored.map((one) => [one.id, messageJson(one)]));
       const erased = ids.filter((id) => !found.has(id) && views.locate(id) !== undefined);
@@ -43,7 +43,7 @@ export function messageHandlers(
       const stored = requireMessage(viewsFor(identity, service), service.name, id);
       // The id is a hash of the content, so it is a strong entity tag.
       if (isUnchanged(request, response, `"${id}"`)) return responded;
-      const [message] = await service.bodies.complete([stored], stillWorking({ response, clock }));
+      const [message] = await service.bodies.complete([stored], stillWorking(response, clock));
       if (message === undefined) throw erasedError(service.name, stored.entry, id);
       return messageJson(message);
     },
@@ -51,12 +51,12 @@ export function messageHandlers(
       const views = viewsFor(identity, service);
       const stored = views.message(id);
       const [message] =
-        stored === undefined ? [] : await service.bodies.complete([stored], stillWorking({ response, clock }));
+        stored === undefined ? [] : await service.bodies.complete([stored], stillWorking(response, clock));
       const { origin, seq } = message?.entry ?? requirePlace(views, service.name, id);
       const proof = messageProof(service, treeHash, { id, origin, seq, entry: message?.entry });
       const erasure = message === undefined ? visibleErasure(service.views, identity, id) : undefined;
       const [record] =
-        erasure === undefined ? [] : await service.bodies.complete([erasure], stillWorking({ response, clock }));
+        erasure === undefined ? [] : await service.bodies.complete([erasure], stillWorking(response, clock));
       if (record === undefined) return proof;
       const place = { id: record.id, origin: record.entry.origin, seq: record.entry.seq, entry: record.entry };
       return { ...proof, erasure: messageProof(service, treeHash, place) };
@@ -75,7 +75,7 @@ export function messageHandlers(
         const { items, vector, more } = newestPerKey
           ? views.stateSince(since, topics, most, undefined, isWanted)
           : views.since(since, topics, most, undefined, isWanted);
-        const messages = (await service.bodies.complete(items, stillWorking({ response, clock }))).map(messageJson);
+        const messages = (await service.bodies.complete(items, stillWorking(response, clock))).map(messageJson);
         const fitting = countThatFits(identity, messages);
         if (fitting < messages.length) {
           most = fitting;

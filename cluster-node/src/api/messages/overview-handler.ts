@@ -26,7 +26,7 @@ export function overviewHandler(service: NodeFacade): Handler<'readOverview'> {
     const vector = views.vector();
     const until = service.views.expand(vector);
 
-    const messages = (await service.bodies.complete(newest, stillWorking({ response, clock }))).map(messageJson);
+    const messages = (await service.bodies.complete(newest, stillWorking(response, clock))).map(messageJson);
     const lasts = names.map((name) => messages.find(({ topic }) => topic === name) ?? null);
     const items = [];
     for (const [index, topic] of names.slice(0, countThatFits(identity, lasts)).entries()) {

@@ -8,7 +8,7 @@ import { stillWorking } from './still-working.ts';
 test('a BFF starts its timeout again when a node reports progress, which is once a second at most', async (t) => {
   const server = createServer((_, response) => {
     let nowMs = 0;
-    const report = stillWorking({ response, clock: { monotonicMs: () => nowMs } });
+    const report = stillWorking(response, { monotonicMs: () => nowMs });
     for (; nowMs <= 3_500; nowMs += 100) report();
     response.end('{}');
   });

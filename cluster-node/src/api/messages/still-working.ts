@@ -1,4 +1,5 @@
-import type { Exchange } from '../dispatcher.ts';
+import type { ServerResponse } from 'node:http';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 
 /** Least time between two interim responses, in milliseconds. Most reads end before the first. */
 const everyMs = 1_000;
@@ -7,7 +8,7 @@ const everyMs = 1_000;
  * Returns a function to call while a read makes progress. It sends `102 Processing`, at which a BFF starts its timeout
  * again. Otherwise the BFF would leave a node that is receiving a large object from a slow archive.
  */
-export function stillWorking({ response, clock }: Pick<Exchange, 'response' | 'clock'>): () => void {
+export function stillWorking(response: ServerResponse, clock: Clock): () => void {
   let lastMs = clock.monotonicMs();
   return () => {
     // HTTP/1.0 has no interim responses.

@@ -71,7 +71,7 @@ function pageHandler(service: NodeFacade, newestPerKey: boolean) {
       const page = views.page({ topic: name, limit, ...bounds, filter: filterOf(query), newestPerKey });
       const { items, hasNext, hasPrevious, stop } = page;
       const { vector, clocks } = views.reach();
-      const messages = (await service.bodies.complete(items, stillWorking({ response, clock }))).map(messageJson);
+      const messages = (await service.bodies.complete(items, stillWorking(response, clock))).map(messageJson);
       // A backward page keeps its end.
       const fitting = countThatFits(identity, query.direction === 'backward' ? messages.toReversed() : messages);
       if (fitting < messages.length) {

@@ -20,8 +20,8 @@ class GroupChanges {
   /** The ids under which jobs are watched, by origin and sequence number. */
   readonly #watched = new Map<string, Map<number, Set<string>>>();
   readonly #waiting = new Set<() => void>();
-  /** Differs after `reset`, and between processes. */
   readonly #random: Random;
+  /** Differs after `reset`, and between processes. */
   #series = '';
   #changed: string[] = [];
   /** Changes of this series before those in `#changed`. */

@@ -11,8 +11,7 @@ import {
   type NatsConnection,
   usernamePasswordAuthenticator,
 } from '@nats-io/transport-node';
-import type { Archive, OnProgress, Orphan, StoredObject } from './archive.ts';
-import { callMs } from './archive.ts';
+import { type Archive, callMs, type OnProgress, type Orphan, type StoredObject } from './archive.ts';
 import { callArchive } from './call-archive.ts';
 import { type ChunkCall, ChunkWindow } from './chunk-window.ts';
 import type { NatsBucket } from './nats-bucket.ts';

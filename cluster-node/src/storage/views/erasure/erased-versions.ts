@@ -64,7 +64,7 @@ export function versionsIn({ topic, author, body }: LocalEntry): Versions | unde
   return { author, ...(ofAnyAuthor && { ofAnyAuthor }), key: { hash, topic: reader.utf8(reader.remaining) }, before };
 }
 
-/** The versions that were erased. It notices those that this node still has, and `VersionEraser` erases them. */
+/** The versions that were erased. It notices those that this node still has, and `versionEraser` erases them. */
 export class ErasedVersions {
   /** Versions of which this node may have some, by `nameOf`. */
   readonly due = new Map<string, Versions>();
