@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
-import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
@@ -50,7 +50,7 @@ async function ownerOfRetriedJob(t) {
     reader: new MessagePositions(store, (...at) => views.readable(...at)?.entry, recent),
     results: new StoredResults({ store, views, readRecord: (...at) => views.record(...at) }),
     logger: { warn: ({ err }) => assert.ifError(err) },
-    clock: new ManualClock(startMs),
+    clock: { ...systemClock, wallMs: () => startMs },
     random: systemRandom,
   });
   t.after(() => driver.stop());
