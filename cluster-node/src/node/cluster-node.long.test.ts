@@ -10,6 +10,7 @@ import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { eraseHandler } from '../api/messages/erase-handler.ts';
+import { running } from '../background/scheduler.fixture.ts';
 import { createRepairs, createScrubber } from '../integrity/damage/scrubber.fixture.ts';
 import { idleForkWatch } from '../integrity/forks/fork-watch.fixture.ts';
 import type { PublishOutcome } from '../publishing/publisher.ts';
