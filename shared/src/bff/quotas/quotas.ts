@@ -2,11 +2,11 @@ import type { EndUsersConfig } from '../../config/end-users-schema.ts';
 import { isEndUser } from '../../end-users/end-user.ts';
 import type { LimitedPrincipals } from '../../end-users/limited-principals.ts';
 import { Quota } from '../../end-users/quota.ts';
-import type { ErrorCode } from '../../errors/catalogue.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 import type { Identity } from '../../identity/identity.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { Turns } from '../../resilience/turns.ts';
+import { mayBeStored } from '../cluster-client/nodes/responses.ts';
 import { Allowance } from './allowance.ts';
 import type { Spend } from './parsing-points.ts';
 
@@ -27,15 +27,6 @@ const maxWaitMs = 5_000;
  */
 const bytesPerOperation = 1_024;
 
-/** After these errors, the messages of a publish may be stored. */
-const mayBeStored: ReadonlySet<ErrorCode> = new Set([
-  'INTERNAL',
-  'OUTCOME_UNKNOWN',
-  'TOO_FEW_COPIES',
-  'UPSTREAM_FAILED',
-  'UPSTREAM_TIMEOUT',
-]);
-
 /**
  * What each end user may use of one BFF. Methods take the principal of an end user, and throw `RATE_LIMITED` above a
  * quota.
@@ -45,6 +36,8 @@ export class Quotas {
   readonly responseBytes: Allowance;
   /** Published messages and operations over WebSockets. */
   readonly operations: Allowance;
+  /** What nodes examine for unread counts, whose small responses say nothing about that work. */
+  readonly countedMessages: Allowance;
   /**
    * The reads of subscriptions that are behind, at most one for each. They have their own turns, so that pages do not
    * wait for them.
@@ -69,6 +62,7 @@ export class Quotas {
       );
     this.responseBytes = allowance('responseBytesPer10Seconds', 'bytes of responses to one user in 10 s', 10);
     this.operations = allowance('operationsPerSecond', 'messages and operations of one user a second', 1);
+    this.countedMessages = allowance('countedMessagesPer10Seconds', 'messages counted for one user in 10 s', 10);
     this.#parsing = allowance('parsingPerSecond', 'points for parsing the requests of one user a second', 1);
     this.#storedBytes = [
       allowance('storedBytesPerHour', 'bytes of messages from one user in an hour', 3_600),
@@ -100,7 +94,7 @@ export class Quotas {
     principal: string,
     bytes: number,
     publish: () => Promise<Result>,
-    spent = ({ code }: GrapevineError): number => (mayBeStored.has(code) ? bytes : 0),
+    spent = (error: GrapevineError): number => (mayBeStored(error) ? bytes : 0),
   ): Promise<Result> {
     const taken: Allowance[] = [];
     try {
