@@ -10,7 +10,11 @@ import { noteFork } from '@grapevine/cluster-node/integrity/forks/fork-log.ts';
 import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
 import { withoutBody } from '@grapevine/cluster-node/replication/wire/archived-record.ts';
 import { decodeSegment } from '@grapevine/cluster-node/replication/wire/segment.ts';
-import { resumeProgress, writeAgeCursor, writeCut } from '@grapevine/cluster-node/storage/retention/progress.ts';
+import {
+  resumeProgress,
+  writeAgeCursor,
+  writeCut,
+} from '@grapevine/cluster-node/storage/lifecycle/retention/progress.ts';
 import { encodeStoredSegment } from '@grapevine/cluster-node/storage/store/archived-segment.ts';
 import { changesLength, decodeChanges, encodeChanges } from '@grapevine/cluster-node/storage/store/journal/changes.ts';
 import {

@@ -1,13 +1,13 @@
 import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
-import { Eraser } from '@grapevine/cluster-node/storage/retention/eraser.ts';
-import { Retention } from '@grapevine/cluster-node/storage/retention/retention.ts';
-import { RetentionRules } from '@grapevine/cluster-node/storage/retention/rules.ts';
+import { Eraser } from '@grapevine/cluster-node/storage/lifecycle/retention/eraser.ts';
+import { Retention } from '@grapevine/cluster-node/storage/lifecycle/retention/retention.ts';
+import { RetentionRules } from '@grapevine/cluster-node/storage/lifecycle/retention/rules.ts';
 import type { LogStore } from '@grapevine/cluster-node/storage/store/log-store.ts';
 import type { IndexedLogStore } from '@grapevine/cluster-node/storage/views/indexed-log-store.ts';
 import type { RetentionRule } from '@grapevine/shared/config/node-schema.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
-import type { Comparison } from '../../cluster-node/src/storage/comparison/comparison.ts';
+import type { Comparison } from '../../cluster-node/src/storage/lifecycle/comparison/comparison.ts';
 import type { Settings } from './plan/plan.ts';
 
 /** The topics whose messages expire, in plans with retention. */

@@ -4,8 +4,8 @@ import { ArchiveReader } from '../../cluster-node/src/storage/archive/archive-re
 import { Archiver } from '../../cluster-node/src/storage/archive/archiving/archiver.ts';
 import type { Bodies } from '../../cluster-node/src/storage/archive/bodies.ts';
 import { BrokenObjects } from '../../cluster-node/src/storage/archive/broken-objects.ts';
-import type { Members } from '../../cluster-node/src/storage/members/members.ts';
-import { noWork } from '../../cluster-node/src/storage/retention/unfinished-work.ts';
+import type { Members } from '../../cluster-node/src/storage/lifecycle/members/members.ts';
+import { noWork } from '../../cluster-node/src/storage/lifecycle/retention/unfinished-work.ts';
 import type { IndexedLogStore } from '../../cluster-node/src/storage/views/indexed-log-store.ts';
 import { unheard } from './retention.ts';
 import type { Environment, SimNode } from './sim-node.ts';

@@ -23,13 +23,13 @@ const node: Layers = [
   ['storage/store'],
   ['migrations/formats', 'replication/core', 'storage/data-folder', 'storage/erasure-notes', 'storage/usage'],
   ['queues/core', 'replication', 'storage/compaction', 'storage/views'],
-  ['storage/retention'],
+  ['storage/lifecycle/retention'],
   ['storage/archive'],
   ['integrity', 'publishing'],
   ['migrations'],
-  ['message-schemas', 'replication/peers', 'revocations', 'storage', 'storage/members'],
-  ['storage/comparison'],
-  ['storage/pruning'],
+  ['message-schemas', 'replication/peers', 'revocations', 'storage', 'storage/lifecycle/members'],
+  ['storage/lifecycle/comparison'],
+  ['storage/lifecycle/pruning'],
   ['node'],
   ['queues/driver'],
   ['api'],
@@ -61,7 +61,11 @@ const gateway: Layers = [
  */
 const trees = [
   { root: 'shared/src/', layers: shared, divided: [] as string[] },
-  { root: 'cluster-node/src/', layers: node, divided: ['migrations', 'queues', 'replication', 'storage'] },
+  {
+    root: 'cluster-node/src/',
+    layers: node,
+    divided: ['migrations', 'queues', 'replication', 'storage', 'storage/lifecycle'],
+  },
   { root: 'gateway/src/', layers: gateway, divided: ['upstreams'] },
 ];
 
@@ -101,7 +105,11 @@ function folderOf(path: string): Folder | undefined {
   const tree = trees.find(({ root }) => path.startsWith(root));
   if (tree === undefined) return undefined;
   const { root, layers, divided } = tree;
-  const [first = '.', second] = posix.dirname(path.slice(root.length)).split('/');
-  const name = second !== undefined && divided.includes(first) ? `${first}/${second}` : first;
+  const [first = '.', ...inner] = posix.dirname(path.slice(root.length)).split('/');
+  let name = first;
+  for (const folder of inner) {
+    if (!divided.includes(name)) break;
+    name += `/${folder}`;
+  }
   return { root, name, layer: layers.findIndex((layer) => layer.includes(name)) };
 }

@@ -23,7 +23,7 @@ import { CleartextOpener, CleartextSealer } from '../replication/wire/cleartext.
 import type { Address } from '../replication/wire/messages.ts';
 import { spokenVersions } from '../replication/wire/version.ts';
 import { localBodies } from '../storage/archive/bodies.ts';
-import { versionEraser } from '../storage/retention/version-eraser.ts';
+import { versionEraser } from '../storage/lifecycle/retention/version-eraser.ts';
 import { MemoryLogStore } from '../storage/views/memory-log-store.fixture.ts';
 import { schemaRecord } from '../storage/views/records/schema-record.ts';
 import { ClusterNode } from './cluster-node.ts';

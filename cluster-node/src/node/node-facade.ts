@@ -14,7 +14,7 @@ import type { MessageSchemas } from '../message-schemas/message-schemas.ts';
 import type { Publication, PublishOutcome, WriteConcern } from '../publishing/publisher.ts';
 import type { Revocations } from '../revocations/revocations.ts';
 import type { Bodies } from '../storage/archive/bodies.ts';
-import type { Comparison } from '../storage/comparison/comparison.ts';
+import type { Comparison } from '../storage/lifecycle/comparison/comparison.ts';
 import type { DataDamage } from '../storage/store/damage.ts';
 import type { LogStore } from '../storage/store/log-store.ts';
 import type { Versions } from '../storage/views/erasure/erased-versions.ts';

@@ -5,7 +5,7 @@ import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
-import { RecordEraser } from '../storage/retention/record-eraser.ts';
+import { RecordEraser } from '../storage/lifecycle/retention/record-eraser.ts';
 import { IndexedLogStore } from '../storage/views/indexed-log-store.ts';
 import { MemoryLogStore } from '../storage/views/memory-log-store.fixture.ts';
 import { revocationRecord } from '../storage/views/records/revocation-record.ts';

@@ -1,6 +1,6 @@
 import { isObsolete } from '@grapevine/shared/contracts/edge/revocation.ts';
 import { revocationsTopic } from '@grapevine/shared/log/internal-topics.ts';
-import type { ExpiringRecords } from '../storage/retention/record-eraser.ts';
+import type { ExpiringRecords } from '../storage/lifecycle/retention/record-eraser.ts';
 import { revocationIn } from '../storage/views/records/revocation-record.ts';
 
 /**

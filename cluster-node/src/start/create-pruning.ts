@@ -3,7 +3,7 @@ import type { Task } from '../background/scheduler.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
 import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
-import { Pruning, type PruningParts } from '../storage/pruning/pruning.ts';
+import { Pruning, type PruningParts } from '../storage/lifecycle/pruning/pruning.ts';
 import type { NodeData } from './open-data.ts';
 import type { Startup } from './startup.ts';
 

@@ -1,13 +1,13 @@
 import type { Task } from '../background/scheduler.ts';
 import { expiredRevocations } from '../revocations/expired-revocations.ts';
 import { signOuts } from '../revocations/sign-outs.ts';
-import { endedKeys } from '../storage/retention/ended-keys.ts';
-import { finishedErasures } from '../storage/retention/finished-erasures.ts';
-import { oldCuts } from '../storage/retention/old-cuts.ts';
-import { type ExpiringRecords, RecordEraser } from '../storage/retention/record-eraser.ts';
-import { ResultSweeper } from '../storage/retention/result-sweeper.ts';
-import type { RetentionRules } from '../storage/retention/rules.ts';
-import { Sweeper, type SweeperParts } from '../storage/retention/sweeper.ts';
+import { endedKeys } from '../storage/lifecycle/retention/ended-keys.ts';
+import { finishedErasures } from '../storage/lifecycle/retention/finished-erasures.ts';
+import { oldCuts } from '../storage/lifecycle/retention/old-cuts.ts';
+import { type ExpiringRecords, RecordEraser } from '../storage/lifecycle/retention/record-eraser.ts';
+import { ResultSweeper } from '../storage/lifecycle/retention/result-sweeper.ts';
+import type { RetentionRules } from '../storage/lifecycle/retention/rules.ts';
+import { Sweeper, type SweeperParts } from '../storage/lifecycle/retention/sweeper.ts';
 
 type AnySweeper = Task & Pick<Sweeper<unknown>, 'run'>;
 

@@ -9,7 +9,7 @@ import { httpUrl } from '../replication/membership-report.ts';
 import { PeerClient } from '../replication/peers/peer-client.ts';
 import { spokenVersions } from '../replication/wire/version.ts';
 import { raiseBootEpoch } from '../storage/data-folder/boot-epoch.ts';
-import { RetentionRules } from '../storage/retention/rules.ts';
+import { RetentionRules } from '../storage/lifecycle/retention/rules.ts';
 import { createIntegrity } from './create-integrity.ts';
 import type { NodeNetwork } from './join-network.ts';
 import type { NodeData } from './open-data.ts';

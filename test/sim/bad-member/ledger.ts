@@ -1,7 +1,7 @@
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { decodeEntry } from '@grapevine/shared/log/entry.ts';
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
-import type { RetentionRules } from '../../../cluster-node/src/storage/retention/rules.ts';
+import type { RetentionRules } from '../../../cluster-node/src/storage/lifecycle/retention/rules.ts';
 import { seqKey } from '../../../cluster-node/src/storage/store/keys.ts';
 import type { CheckedSegment } from '../../../cluster-node/src/storage/store/log-store.ts';
 import type { SituationCounts } from '../check/situations.ts';

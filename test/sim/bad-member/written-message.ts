@@ -1,5 +1,5 @@
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
-import type { RetentionRules } from '../../../cluster-node/src/storage/retention/rules.ts';
+import type { RetentionRules } from '../../../cluster-node/src/storage/lifecycle/retention/rules.ts';
 
 /** A place in a log. */
 export interface Place {

@@ -15,43 +15,43 @@ function mutant(
 export const badMemberMutants: readonly Mutant[] = [
   mutant(
     'follows its own clock',
-    'members/agreed-clock.ts',
+    'lifecycle/members/agreed-clock.ts',
     ['Math.min(this.#own.wallMs(), Math.floor(this.monotonicMs() + offsetMs))', 'this.#own.wallMs()'],
     scenarios,
   ),
   mutant(
     'follows its own clock after a start',
-    'members/agreed-clock.ts',
+    'lifecycle/members/agreed-clock.ts',
     ['this.#mayActAlone() ? this.#own.wallMs() : 0', 'this.#own.wallMs()'],
     scenarios,
   ),
   mutant(
     'trusts what it has erased by an unconfirmed clock',
-    'members/members.ts',
+    'lifecycle/members/members.ts',
     ['await store.maintain(goesBack ? uncheckAllHoles : noteUnconfirmedClock)', 'void 0'],
     scenarios,
   ),
   mutant(
     'forgets the majority while it is cut off',
-    'members/roster.ts',
+    'lifecycle/members/roster.ts',
     ['!isMajority(membership.reachable().length + 1, this.#origins.size + 1)', 'false'],
     scenarios,
   ),
   mutant(
     'overlooks members that only others know',
-    'members/roll-call.ts',
+    'lifecycle/members/roll-call.ts',
     ['[...standings, ...absent.map(unreachable)]', 'standings'],
     scenarios,
   ),
   mutant(
     'takes a member that has missed erasures for a witness',
-    'members/verdicts.ts',
+    'lifecycle/members/verdicts.ts',
     ['hasSameRules && isReconciled && isCurrent', 'hasSameRules && isCurrent'],
     scenarios,
   ),
   mutant(
     'counts members that have to compare',
-    'members/verdicts.ts',
+    'lifecycle/members/verdicts.ts',
     ['=> hasCompared && isCurrent', '=> isCurrent'],
     scenarios,
   ),
@@ -59,7 +59,7 @@ export const badMemberMutants: readonly Mutant[] = [
     'await erasedEverywhere(origin, erased)',
     'new Set(erased)',
   ]),
-  mutant('leaves expired bodies in the archive', 'members/verdicts.ts', [
+  mutant('leaves expired bodies in the archive', 'lifecycle/members/verdicts.ts', [
     "votes.every(({ copy }) => copy === 'erased' || copy === 'hole')",
     'false',
   ]),
@@ -69,26 +69,31 @@ export const badMemberMutants: readonly Mutant[] = [
     ['  noteHoles(batch, segment);', ''],
     scenarios,
   ),
-  mutant('keeps the holes that its earlier rules have made', 'retention/progress.ts', [
+  mutant('keeps the holes that its earlier rules have made', 'lifecycle/retention/progress.ts', [
     'uncheckedHoles.addAll(batch);',
     '{}',
   ]),
-  mutant('prunes unchecked holes', 'pruning/pruning.ts', ['unchecked === undefined || ', 'true || '], scenarios),
+  mutant(
+    'prunes unchecked holes',
+    'lifecycle/pruning/pruning.ts',
+    ['unchecked === undefined || ', 'true || '],
+    scenarios,
+  ),
   mutant(
     'fetches from a member that has missed an erasure',
-    'comparison/hole-search.ts',
+    'lifecycle/comparison/hole-search.ts',
     ['.filter(isWitness)', ''],
     scenarios,
   ),
   mutant(
     'fetches other bytes than its tree has',
-    'comparison/fill-holes.ts',
+    'lifecycle/comparison/fill-holes.ts',
     ['!equalBytes(id, treeOf(batch, origin).node(0, seq))', 'false'],
     scenarios,
   ),
   mutant(
     'fetches what was erased on request',
-    'comparison/fill-holes.ts',
+    'lifecycle/comparison/fill-holes.ts',
     ['wasRequested(batch, origin, seq) || !isKept(parts, entry, id, copy)', 'false'],
     scenarios,
   ),

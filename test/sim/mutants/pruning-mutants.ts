@@ -1,7 +1,7 @@
 import type { Mutant } from './mutant.ts';
 
 const scenarios = 'test/sim/pruning/pruning.long.test.ts';
-const store = 'cluster-node/src/storage/pruning/pruner.long.test.ts';
+const store = 'cluster-node/src/storage/lifecycle/pruning/pruner.long.test.ts';
 
 function mutant(name: string, file: string, find: string, replace: string, test = scenarios): Mutant {
   return { name, patches: [{ file: `cluster-node/src/${file}`, find, replace }], caughtBy: { test } };
@@ -9,24 +9,34 @@ function mutant(name: string, file: string, find: string, replace: string, test 
 
 /** One for each rule of pruning. */
 export const pruningMutants: readonly Mutant[] = [
-  mutant('prunes messages that are retained', 'storage/pruning/prune-block.ts', ' || !isAllErased(segment)', ''),
-  mutant('prunes before the period is over', 'storage/pruning/pruner.ts', 'block.sinceMs > dueMs || ', ''),
+  mutant(
+    'prunes messages that are retained',
+    'storage/lifecycle/pruning/prune-block.ts',
+    ' || !isAllErased(segment)',
+    '',
+  ),
+  mutant('prunes before the period is over', 'storage/lifecycle/pruning/pruner.ts', 'block.sinceMs > dueMs || ', ''),
   mutant(
     'prunes what a member lacks',
-    'storage/pruning/prune-block.ts',
+    'storage/lifecycle/pruning/prune-block.ts',
     '!common.includes({ origin, seq: segment.head.size - 1 })',
     'false',
   ),
   mutant(
     'prunes beside an earlier release',
-    'storage/pruning/pruning.ts',
+    'storage/lifecycle/pruning/pruning.ts',
     "      if (response !== 'same-rules')",
     "if (response === 'earlier-release') return []; if (response !== 'same-rules')",
   ),
-  mutant('takes other rules for its own', 'storage/members/roll-call.ts', 'state.rules === rulesDigest', 'true'),
+  mutant(
+    'takes other rules for its own',
+    'storage/lifecycle/members/roll-call.ts',
+    'state.rules === rulesDigest',
+    'true',
+  ),
   mutant(
     'forgets absent members when it restarts',
-    'storage/members/roster.ts',
+    'storage/lifecycle/members/roster.ts',
     'stored(parts.store.flushed);\n    this.#unheard',
     'new Map(); this.#unheard',
   ),
@@ -38,17 +48,17 @@ export const pruningMutants: readonly Mutant[] = [
   ),
   mutant(
     'prunes the end of a log that a member can continue',
-    'storage/comparison/overtaken-log.ts',
+    'storage/lifecycle/comparison/overtaken-log.ts',
     ', poll.prunedFrom ?? size',
     '',
   ),
   mutant(
     'gives up messages for nodes with other rules',
-    'storage/comparison/overtaken-log.ts',
+    'storage/lifecycle/comparison/overtaken-log.ts',
     'kept.length > 0 && ',
     'false && ',
   ),
-  mutant('destroys leftovers', 'storage/comparison/leftovers.ts', 'await setAside(unexplained)', ''),
+  mutant('destroys leftovers', 'storage/lifecycle/comparison/leftovers.ts', 'await setAside(unexplained)', ''),
   mutant('shows what a pruned record has erased', 'storage/views/append-segment.ts', 'noteMissed(batch, segment);', ''),
   mutant(
     'reconciles only after gaps',
@@ -58,14 +68,14 @@ export const pruningMutants: readonly Mutant[] = [
   ),
   mutant(
     'believes a single witness',
-    'storage/members/verdicts.ts',
+    'storage/lifecycle/members/verdicts.ts',
     'isMajority(counting.length, members)',
     'counting.length > 0',
     'test/sim/pruning/reconciliation.long.test.ts',
   ),
   mutant(
     'keeps writing to a log that ends inside a gap',
-    'storage/comparison/comparison.ts',
+    'storage/lifecycle/comparison/comparison.ts',
     'if (isWriting)',
     'if (false)',
   ),
@@ -84,21 +94,21 @@ export const pruningMutants: readonly Mutant[] = [
   ),
   mutant(
     'keeps the ids of pruned entries in the index',
-    'storage/pruning/pruner.ts',
+    'storage/lifecycle/pruning/pruner.ts',
     '(await store.maintain(dropDeadRecords))',
     'false',
     store,
   ),
   mutant(
     'prunes the segment that names an object of the archive',
-    'storage/pruning/prune-block.ts',
+    'storage/lifecycle/pruning/prune-block.ts',
     'usesArchive(batch) ?',
     'false ?',
     store,
   ),
   mutant(
     'prunes what the archive still has to erase',
-    'storage/pruning/prune-block.ts',
+    'storage/lifecycle/pruning/prune-block.ts',
     'hasNotes(batch, { origin, seq: start })',
     'false',
     store,

@@ -5,7 +5,7 @@ import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { mayPost } from '@grapevine/shared/identity/publish-rules.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { NodeFacade } from '../../node/node-facade.ts';
-import { eraseVersions } from '../../storage/retention/version-eraser.ts';
+import { eraseVersions } from '../../storage/lifecycle/retention/version-eraser.ts';
 import { type Versions, versionsBefore } from '../../storage/views/erasure/erased-versions.ts';
 import type { TopicPlace } from '../../storage/views/postings.ts';
 import { type KeyOfTopic, keyOfTopic } from '../../storage/views/state-records.ts';

@@ -13,7 +13,7 @@ import { noteErasure } from '../../storage/erasure-notes/erased-blocks.ts';
 import { hasEverPruned } from '../../storage/erasure-notes/kept-since.ts';
 import { noteMissed, noteRepaired } from '../../storage/erasure-notes/missed-entries.ts';
 import { noteHoles } from '../../storage/erasure-notes/unchecked-holes.ts';
-import { postpone } from '../../storage/retention/progress.ts';
+import { postpone } from '../../storage/lifecycle/retention/progress.ts';
 import { encodeStoredSegment, lacksBodies } from '../../storage/store/archived-segment.ts';
 import type { Batch } from '../../storage/store/batch.ts';
 import { damaged, readStored, unlessDamaged } from '../../storage/store/damage.ts';

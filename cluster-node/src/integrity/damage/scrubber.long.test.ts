@@ -7,8 +7,8 @@ import { OriginLog, startHlc, type TestMessage } from '@grapevine/test/fixtures/
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
-import { Pruner } from '../../storage/pruning/pruner.ts';
-import { postponedAfter, resumeProgress } from '../../storage/retention/progress.ts';
+import { Pruner } from '../../storage/lifecycle/pruning/pruner.ts';
+import { postponedAfter, resumeProgress } from '../../storage/lifecycle/retention/progress.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
 import type { KeyValue, Table } from '../../storage/store/key-value.ts';
 import { everything, seqKey } from '../../storage/store/keys.ts';

@@ -17,7 +17,7 @@ import type { CopySource } from '../../replication/wire/segment-copies.ts';
 import { FrameDecoder } from '../../replication/wire/segment-frames.ts';
 import { localBodies } from '../../storage/archive/bodies.ts';
 import { diskFolder } from '../../storage/data-folder/disk-folder.ts';
-import { readAgeCursor, writeAgeCursor } from '../../storage/retention/progress.ts';
+import { readAgeCursor, writeAgeCursor } from '../../storage/lifecycle/retention/progress.ts';
 import type { Table } from '../../storage/store/key-value.ts';
 import { everything, seqKey } from '../../storage/store/keys.ts';
 import type { CheckedSegment, Maintenance } from '../../storage/store/log-store.ts';

@@ -5,7 +5,7 @@ import { hashLength, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts
 import type { Segment } from '../../replication/wire/segment.ts';
 import { isGap } from '../../replication/wire/segment.ts';
 import { forgetRequested } from '../../storage/erasure-notes/erased-on-request.ts';
-import { lowerAgeCursors } from '../../storage/retention/progress.ts';
+import { lowerAgeCursors } from '../../storage/lifecycle/retention/progress.ts';
 import type { Batch } from '../../storage/store/batch.ts';
 import { damaged } from '../../storage/store/damage.ts';
 import { encodeHeadRecord, readHead } from '../../storage/store/head-record.ts';

@@ -22,8 +22,8 @@ import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.t
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { databaseFolder } from '../../storage/data-folder/database-identity.ts';
+import { Eraser } from '../../storage/lifecycle/retention/eraser.ts';
 import { openNodeStore } from '../../storage/open-node-store.ts';
-import { Eraser } from '../../storage/retention/eraser.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
 import { positionChange, readPosition, withNewSalt } from '../../storage/store/journal/journal-position.ts';
 import type { Change, KeyValueReader, Table } from '../../storage/store/key-value.ts';

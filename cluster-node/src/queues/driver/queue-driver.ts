@@ -12,7 +12,7 @@ import type { Now } from '../../replication/core/ports.ts';
 import type { EntryDraft } from '../../replication/wire/entry-draft.ts';
 import type { MemberDigest } from '../../replication/wire/messages.ts';
 import type { Bodies } from '../../storage/archive/bodies.ts';
-import { hasHoles } from '../../storage/comparison/holes-in.ts';
+import { hasHoles } from '../../storage/lifecycle/comparison/holes-in.ts';
 import { DataDamage, unlessDamaged } from '../../storage/store/damage.ts';
 import type { WriteKind } from '../../storage/store/disk/reserve-shares.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';

@@ -5,7 +5,7 @@
  * "pruning on", "pruning block …", "pruning queue …"    see erased-blocks.ts
  * "pruning missed", "pruning comparing"                 see missed-entries.ts
  * "pruning kept since"                                  see kept-since.ts
- * "pruning member …"                                    see members/roster.ts
+ * "pruning member …"                                    see lifecycle/members/roster.ts
  * "pruning holes …"                                     see hole-notes.ts
  * "pruning doubts …"                                    see hole-notes.ts
  * "pruning shared rules"                                see shared-rules.ts

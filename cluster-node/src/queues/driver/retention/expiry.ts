@@ -1,5 +1,5 @@
 import { timeoutSignal } from '@grapevine/shared/ports/clock.ts';
-import type { UnfinishedMessage, UnfinishedWork } from '../../../storage/retention/unfinished-work.ts';
+import type { UnfinishedMessage, UnfinishedWork } from '../../../storage/lifecycle/retention/unfinished-work.ts';
 import { unlessDamaged } from '../../../storage/store/damage.ts';
 import type { Views } from '../../../storage/views/views.ts';
 import type { Place } from '../../core/records/records.ts';

@@ -5,7 +5,7 @@ import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { archivingNode } from '../../../storage/archive/archiving-node.fixture.ts';
 import { MemoryArchive } from '../../../storage/archive/memory-archive.fixture.ts';
-import { RecordEraser } from '../../../storage/retention/record-eraser.ts';
+import { RecordEraser } from '../../../storage/lifecycle/retention/record-eraser.ts';
 import { planDraft } from '../../core/plans/plan-bytes.ts';
 import { storedKeys } from '../reading/stored-keys.ts';
 import { replacedPlans } from './replaced-plans.ts';

@@ -2,7 +2,7 @@ import { hlcMs, maxForwardMs } from '@grapevine/shared/log/hlc.ts';
 import { erasuresTopic, plansTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { noteUrgent } from '../../../storage/erasure-notes/archived-remains.ts';
 import { noteOwnRemains } from '../../../storage/erasure-notes/remains.ts';
-import type { ExpiringRecords } from '../../../storage/retention/record-eraser.ts';
+import type { ExpiringRecords } from '../../../storage/lifecycle/retention/record-eraser.ts';
 import { newestHlc } from '../../../storage/views/postings.ts';
 import type { KeyReader } from '../../core/plans/conditions.ts';
 import { ceilingOf, type StoredPlan, usualValidMs } from '../../core/plans/plan.ts';

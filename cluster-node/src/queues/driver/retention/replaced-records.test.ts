@@ -5,7 +5,7 @@ import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
-import { keepMs, RecordEraser } from '../../../storage/retention/record-eraser.ts';
+import { keepMs, RecordEraser } from '../../../storage/lifecycle/retention/record-eraser.ts';
 import { MemoryLogStore } from '../../../storage/views/memory-log-store.fixture.ts';
 import { refusalDrafts, refusedCall } from '../../core/plans/refusals.ts';
 import { KnownRecords } from '../../core/records/known-records.ts';

@@ -1,4 +1,4 @@
-import type { UnfinishedWork } from '../../../storage/retention/unfinished-work.ts';
+import type { UnfinishedWork } from '../../../storage/lifecycle/retention/unfinished-work.ts';
 
 /**
  * How long a stalled node keeps expired jobs for their groups, in milliseconds. Other messages have had time to go by

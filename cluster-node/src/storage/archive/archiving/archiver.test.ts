@@ -5,7 +5,7 @@ import { checkData } from '../../../integrity/fsck/fsck.ts';
 import { Problems } from '../../../integrity/fsck/problems.ts';
 import { nodeHeadVerifier } from '../../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
-import { noWork } from '../../retention/unfinished-work.ts';
+import { noWork } from '../../lifecycle/retention/unfinished-work.ts';
 import { seqKey, tileKey } from '../../store/keys.ts';
 import { segmentAt } from '../../store/stored-log.ts';
 import { pruneSegments } from '../../views/stored-gaps.ts';

@@ -1,0 +1,222 @@
+import type { Agreement, HolesReport, LeftoversReport } from '@grapevine/shared/contracts/cluster/agreement.ts';
+import type { Holdings, PruningState } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
+import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import type { Replica } from '../../../replication/core/replica.ts';
+import type { Gap } from '../../../replication/wire/segment.ts';
+import { hasEverPruned, keptSinceMs } from '../../erasure-notes/kept-since.ts';
+import { hasMissed } from '../../erasure-notes/missed-entries.ts';
+import { doubtedHoles, uncheckedHoles } from '../../erasure-notes/unchecked-holes.ts';
+import { hasUnconfirmedClock } from '../../erasure-notes/unconfirmed-clock.ts';
+import { readHeads, sizeOf } from '../../store/head-record.ts';
+import type { KeyValueReader } from '../../store/key-value.ts';
+import type { Stretch } from '../../store/quarantine.ts';
+import type { RequestedErasures } from '../../views/erasure/requested-erasures.ts';
+import type { Views } from '../../views/views.ts';
+import type { Members } from '../members/members.ts';
+import { endOtherRules, hadOtherRules } from '../retention/progress.ts';
+import { holdingsFrom } from './holdings.ts';
+import { HoleSearch, type HoleSearchParts } from './hole-search.ts';
+import { LeftoverSearch } from './leftover-search.ts';
+import { type LeftoverParts, Leftovers } from './leftovers.ts';
+import { pruneOvertakenEnd } from './overtaken-log.ts';
+import { Tally } from './tally.ts';
+import { askToVouch } from './vouching.ts';
+
+export interface ComparisonParts
+  extends Omit<LeftoverParts, 'clock'>,
+    Pick<HoleSearchParts, 'pause' | 'requireRoom' | 'onFetched'> {
+  /** Undefined if this node does not prune. */
+  readonly pruneAfterSeconds: number | undefined;
+  readonly members: Members;
+  readonly erasures: Pick<RequestedErasures, 'has' | 'isRequested' | 'onDue'>;
+  readonly views: Pick<Views, 'vector'>;
+  readonly replica: Pick<Replica, 'membership' | 'overtaken' | 'mayWrite' | 'hasJoined'>;
+  /** Makes the node stop writing to its log, and take a new origin. */
+  readonly retire: (reason: string) => void;
+}
+
+/**
+ * Time for which messages must be disputed before an operator is asked, in milliseconds. Nodes erase an expired message
+ * up to some seconds apart.
+ */
+const disputeMs = 10_000;
+
+/**
+ * Equal roots mean equal hashes, but not that nodes have erased the same messages. This part brings a node in line with
+ * the other members in both directions: it removes *leftovers*, and fills *holes*. It has no timers: its user calls
+ * `removeLeftovers`, `fillHoles` and `vouch` again and again.
+ */
+export class Comparison {
+  readonly #parts: ComparisonParts & { readonly leftovers: Leftovers };
+  readonly #rules: Uint8Array;
+  readonly #leftoverSearch: LeftoverSearch;
+  readonly #holeSearch: HoleSearch;
+  /** What the last rounds have left undecided. */
+  #leftovers = new Tally();
+  #holes = new Tally();
+  #disputedSinceMs: number | undefined;
+  /** Whether this node has started without logs, and has not checked holes yet. It has no earlier mistakes to find. */
+  #isNew: boolean;
+
+  constructor(parts: ComparisonParts) {
+    const timed = { ...parts, clock: parts.members.clock };
+    this.#parts = { ...parts, leftovers: new Leftovers(timed) };
+    this.#rules = parts.rules.digest();
+    this.#isNew = readHeads(parts.store.flushed).length === 0;
+    this.#leftoverSearch = new LeftoverSearch(this.#parts);
+    this.#holeSearch = new HoleSearch(timed);
+  }
+
+  /**
+   * Whether this node has no need to look for leftovers. Without pruning, it never has: erasures and deletions of keys
+   * then stay for ever, so an entry that it has missed cannot be one of them.
+   */
+  get isReconciled(): boolean {
+    return !this.#hasToCompare(this.#parts.store.flushed, Number.POSITIVE_INFINITY);
+  }
+
+  /**
+   * Whether this node may hold messages that the other members have erased long ago, and is going to find out. During a
+   * dispute it is not, and its rules must keep its disk from filling.
+   */
+  mayHaveLeftovers(reader: KeyValueReader): boolean {
+    return this.#leftovers.disputed === 0 && this.#hasUncomparedData(reader);
+  }
+
+  /** Whether this node may hold messages that the other members have erased long ago. */
+  get hasUncomparedData(): boolean {
+    return this.#hasUncomparedData(this.#parts.store.flushed);
+  }
+
+  /** Whether this node has holes for which no other member has vouched yet. */
+  get hasDoubtedHoles(): boolean {
+    const { store, members } = this.#parts;
+    const isAboutToDoubt = hadOtherRules(store.flushed, this.#rules) || members.isAboutToDoubt;
+    return (isAboutToDoubt || !doubtedHoles.isEmpty(store.flushed)) && !members.isAlone;
+  }
+
+  /** The stretch of a log in which this node may lack messages by mistake; undefined if there is none. */
+  uncheckedIn(origin: string): Stretch | undefined {
+    const { flushed } = this.#parts.store;
+    if (!hadOtherRules(flushed, this.#rules)) return uncheckedHoles.stretchIn(flushed, origin);
+    return { origin, firstSeq: 0, endSeq: sizeOf(flushed, origin) };
+  }
+
+  /** This node's response to a roll call. */
+  state(): PruningState {
+    const { store, views, members, replica } = this.#parts;
+    return {
+      token: encodeToken(views.vector()),
+      rules: members.rulesDigest,
+      isReconciled: this.isReconciled,
+      hasCompared: this.#leftoverSearch.hasComparedAll && replica.overtaken.size === 0,
+      keptSinceMs: keptSinceMs(store.flushed),
+      members: members.roster.names,
+      voters: members.voters,
+    };
+  }
+
+  /** Tells another member which entries of a log this node has not erased, from `from` on. Throws `DataDamage`. */
+  holdings(origin: string, from: number): Holdings {
+    const holdings = holdingsFrom(this.#parts.store.flushed, origin, from);
+    const [unchecked, doubted] = [this.uncheckedIn(origin), this.#doubtedIn(origin)].map(
+      (stretch) => stretch && { firstSeq: stretch.firstSeq, endSeq: stretch.endSeq },
+    );
+    return { ...holdings, ...(unchecked && { unchecked }), doubted: doubted ?? null };
+  }
+
+  report(): Agreement {
+    const { members } = this.#parts;
+    const leftovers = members.isAlone || this.isReconciled ? null : this.#leftoversReport();
+    return { ...members.differences(), leftovers, holes: members.isAlone ? null : this.#holesReport() };
+  }
+
+  /**
+   * Lets overtaken logs continue, and removes what the entries that this node has missed would have removed. Returns
+   * whether the votes have left something undecided.
+   */
+  async removeLeftovers(stop: AbortSignal): Promise<boolean> {
+    const { replica, members } = this.#parts;
+    const tally = new Tally();
+    const failures: unknown[] = [];
+    for (const gap of [...replica.overtaken.values()]) {
+      // One log that is stuck must not hold up the others.
+      await this.#overcome(gap, tally, stop).catch((error: unknown) => failures.push(error));
+    }
+    if (failures.length > 0) throw failures[0];
+    if (!this.isReconciled && replica.overtaken.size === 0) await this.#leftoverSearch.round(tally, stop);
+    this.#leftovers = tally;
+    this.#disputedSinceMs = tally.disputed > 0 ? (this.#disputedSinceMs ?? members.clock.monotonicMs()) : undefined;
+    return !tally.isEmpty;
+  }
+
+  /** Fetches the messages that this node lacks by mistake. Returns whether the votes have left something undecided. */
+  async fillHoles(stop: AbortSignal): Promise<boolean> {
+    const { store } = this.#parts;
+    await this.#endOtherRules();
+    const tally = new Tally();
+    if (!uncheckedHoles.isEmpty(store.flushed)) await this.#holeSearch.round(tally, stop);
+    this.#holes = tally;
+    this.#isNew &&= !uncheckedHoles.isListed(store.flushed);
+    return !tally.isEmpty;
+  }
+
+  /** Lets other members vouch for doubted holes. Returns whether the votes have left something undecided. */
+  async vouch(stop: AbortSignal): Promise<boolean> {
+    const { store, replica } = this.#parts;
+    await this.#endOtherRules();
+    const tally = new Tally();
+    // Before it has joined, a node may not know that it has peers.
+    if (replica.hasJoined && !doubtedHoles.isEmpty(store.flushed)) await askToVouch(this.#parts, tally, stop);
+    return !tally.isEmpty;
+  }
+
+  /** The stretch of a log for whose holes this node cannot vouch; undefined if there is none. */
+  #doubtedIn(origin: string): Stretch | undefined {
+    const { flushed } = this.#parts.store;
+    const mayHaveErred = hadOtherRules(flushed, this.#rules) || hasUnconfirmedClock(flushed);
+    if (!mayHaveErred) return doubtedHoles.stretchIn(flushed, origin);
+    return { origin, firstSeq: 0, endSeq: sizeOf(flushed, origin) };
+  }
+
+  async #endOtherRules(): Promise<void> {
+    const { store, members } = this.#parts;
+    if (!hadOtherRules(store.flushed, this.#rules)) return;
+    await store.maintain((batch) => endOtherRules(batch, this.#rules, members.clock.wallMs()));
+  }
+
+  #hasUncomparedData(reader: KeyValueReader): boolean {
+    const { members, pruneAfterSeconds = Number.POSITIVE_INFINITY } = this.#parts;
+    const dueMs = Math.max(keptSinceMs(reader), members.clock.wallMs() - pruneAfterSeconds * 1_000);
+    return this.#hasToCompare(reader, dueMs) && !members.isAlone;
+  }
+
+  /** Whether a log is overtaken, or this node may have missed an erasure that was written at `untilMs` or before. */
+  #hasToCompare(reader: KeyValueReader, untilMs: number): boolean {
+    const { replica, pruneAfterSeconds } = this.#parts;
+    const prunes = pruneAfterSeconds !== undefined || hasEverPruned(reader);
+    return replica.overtaken.size > 0 || (prunes && hasMissed(reader, untilMs));
+  }
+
+  async #overcome(gap: Gap, tally: Tally, stop: AbortSignal): Promise<void> {
+    const { replica, retire } = this.#parts;
+    const isWriting = gap.origin === replica.membership.self.origin && replica.mayWrite;
+    if (isWriting) retire('other nodes have pruned later entries of its log');
+    else await pruneOvertakenEnd(this.#parts, gap, tally, stop);
+  }
+
+  #leftoversReport(): LeftoversReport {
+    const { messages, differing, awaited } = this.#leftovers;
+    const nowMs = this.#parts.members.clock.monotonicMs();
+    const needsDecision = nowMs - (this.#disputedSinceMs ?? nowMs) >= disputeMs;
+    return { messages, erasedAt: [...differing], waitsFor: [...awaited], needsDecision };
+  }
+
+  #holesReport(): HolesReport | null {
+    const { flushed } = this.#parts.store;
+    const mayHaveErred = hadOtherRules(flushed, this.#rules) || !(this.#isNew || uncheckedHoles.isListed(flushed));
+    if (!mayHaveErred && !uncheckedHoles.hasStretches(flushed) && this.#holes.isEmpty) return null;
+    const { messages, pruned, differing, awaited } = this.#holes;
+    return { messages, pruned, keptAt: [...differing], waitsFor: [...awaited] };
+  }
+}

@@ -1,0 +1,109 @@
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { decodeReceived, type Segment } from '../../../replication/wire/segment.ts';
+import { uncheckedHoles } from '../../erasure-notes/unchecked-holes.ts';
+import type { LogStore } from '../../store/log-store.ts';
+import type { Members } from '../members/members.ts';
+import type { RollCall } from '../members/roll-call.ts';
+import { isWitness, verdictOnHole, withCopy } from '../members/verdicts.ts';
+import { type FillParts, fillHoles } from './fill-holes.ts';
+import { hasHoles, holesIn } from './holes-in.ts';
+import type { Tally } from './tally.ts';
+import { type PolledPart, type Search, type WalkParts, walkStretch } from './walk-stretch.ts';
+
+export interface HoleSearchParts extends WalkParts, FillParts {
+  readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
+  readonly members: Pick<Members, 'newRollCall' | 'peerNamed'>;
+  /** Throws `DISK_FULL` if the disk has no room for more messages. */
+  readonly requireRoom: () => void;
+  /** Called after messages have come back from the member `peer`. */
+  readonly onFetched: (messages: number, peer: string) => void;
+}
+
+/**
+ * Takes back the messages that this node lacks although its rules keep them: it has erased them by an earlier rule or a
+ * wrong clock, or has copied the log of a node that did. Each round checks the stretches with unchecked holes.
+ */
+export class HoleSearch {
+  readonly #parts: HoleSearchParts;
+  #rollCall: RollCall;
+  /** Selects among the witnesses, so that one which cannot deliver does not hold up the search. */
+  #rounds = 0;
+
+  constructor(parts: HoleSearchParts) {
+    this.#parts = parts;
+    this.#rollCall = parts.members.newRollCall();
+  }
+
+  /** Call it again after a pause until no hole is unchecked, even if it throws. */
+  async round(tally: Tally, stop: AbortSignal): Promise<void> {
+    const { store, members } = this.#parts;
+    const standings = await this.#rollCall.take();
+    const absent = standings.filter(({ response }) => response === 'unreachable');
+    if (absent.length === standings.length) {
+      for (const { name } of absent) tally.awaited.add(name);
+      return;
+    }
+    if (uncheckedHoles.hasNew(store.flushed)) {
+      await store.maintain((batch) => uncheckedHoles.take(batch));
+      // Witnesses must have the erasures that this node has received with the holes.
+      this.#rollCall = members.newRollCall();
+    }
+    this.#rounds += 1;
+    const search: Search = {
+      rollCall: this.#rollCall,
+      isRelevant: hasHoles,
+      decide: (part) => this.#decide(part, tally),
+    };
+    for (const stretch of uncheckedHoles.taken(store.flushed)) {
+      const rest = await walkStretch(this.#parts, search, stretch, stop);
+      await store.maintain((batch) => uncheckedHoles.endCheck(batch, stretch.origin, rest));
+    }
+  }
+
+  async #decide(part: PolledPart, tally: Tally): Promise<number[]> {
+    const { origin, poll } = part;
+    const open = new Set(holesIn(part).filter((seq) => verdictOnHole(poll.votesOn(seq)) !== 'leave'));
+    const bySource = Map.groupBy(open, (seq) => {
+      const witnesses = withCopy(poll.votesOn(seq), 'kept').filter(isWitness);
+      return witnesses[this.#rounds % witnesses.length]?.name;
+    });
+    for (const [name, seqs] of bySource) {
+      if (name !== undefined) for (const seq of await this.#fetch(name, origin, seqs, tally)) open.delete(seq);
+    }
+    for (const seq of open) tally.addHole(poll.votesOn(seq));
+    return [...open];
+  }
+
+  /** Returns those of the entries `seqs`, in ascending order, that need no further attempt. */
+  async #fetch(name: string, origin: string, seqs: readonly number[], tally: Tally): Promise<number[]> {
+    const { store, onFetched } = this.#parts;
+    const done: number[] = [];
+    for (let rest = seqs; rest[0] !== undefined; ) {
+      const copies = await this.#copiesFrom(name, origin, rest[0]);
+      const endSeq = copies.at(-1)?.head.size ?? 0;
+      if (endSeq <= rest[0]) break;
+      const wanted = new Set(rest);
+      const { filled, unwanted, pruned } = await store.maintain((batch, indexes) =>
+        fillHoles(this.#parts, batch, indexes, copies, wanted),
+      );
+      if (filled.length > 0) onFetched(filled.length, name);
+      done.push(...filled, ...unwanted);
+      tally.pruned += pruned.length;
+      rest = rest.filter((seq) => seq >= endSeq);
+    }
+    return done;
+  }
+
+  /** Returns none if the member fails, or this node has no room for them. */
+  async #copiesFrom(name: string, origin: string, from: number): Promise<Segment[]> {
+    try {
+      this.#parts.requireRoom();
+      const copies = (await this.#parts.members.peerNamed(name)?.segmentsFrom(origin, from)) ?? [];
+      return copies.map(decodeReceived).filter((copy) => copy.origin === origin);
+    } catch (error) {
+      if (error instanceof GrapevineError || error instanceof DecodeError) return [];
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,22 @@
+import { isGap, type Segment } from '../../../replication/wire/segment.ts';
+import { contains } from '../../store/quarantine.ts';
+import type { PolledPart } from './walk-stretch.ts';
+
+export function hasHoles(segment: Segment): boolean {
+  return isGap(segment) || segment.records.some(({ kind }) => kind === 'erased');
+}
+
+/**
+ * The holes of a part, ascending. A gap can have billions, so only those count that a member keeps, and its two ends
+ * for all others.
+ */
+export function holesIn(part: PolledPart): number[] {
+  const kept = part.poll.keptAnywhere();
+  const holes = part.segments.flatMap((segment) => {
+    const { firstSeq, head, records } = segment;
+    if (!isGap(segment)) return records.flatMap(({ kind }, i) => (kind === 'erased' ? firstSeq + i : []));
+    const [first, last] = [Math.max(firstSeq, part.firstSeq), Math.min(head.size, part.endSeq) - 1];
+    return first > last ? [] : [first, ...kept.filter((seq) => seq > first && seq < last), last];
+  });
+  return holes.filter((seq) => contains(part, seq));
+}

@@ -1,0 +1,43 @@
+import type { Logger } from 'pino';
+import { messageLine, setAsideFolder } from '../../../integrity/forks/set-aside.ts';
+import type { DataFolder } from '../../data-folder/data-folder.ts';
+import type { DiskReserve } from '../../disk-reserve.ts';
+import type { CompleteEntry } from '../../views/stored-entry.ts';
+
+export interface LeftoverFileParts {
+  readonly folder: DataFolder;
+  readonly reserve: Pick<DiskReserve, 'fileRoomBytes'>;
+  readonly logger: Logger;
+}
+
+/**
+ * The file in which a node saves leftovers before it erases them. It takes at most as much space as it leaves for new
+ * messages. Further leftovers are not saved: a majority has erased them, and the node must be able to catch up.
+ */
+export class LeftoverFile {
+  readonly #parts: LeftoverFileParts;
+  readonly #name: string;
+  #bytes = 0;
+
+  /** Each start has a file of its own, because a crash can leave a line unfinished. */
+  constructor(parts: LeftoverFileParts, startedMs: number) {
+    this.#parts = parts;
+    this.#name = `erased-elsewhere-${startedMs}.jsonl`;
+  }
+
+  /** Throws `DISK_FULL` or `DISK_FAILED`. */
+  async append(messages: readonly CompleteEntry[]): Promise<void> {
+    const { folder, reserve, logger } = this.#parts;
+    const lines = messages.map(messageLine).join('');
+    const bytes = Buffer.byteLength(lines);
+    if (this.#bytes + 2 * bytes > reserve.fileRoomBytes) {
+      logger.warn({ messages: messages.length }, 'no room to set messages aside that the other nodes have erased');
+      return;
+    }
+    await using file = await folder.open(`${setAsideFolder}/${this.#name}`);
+    await file.append(lines);
+    await file.flush();
+    this.#bytes += bytes;
+    logger.warn({ messages: messages.length, file: this.#name }, 'set messages aside that the other nodes have erased');
+  }
+}

@@ -1,0 +1,100 @@
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
+import { erasuresTopic, plansTopic, queuesTopic, resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { LocalEntry } from '../../../replication/wire/archived-record.ts';
+import { isAllErased, type Segment } from '../../../replication/wire/segment.ts';
+import { noteOwnRemains } from '../../erasure-notes/remains.ts';
+import type { KeyValueReader } from '../../store/key-value.ts';
+import type { LogStore } from '../../store/log-store.ts';
+import type { LogChecks } from '../../store/stored-log.ts';
+import { entryIn, segmentAt, treeOf } from '../../store/stored-log.ts';
+import { eraseEntries } from '../../views/erasure/erasure.ts';
+import type { RequestedErasures } from '../../views/erasure/requested-erasures.ts';
+import { type CompleteEntry, isComplete, type StoredEntry } from '../../views/stored-entry.ts';
+import { hasExpired } from '../retention/by-age.ts';
+import type { RetentionRules } from '../retention/rules.ts';
+
+export interface LeftoverParts {
+  readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
+  readonly erasures: Pick<RequestedErasures, 'has' | 'onDue'>;
+  readonly rules: RetentionRules;
+  readonly checks: LogChecks;
+  readonly clock: Pick<Clock, 'wallMs'>;
+  /** Saves messages outside the store if there is room. Resolves once they are on disk. */
+  readonly setAside: (messages: readonly CompleteEntry[]) => Promise<void>;
+}
+
+/** Entries of one segment. */
+export interface Leftover {
+  readonly origin: string;
+  readonly seqs: readonly number[];
+}
+
+/** Records in these topics lose their meaning with time, and an operator could do nothing with them. */
+const passingTopics = new Set([queuesTopic, plansTopic, resultsTopic, erasuresTopic]);
+
+/**
+ * Removes *leftovers*: entries that this node still has, although a majority has erased them. This node can no longer
+ * learn why, for example because the record of the erasure is pruned. Leftovers that no rule can have removed are first
+ * saved outside the store, in case the majority is wrong.
+ */
+export class Leftovers {
+  readonly #parts: LeftoverParts;
+
+  constructor(parts: LeftoverParts) {
+    this.#parts = parts;
+  }
+
+  /** Whether this node is going to erase the entry anyway, whatever else it receives. */
+  isPassing(entry: LocalEntry, segment: Segment): boolean {
+    const { rules, clock } = this.#parts;
+    const endsKey = entry.body?.length === 0 && isReplaceable(rules, entry);
+    return endsKey || passingTopics.has(entry.topic) || hasExpired(entry, segment, { rules, nowMs: clock.wallMs() });
+  }
+
+  /** Those of the entries that this node has no reason of its own to erase. Throws `DataDamage`. */
+  keptAmong({ origin, seqs }: Leftover): StoredEntry[] {
+    const { store, erasures } = this.#parts;
+    const segment = segmentOf(store.flushed, { origin, seqs });
+    if (segment === undefined) return [];
+    const tree = treeOf(store.flushed, origin);
+    return seqs.flatMap((seq) => {
+      const entry = entryIn(segment, seq);
+      if (entry === undefined || this.isPassing(entry, segment)) return [];
+      const id = toHex(tree.node(0, seq));
+      return erasures.has(id) ? [] : { id, entry };
+    });
+  }
+
+  /** Erases the entries in one transaction. Throws `DataDamage`. */
+  async remove(leftovers: readonly Leftover[]): Promise<void> {
+    const { store, rules, checks, erasures, setAside } = this.#parts;
+    const kept = leftovers.flatMap((leftover) => this.keptAmong(leftover));
+    // Only entries with bodies are set aside. If a body was in the archive, the other members have removed it there.
+    const unexplained = kept.filter(isComplete).filter(({ entry }) => !mayBeDisplaced(rules, entry));
+    if (unexplained.length > 0) await setAside(unexplained);
+    await store.maintain((batch, indexes) => {
+      for (const leftover of leftovers) {
+        const segment = segmentOf(batch, leftover);
+        if (segment !== undefined && !isAllErased(segment))
+          eraseEntries(batch, indexes, checks.hash, segment, leftover.seqs);
+      }
+      for (const { entry } of kept) noteOwnRemains(batch, entry.origin, entry.seq);
+    });
+    // Wakes the eraser, which wipes the files.
+    if (kept.length > 0) erasures.onDue();
+  }
+}
+
+/** Whether the rules remove the message once newer ones have arrived. This node may never see those. */
+function mayBeDisplaced(rules: RetentionRules, entry: LocalEntry): boolean {
+  return rules.of(entry.topic)?.maxBytes !== undefined || isReplaceable(rules, entry);
+}
+
+function isReplaceable(rules: RetentionRules, { topic, key }: LocalEntry): boolean {
+  return key !== undefined && rules.replacedAgeOf(topic) !== undefined;
+}
+
+function segmentOf(reader: KeyValueReader, { origin, seqs: [first] }: Leftover): Segment | undefined {
+  return first === undefined ? undefined : segmentAt(reader, origin, first);
+}

@@ -1,0 +1,64 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { nodeHeadVerifier } from '../../../replication/crypto/ed25519.ts';
+import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
+import { archivingNode } from '../../archive/archiving-node.fixture.ts';
+import { MemoryArchive } from '../../archive/memory-archive.fixture.ts';
+import { gapAt } from '../../store/stored-log.ts';
+import { provenGap } from '../../views/stored-gaps.ts';
+import { RetentionRules } from '../retention/rules.ts';
+import { Leftovers } from './leftovers.ts';
+import { pruneOvertakenEnd } from './overtaken-log.ts';
+import { Tally } from './tally.ts';
+
+const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
+
+/** A node that has stored its blocks at its start, before a peer's gap from entry 256 on reached it. */
+async function overtakenNode(settings = {}) {
+  const archive = new MemoryArchive();
+  const node = await archivingNode({ archive, options: {}, ...settings });
+  const { log, own, clock } = node;
+  const some = (count, body) => own.segment(new Array(count).fill({ body: body.repeat(20) }));
+  const large = () => own.segment([{ body: 'large '.repeat(20_000) }]);
+  const segments = [some(256, 'kept '), some(200, 'gone '), large(), some(200, 'gone '), some(200, 'gone ')];
+  await log.commit(segments);
+  await node.run();
+  const texts = () => ['kept', 'gone', 'large'].filter((text) => archive.has(text));
+  assert.deepEqual(texts(), ['kept', 'gone', 'large']);
+
+  const vote = { copy: 'erased', hasCompared: true };
+  const poll = async () => ({ prunedFrom: 256, votesOn: () => [vote, vote] });
+  const [rules, erasures] = [new RetentionRules([]), { has: () => true }];
+  const leftovers = new Leftovers({ store: log, rules, erasures, checks, clock });
+  const parts = { store: log, checks, leftovers, members: { newRollCall: () => ({ poll }) } };
+  const gap = provenGap(log.flushed, checks, 256, segments.at(-1).segment.head);
+  const prune = () => pruneOvertakenEnd(parts, gap, new Tally(), new AbortController().signal);
+  return { ...node, archive, texts, prune };
+}
+
+test('what a node has stored before it knew that it was overtaken leaves the archive, even after an outage', async () => {
+  const { log, own, archive, run, texts, prune } = await overtakenNode();
+  archive.isDown = true;
+  await prune();
+  assert.equal(gapAt(log.flushed, own.id, 256).head.size, own.size);
+  await run(60_000).catch(() => undefined);
+  archive.isDown = false;
+  // The pass that has failed ends, and the next one repeats what it has left.
+  for (let pass = 0; pass < 2; pass++) await run(60_000);
+  assert.deepEqual(texts(), ['kept']);
+  const { requests } = archive;
+  await run(60_000);
+  assert.equal(archive.requests, requests, 'its notes are gone');
+});
+
+test('such an object stays while another member may need one of its bodies', async () => {
+  let needed = 300;
+  const erasedEverywhere = async (_, seqs) => new Set(seqs.filter((seq) => seq !== needed));
+  const { run, texts, prune } = await overtakenNode({ erasedEverywhere });
+  await prune();
+  await run(60_000);
+  assert.deepEqual(texts(), ['kept', 'gone']);
+  needed = undefined;
+  await run(60_000);
+  assert.deepEqual(texts(), ['kept']);
+});

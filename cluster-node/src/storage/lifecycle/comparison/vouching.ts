@@ -1,0 +1,44 @@
+import { doubtedHoles, uncheckedHoles } from '../../erasure-notes/unchecked-holes.ts';
+import type { LogStore } from '../../store/log-store.ts';
+import type { Stretch } from '../../store/quarantine.ts';
+import type { Members } from '../members/members.ts';
+import { isVouchedFor } from '../members/verdicts.ts';
+import { hasHoles, holesIn } from './holes-in.ts';
+import type { Tally } from './tally.ts';
+import { type Search, type WalkParts, walkStretch } from './walk-stretch.ts';
+
+export interface VouchingParts extends WalkParts {
+  readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
+  readonly members: Pick<Members, 'newRollCall' | 'isAlone'>;
+}
+
+/**
+ * Asks the other members to vouch for this node's doubted holes. It fetches nothing: a hole whose message they keep
+ * stays doubted until `HoleSearch` has filled it. Call it again after a pause while holes are doubted.
+ */
+export async function askToVouch(parts: VouchingParts, tally: Tally, stop: AbortSignal): Promise<void> {
+  const { store, members } = parts;
+  if (doubtedHoles.hasNew(store.flushed)) await store.maintain((batch) => doubtedHoles.take(batch));
+  const search: Search = {
+    rollCall: members.newRollCall(),
+    isRelevant: hasHoles,
+    async decide(part) {
+      const open = holesIn(part).filter((seq) => !isVouchedFor(part.poll.votesOn(seq)));
+      for (const seq of open) tally.addHole(part.poll.votesOn(seq));
+      return open;
+    },
+  };
+  for (const doubted of doubtedHoles.taken(store.flushed)) {
+    const open = members.isAlone
+      ? undefined
+      : overlap(doubted, uncheckedHoles.stretchIn(store.flushed, doubted.origin));
+    const rest = open && (await walkStretch(parts, search, open, stop));
+    await store.maintain((batch) => doubtedHoles.endCheck(batch, doubted.origin, rest));
+  }
+}
+
+function overlap(one: Stretch, other: Stretch | undefined): Stretch | undefined {
+  if (other === undefined) return undefined;
+  const [firstSeq, endSeq] = [Math.max(one.firstSeq, other.firstSeq), Math.min(one.endSeq, other.endSeq)];
+  return { origin: one.origin, firstSeq, endSeq };
+}

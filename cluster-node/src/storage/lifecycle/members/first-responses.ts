@@ -1,0 +1,52 @@
+import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { noteVector } from '../../../queues/core/ownership/voter.ts';
+import type { Standing } from './roll-call.ts';
+
+/**
+ * For how long this node waits for the first response of a member that gossips, in milliseconds. A starting member
+ * gossips a moment before it serves requests.
+ */
+const patienceMs = 2_000;
+
+/** Follows whether this node has heard from each member since its start, and has copied what the member had then. */
+export class FirstResponses {
+  /** When each member was first asked; negative infinity once waiting for it has ended. */
+  readonly #askedMs = new Map<string, number>();
+  /** What each member had, until this node has it too. */
+  readonly #owed = new Map<string, Vector>();
+  readonly #copied = new Set<string>();
+
+  /** Whether any member has said what it has. */
+  get hasAny(): boolean {
+    return this.#owed.size > 0 || this.#copied.size > 0;
+  }
+
+  /** Notes a roll call that has taken from `askedMs` until `nowMs`. `reachable` were the members that gossiped. */
+  note(standings: readonly Standing[], reachable: readonly string[], askedMs: number, nowMs: number): void {
+    const names = new Set(standings.map(({ name }) => name));
+    for (const kept of [this.#askedMs, this.#owed, this.#copied]) {
+      for (const name of kept.keys()) if (!names.has(name)) kept.delete(name);
+    }
+    for (const { name, hasToldTime, vector } of standings) {
+      const waitedMs = reachable.includes(name) ? nowMs - this.#askedMs.getOrInsert(name, askedMs) : 0;
+      if (hasToldTime || waitedMs >= patienceMs) this.#askedMs.set(name, Number.NEGATIVE_INFINITY);
+      if (vector !== undefined && !this.#copied.has(name)) noteVector(this.#owed, name, vector);
+    }
+  }
+
+  isAwaited(name: string): boolean {
+    return this.#askedMs.get(name) !== Number.NEGATIVE_INFINITY;
+  }
+
+  /** Returns the members of whose first response this node still lacks entries. `own` is called only if needed. */
+  aheadOf(own: () => Vector): string[] {
+    if (this.#owed.size === 0) return [];
+    const vector = own();
+    for (const [name, owed] of this.#owed) {
+      if (!covers(vector, owed)) continue;
+      this.#owed.delete(name);
+      this.#copied.add(name);
+    }
+    return [...this.#owed.keys()];
+  }
+}

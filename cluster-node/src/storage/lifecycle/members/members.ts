@@ -1,0 +1,261 @@
+import type { MemberDifferences } from '@grapevine/shared/contracts/cluster/agreement.ts';
+import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
+import { listForks } from '../../../integrity/forks/fork-log.ts';
+import type { Replica } from '../../../replication/core/replica.ts';
+import { noteSharedRules, sharedRules } from '../../erasure-notes/shared-rules.ts';
+import { uncheckAllHoles } from '../../erasure-notes/unchecked-holes.ts';
+import {
+  endUnconfirmedClock,
+  hasUnconfirmedClock,
+  noteUnconfirmedClock,
+} from '../../erasure-notes/unconfirmed-clock.ts';
+import type { LogStore } from '../../store/log-store.ts';
+import { endOtherRules } from '../retention/progress.ts';
+import type { RetentionRules } from '../retention/rules.ts';
+import { AgreedClock } from './agreed-clock.ts';
+import { FirstResponses } from './first-responses.ts';
+import { OwnClock } from './own-clock.ts';
+import { RollCall, type RollCallParts, type Standing } from './roll-call.ts';
+import { Roster } from './roster.ts';
+import { otherVotersAmong, retentionOf, sharedRulesAmong } from './settings.ts';
+import { isErasedEverywhere } from './verdicts.ts';
+
+export interface MembersParts extends Pick<RollCallParts, 'peerNamed' | 'views'> {
+  readonly rules: RetentionRules;
+  /** Undefined if this node does not prune. */
+  readonly pruneAfterSeconds: number | undefined;
+  readonly voters: readonly string[];
+  readonly forgetAfterMs: number;
+  readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
+  readonly replica: Pick<Replica, 'membership' | 'hasJoined' | 'lackingOf'>;
+  /** The clock of this machine. */
+  readonly clock: Clock;
+}
+
+/**
+ * Time between two roll calls while no member starts or stops, in milliseconds. Each costs one request to every member,
+ * and operators learn of a wrong clock this much later.
+ */
+const rollCallMs = 10_000;
+/** While a member gossips but does not respond, as in its first moments, roll calls come sooner. */
+const retryMs = { firstMs: 100, maxMs: rollCallMs };
+/** If the agreed time goes back by more, it was wrong before, in milliseconds. Members tell it in whole seconds. */
+const maxStepBackMs = 30_000;
+
+/**
+ * What this node knows about the other members before it destroys or decides anything: who they are, their time and
+ * their settings. It has no timers: its user calls `watch` about once a second, and when members change.
+ */
+export class Members {
+  readonly roster: Roster;
+  readonly clock: AgreedClock;
+  /** This node's `PruningState.rules`. */
+  readonly rulesDigest: string;
+  readonly voters: readonly string[];
+  readonly peerNamed: RollCallParts['peerNamed'];
+  readonly #parts: MembersParts;
+  readonly #ownClock: OwnClock;
+  /** The digest of this node's retention rules, in hex. */
+  readonly #retention: string;
+  /** The digest of the shared rules, in hex. Undefined until this node has found a majority. */
+  #shared: string | undefined;
+  #hasSeenOtherRules = false;
+  readonly #first = new FirstResponses();
+  /** Whether this node has joined, and has heard from the members that were reachable then or given up on them. */
+  #hasAsked = false;
+  /** Only the first lag counts, because under load a node keeps lacking the newest entries for a moment. */
+  #lagByGossip: 'none yet' | 'lasting' | 'over' = 'none yet';
+  /** Roll calls in a row at which a reachable member has not responded. */
+  #retries = 0;
+  readonly #rollCall: RollCall;
+  #nextRollCallMs = Number.NEGATIVE_INFINITY;
+  /** The processes that were reachable at the last roll call. Rules change only with a restart. */
+  #processes = '';
+  /** From the last roll call. */
+  #standings: readonly Standing[] = [];
+  /** From then on, this node follows its own clock if no member has told its time. */
+  readonly #stopWaitingMs: number;
+  #hasStoppedWaiting = false;
+  #lastTimeMs = 0;
+
+  constructor(parts: MembersParts) {
+    const { rules, pruneAfterSeconds, replica, clock } = parts;
+    this.#parts = parts;
+    this.peerNamed = parts.peerNamed;
+    this.voters = parts.voters;
+    this.#ownClock = new OwnClock(clock);
+    this.#retention = toHex(rules.digest());
+    this.#shared = sharedRules(parts.store.flushed);
+    this.rulesDigest = `${this.#retention}/${pruneAfterSeconds ?? 'never'}`;
+    this.roster = new Roster({ ...parts, membership: replica.membership });
+    this.clock = new AgreedClock(clock, () => this.#hasStoppedWaiting || (replica.hasJoined && this.isAlone));
+    this.#stopWaitingMs = clock.monotonicMs() + parts.forgetAfterMs;
+    this.#rollCall = this.newRollCall();
+  }
+
+  get isAlone(): boolean {
+    return this.roster.names.length === 0;
+  }
+
+  /** Whether this node's clock has yet to be compared with those of the reachable members. */
+  get isComparingClock(): boolean {
+    this.#hasAsked ||= this.#parts.replica.hasJoined && !this.#awaitsResponse();
+    return !this.#hasAsked || (this.#ownClock.hasJumped && this.#reachable().length > 0);
+  }
+
+  get clockWrongByMs(): number | undefined {
+    return this.#ownClock.wrongByMs;
+  }
+
+  /** Whether this node knows nothing of the other members yet, but is about to. */
+  get isAsking(): boolean {
+    const hasTakenRoll = this.#shared !== undefined || this.#standings.length > 0;
+    return !this.#first.hasAny && (this.#awaitsResponse() || (!hasTakenRoll && !this.isAlone));
+  }
+
+  /** Until this node has found a majority, its own rules count unless a member has contradicted them. */
+  get hasSharedRules(): boolean {
+    return (this.#shared === undefined ? !this.#hasSeenOtherRules : this.#shared === this.#retention) || this.isAlone;
+  }
+
+  /** Whether a member is back after this node has erased by its own clock, and `watch` has yet to note that. */
+  get isAboutToDoubt(): boolean {
+    return this.clock.hasHeardOthers && hasUnconfirmedClock(this.#parts.store.flushed);
+  }
+
+  /** See `otherVotersAmong`. */
+  get otherVoters(): string[] {
+    return otherVotersAmong(this.voters, this.#standings);
+  }
+
+  /** The reachable members that had entries at their first response which this node still lacks. */
+  get ahead(): string[] {
+    if (!this.#first.hasAny) return this.#aheadByGossip();
+    const ahead = this.#first.aheadOf(() => this.#ownVector());
+    return ahead.length === 0 ? [] : this.#reachable().filter((name) => ahead.includes(name));
+  }
+
+  /** Time until the next roll call is due, in milliseconds. */
+  get nextRollCallInMs(): number {
+    return this.#nextRollCallMs - this.clock.monotonicMs();
+  }
+
+  /** Its members count as current only once they have what this node has at the first call. */
+  newRollCall(): RollCall {
+    const { roster, clock, rulesDigest } = this;
+    return new RollCall({ ...this.#parts, self: this.#parts.replica.membership.self.name, roster, clock, rulesDigest });
+  }
+
+  /** Keeps the roster, the agreed clock and `differences` up to date. */
+  async watch(): Promise<void> {
+    const { replica, store } = this.#parts;
+    const { clock } = this;
+    const processes = String(replica.membership.reachable().map(({ name, bootEpoch }) => `${name} ${bootEpoch}`));
+    const isInDoubt =
+      !clock.hasHeardOthers ||
+      this.#shared === undefined ||
+      this.#ownClock.hasJumped ||
+      this.clockWrongByMs !== undefined;
+    if (processes !== this.#processes) this.#retries = 0;
+    if (processes !== this.#processes || isInDoubt || this.nextRollCallInMs <= 0) {
+      await this.#takeRoll();
+      this.#processes = processes;
+    }
+    await this.#saveSharedRules();
+    await this.roster.save();
+    // Retention must not rest for ever on a node that stays cut off. It may erase too early then, and so it may have if
+    // the time goes back.
+    const nowMs = clock.wallMs();
+    const stopsWaiting = nowMs === 0 && clock.monotonicMs() >= this.#stopWaitingMs;
+    const goesBack = nowMs > 0 && nowMs < this.#lastTimeMs - maxStepBackMs;
+    if (stopsWaiting || goesBack) await store.maintain(goesBack ? uncheckAllHoles : noteUnconfirmedClock);
+    if (this.isAboutToDoubt) await store.maintain(endUnconfirmedClock);
+    this.#hasStoppedWaiting ||= stopsWaiting;
+    if (nowMs > 0) this.#lastTimeMs = nowMs;
+  }
+
+  /** Whether a member has responded to the last roll call of `watch`. */
+  responds(name: string): boolean {
+    return this.#standings.some((standing) => standing.name === name && standing.response !== 'unreachable');
+  }
+
+  differences(): MemberDifferences {
+    const wrongClocks = this.clock.wrongClocks(this.#parts.replica.membership.self.name);
+    const otherRules = this.#standings.filter(({ response }) => response === 'other-rules').map(({ name }) => name);
+    return { wrongClocks, otherRules };
+  }
+
+  /** Returns those of the entries `seqs`, in ascending order, that every other member has erased too. */
+  async erasedEverywhere(origin: string, seqs: readonly number[]): Promise<Set<number>> {
+    const erased = new Set<number>();
+    // Otherwise the archive would ask again and again for each object, and requested erasures would wait behind that.
+    if (this.#standings.some(({ response }) => response !== 'same-rules')) return erased;
+    // A node that has just started may not know yet that it has peers.
+    if (this.clock.wallMs() === 0) return erased;
+    for (let rest = seqs; rest[0] !== undefined; ) {
+      const poll = await this.#rollCall.poll(origin, rest[0]);
+      for (const seq of rest) if (seq < poll.endSeq && isErasedEverywhere(poll.votesOn(seq))) erased.add(seq);
+      rest = rest.filter((seq) => seq >= poll.endSeq);
+    }
+    return erased;
+  }
+
+  async #takeRoll(): Promise<void> {
+    const { clock } = this;
+    const [reachable, askedMs] = [this.#reachable(), clock.monotonicMs()];
+    const { hasJoined } = this.#parts.replica;
+    const standings = await this.#rollCall.take();
+    this.#standings = standings;
+    this.#first.note(standings, reachable, askedMs, clock.monotonicMs());
+    this.#ownClock.compare(
+      standings.flatMap(({ name, hasToldTime }) => (hasToldTime ? (clock.aheadOf(name) ?? []) : [])),
+    );
+    // Before it has joined, a node may not know that it has peers.
+    if (hasJoined || standings.length > 0) this.#shared = sharedRulesAmong(this.#retention, standings, this.#shared);
+    this.#hasSeenOtherRules ||= retentionOf(standings).some((digest) => digest !== this.#retention);
+    const isMissing = standings.some(({ name, hasToldTime }) => !hasToldTime && reachable.includes(name));
+    this.#nextRollCallMs = clock.monotonicMs() + (isMissing ? backoffMs(retryMs, this.#retries) : rollCallMs);
+    this.#retries = isMissing ? this.#retries + 1 : 0;
+  }
+
+  async #saveSharedRules(): Promise<void> {
+    const { store, rules } = this.#parts;
+    const shared = this.#shared;
+    if (shared === undefined || shared === sharedRules(store.flushed)) return;
+    await store.maintain((batch) => {
+      // This compares the node's earlier rules with the shared ones of that time.
+      endOtherRules(batch, rules.digest(), this.clock.wallMs());
+      noteSharedRules(batch, fromHex(shared));
+    });
+  }
+
+  /** Requests can fail while gossip works: behind a firewall, with another clock, or to a member that starts slowly. */
+  #aheadByGossip(): string[] {
+    if (this.#lagByGossip === 'over') return [];
+    const { replica } = this.#parts;
+    const reachable = replica.membership.reachable();
+    const ahead = reachable.filter(({ origin }) => !covers(this.#ownVector(), replica.lackingOf(origin)));
+    if (ahead.length > 0) this.#lagByGossip = 'lasting';
+    else if (this.#lagByGossip === 'lasting' && reachable.length > 0) this.#lagByGossip = 'over';
+    return ahead.map(({ name }) => name);
+  }
+
+  #awaitsResponse(): boolean {
+    return this.#reachable().some((name) => this.#first.isAwaited(name));
+  }
+
+  #reachable(): string[] {
+    return this.#parts.replica.membership.reachable().map(({ name }) => name);
+  }
+
+  /** A forked log counts as complete, because this node cannot copy the other branch. */
+  #ownVector(): Vector {
+    const { views, store } = this.#parts;
+    const forked = listForks(store.flushed).filter(({ endedMs }) => endedMs === null);
+    const complete = forked.map(({ origin }) => [origin, Number.POSITIVE_INFINITY] as const);
+    return new Map([...views.expand(views.vector()), ...complete]);
+  }
+}

@@ -1,0 +1,172 @@
+import type { Holdings, RollCallResponse } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
+import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Views } from '../../views/views.ts';
+import type { AgreedClock } from './agreed-clock.ts';
+import { Poll } from './poll.ts';
+import type { Roster } from './roster.ts';
+
+/** Another member. Its methods reject with a `GrapevineError` if it cannot be reached. */
+export interface Peer {
+  rollCall(): Promise<RollCallResponse>;
+  holdings(origin: string, from: number): Promise<Holdings>;
+  /** Some segments in a row, starting with the one that contains entry `from`. They are not verified. */
+  segmentsFrom(origin: string, from: number): Promise<Uint8Array[]>;
+}
+
+export interface RollCallParts {
+  /** The name of this node. */
+  readonly self: string;
+  readonly roster: Pick<Roster, 'names' | 'update'>;
+  /** Undefined if the member is not reachable. */
+  readonly peerNamed: (name: string) => Peer | undefined;
+  readonly views: Pick<Views, 'vector' | 'expand'>;
+  /** This node's `PruningState.rules`. */
+  readonly rulesDigest: string;
+  /** Gets the times that members tell. */
+  readonly clock: Pick<AgreedClock, 'note' | 'keepOnly'>;
+}
+
+/** What a roll call has learnt about another member. */
+export interface Standing {
+  readonly name: string;
+  readonly response: 'same-rules' | 'other-rules' | 'earlier-release' | 'unreachable';
+  /** A member tells its time even if it refuses the rest. */
+  readonly hasToldTime: boolean;
+  /** These three are absent if it has not responded. `rules` and `voters` are those of `PruningState`. */
+  readonly rules?: string;
+  readonly voters?: readonly string[] | undefined;
+  readonly vector?: Vector;
+  readonly isReconciled: boolean;
+  /** Whether it is reconciled, or waits only for votes on some of its messages. */
+  readonly hasCompared: boolean;
+  /** As in `PruningState`. Infinite if the member does not respond. */
+  readonly keptSinceMs: number;
+  /**
+   * Entries that both the member and this node have; undefined until an `Exchange` is complete. This node also has
+   * everything else that the member had when it first reported these entries.
+   */
+  readonly common: Vector | undefined;
+  /** Whether the member lacks entries that this node had at an earlier roll call. */
+  readonly isBehind: boolean;
+}
+
+/**
+ * Finds out what this node and a member have in common. Under load, their vectors are never equal, so it takes three
+ * steps:
+ *
+ * 1. This node notes its own vector as `ours`.
+ * 2. Once the member reports a vector that covers `ours`, that report becomes `theirs`.
+ * 3. Once this node covers `theirs`, `ours` becomes `common`, and the exchange begins again.
+ */
+interface Exchange {
+  ours: Vector;
+  theirs: Vector | undefined;
+  common: Vector | undefined;
+}
+
+/** Members that are asked at the same time. Each needs a connection. */
+const maxCalls = 16;
+
+/** Asks all members again and again what they have. */
+export class RollCall {
+  readonly #parts: RollCallParts;
+  #exchanges = new Map<string, Exchange>();
+
+  constructor(parts: RollCallParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Returns one standing for each other member. That includes those which only another member has on its roster: a node
+   * that has just joined does not hear of absent ones by gossip.
+   */
+  async take(): Promise<Standing[]> {
+    const { self, roster, clock } = this.#parts;
+    roster.update();
+    const names = new Set(roster.names);
+    clock.keepOnly(names);
+    this.#exchanges = new Map([...this.#exchanges].filter(([name]) => names.has(name)));
+    const mentioned = new Set<string>();
+    const standings = await askEach([...names], (name) => this.#ask(name, mentioned));
+    const absent = [...mentioned].filter((name) => name !== self && !names.has(name));
+    return [...standings, ...absent.map(unreachable)];
+  }
+
+  /** Takes the roll, and asks the members which entries of a log they have, from entry `from` on. */
+  async poll(origin: string, from: number): Promise<Poll> {
+    const responses = await askEach(await this.take(), async (standing) => {
+      const responds = standing.response === 'same-rules' || standing.response === 'other-rules';
+      const holdings = responds ? await this.#call(standing.name, (peer) => peer.holdings(origin, from)) : undefined;
+      const { name, response, isReconciled, hasCompared, common } = standing;
+      const [hasSameRules, isCurrent] = [response === 'same-rules', common !== undefined];
+      return { name, hasSameRules, isReconciled, hasCompared, isCurrent, holdings };
+    });
+    return new Poll(from, responses);
+  }
+
+  /** Adds the names on the member's roster to `mentioned`. */
+  async #ask(name: string, mentioned: Set<string>): Promise<Standing> {
+    const { views, rulesDigest, clock } = this.#parts;
+    const exchange = this.#exchanges.getOrInsert(name, { ours: this.#own(), theirs: undefined, common: undefined });
+    const standing = await this.#call(name, async (peer): Promise<Standing> => {
+      const { wallMs, state } = await peer.rollCall();
+      if (wallMs !== undefined) clock.note(name, wallMs);
+      const hasToldTime = wallMs !== undefined;
+      if (state === 'refused') return { ...unreachable(name), hasToldTime };
+      if (state === 'earlier-release') return { ...unreachable(name), hasToldTime, response: state, keptSinceMs: 0 };
+      for (const member of state.members) mentioned.add(member);
+      const reported = views.expand(decodeToken(state.token));
+      const isBehind = !covers(reported, exchange.ours);
+      advance(exchange, this.#own(), reported, (vector) => views.expand(vector));
+      const response = state.rules === rulesDigest ? 'same-rules' : 'other-rules';
+      const { isReconciled, keptSinceMs, rules, voters } = state;
+      const hasCompared = isReconciled || state.hasCompared;
+      const told = { hasToldTime, rules, voters, vector: reported };
+      return { ...told, name, response, isReconciled, hasCompared, keptSinceMs, common: exchange.common, isBehind };
+    });
+    return standing ?? unreachable(name);
+  }
+
+  /** Returns undefined if the member cannot be reached, or responds with an error. */
+  async #call<Result>(name: string, call: (peer: Peer) => Promise<Result>): Promise<Result | undefined> {
+    const peer = this.#parts.peerNamed(name);
+    try {
+      return peer && (await call(peer));
+    } catch (error) {
+      if (error instanceof GrapevineError) return undefined;
+      throw error;
+    }
+  }
+
+  #own(): Vector {
+    const { views } = this.#parts;
+    return views.expand(views.vector());
+  }
+}
+
+function unreachable(name: string): Standing {
+  const unknown = { isReconciled: false, hasCompared: false, keptSinceMs: Number.POSITIVE_INFINITY };
+  return { ...unknown, name, response: 'unreachable', hasToldTime: false, common: undefined, isBehind: false };
+}
+
+async function askEach<Member, Result>(members: readonly Member[], ask: (member: Member) => Promise<Result>) {
+  const results: Result[] = [];
+  for (let i = 0; i < members.length; i += maxCalls) {
+    results.push(...(await Promise.all(members.slice(i, i + maxCalls).map(ask))));
+  }
+  return results;
+}
+
+function advance(exchange: Exchange, own: Vector, reported: Vector, expand: (vector: Vector) => Vector): void {
+  // `theirs` may stand for closed logs that this node did not know when it was reported.
+  exchange.theirs &&= expand(exchange.theirs);
+  // Logs become shorter when a backup is restored, or a fork is resolved.
+  if (exchange.common !== undefined && !covers(reported, exchange.common)) exchange.common = undefined;
+  if (exchange.theirs !== undefined && !covers(reported, exchange.theirs)) exchange.theirs = undefined;
+  if (!covers(own, exchange.ours)) Object.assign(exchange, { ours: own, theirs: undefined, common: undefined });
+  if (covers(reported, exchange.ours)) exchange.theirs ??= reported;
+  if (exchange.theirs !== undefined && covers(own, exchange.theirs)) {
+    Object.assign(exchange, { common: exchange.ours, ours: own, theirs: undefined });
+  }
+}

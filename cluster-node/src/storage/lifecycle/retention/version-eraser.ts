@@ -1,0 +1,68 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import type { Task } from '../../../background/scheduler.ts';
+import { type ErasedVersions, includesAuthor, type Versions } from '../../views/erasure/erased-versions.ts';
+import type { TopicPlace } from '../../views/postings.ts';
+import type { Views } from '../../views/views.ts';
+
+interface Node {
+  readonly views: Views;
+  /** Requests that all nodes erase the messages `ids`. */
+  erase(requester: string, ids: readonly string[], concern: { acks: number; timeoutMs: number }): Promise<unknown>;
+}
+
+/**
+ * Time until due versions are erased, in milliseconds. Meanwhile the erasure of a node that noticed them earlier may
+ * arrive.
+ */
+const gatherMs = 50;
+/** Time until the next attempt, in milliseconds, for example while the node cannot write yet. */
+const retryMs = 1_000;
+/** New work hurries the task, so it only needs a pause that timers accept. */
+const idleMs = 24 * 3_600_000;
+
+/**
+ * Erases the versions that the node has. A history can be of any length, so it is erased in parts, between which the
+ * node serves other requests. `beforePart` can end that by throwing.
+ */
+export async function eraseVersions(node: Node, versions: Versions, beforePart: () => void): Promise<void> {
+  const { author, key } = versions;
+  let before: TopicPlace | undefined = versions.before;
+  while (before !== undefined) {
+    beforePart();
+    const part = node.views.earlierOfKey(key, before).take(limits.idsPerRead).toArray();
+    const ids = part.filter(({ entry }) => includesAuthor(versions, entry.author)).map(({ id }) => id);
+    await (ids.length === 0 ? nextTurn() : node.erase(author, ids, { acks: 1, timeoutMs: 0 }));
+    before = part.at(-1)?.entry;
+  }
+}
+
+/**
+ * Erases versions that the node which accepted their erasure did not have. It writes ordinary erasures, so subscribers
+ * are told. Several nodes may write the same ones, which does no harm.
+ */
+export function versionEraser(node: Node, erased: ErasedVersions): Task {
+  return {
+    name: 'erasing earlier versions of erased messages',
+    everyMs: idleMs,
+    firstMs: gatherMs,
+    retryMs,
+    step: (stop) => eraseDue(node, erased.due, stop),
+    hurryWith(hurry) {
+      erased.onDue = () => hurry(gatherMs);
+    },
+  };
+}
+
+async function eraseDue(node: Node, due: Map<string, Versions>, stop: AbortSignal): Promise<undefined> {
+  for (const [name, versions] of due) {
+    due.delete(name);
+    try {
+      await eraseVersions(node, versions, () => stop.throwIfAborted());
+    } catch (error) {
+      // The failed erasure moves to the end of the map, so that damaged data does not hold up the others.
+      due.getOrInsert(name, versions);
+      throw error;
+    }
+  }
+}
