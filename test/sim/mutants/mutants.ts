@@ -404,7 +404,7 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: 'cluster-node/src/integrity/damage/apply-finding.ts',
-        find: "  batch.delete('segments', key);\n",
+        find: "  replaceSegments(batch, { kind: 'quarantine', key });\n",
         replace: '',
       },
     ],

@@ -9,12 +9,23 @@ function mutant(name: string, file: string, find: string, replace: string, test 
 
 /** One for each rule of pruning. */
 export const pruningMutants: readonly Mutant[] = [
-  mutant(
-    'prunes messages that are retained',
-    'storage/lifecycle/pruning/prune-block.ts',
-    ' || !isAllErased(segment)',
-    '',
-  ),
+  {
+    name: 'prunes messages that are retained',
+    patches: [
+      {
+        file: 'cluster-node/src/storage/lifecycle/pruning/prune-block.ts',
+        find: ' || !isAllErased(segment)',
+        replace: '',
+      },
+      // Without the node's own check, so that the simulator has to notice.
+      {
+        file: 'cluster-node/src/storage/store/replace-segments.ts',
+        find: 'before.every(isAllErased)',
+        replace: 'true',
+      },
+    ],
+    caughtBy: { test: scenarios },
+  },
   mutant('prunes before the period is over', 'storage/lifecycle/pruning/pruner.ts', 'block.sinceMs > dueMs || ', ''),
   mutant(
     'prunes what a member lacks',

@@ -2,6 +2,7 @@ import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { Batch } from '../../storage/store/batch.ts';
 import { seqKey } from '../../storage/store/keys.ts';
 import { putQuarantined } from '../../storage/store/quarantine.ts';
+import { replaceSegments } from '../../storage/store/replace-segments.ts';
 import { writeNodes } from '../../storage/store/tree-changes.ts';
 import type { Finding } from './origin-scrub.ts';
 
@@ -18,7 +19,7 @@ export function applyFinding(batch: Batch, finding: Finding, nowMs: number): boo
   const key = seqKey(origin, firstSeq);
   const present = batch.get('segments', key) ?? new Uint8Array(0);
   if (!equalBytes(present, bytes)) return false;
-  batch.delete('segments', key);
+  replaceSegments(batch, { kind: 'quarantine', key });
   // Bytes outside the log's segments leave nothing missing, so their record needs no repair.
   const repairedMs = endSeq === firstSeq ? nowMs : undefined;
   putQuarantined(batch, { origin, firstSeq, endSeq, foundMs: nowMs, repairedMs, reason, bytes });

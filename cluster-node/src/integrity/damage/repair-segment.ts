@@ -14,7 +14,7 @@ import { hasEverPruned } from '../../storage/erasure-notes/kept-since.ts';
 import { noteMissed, noteRepaired } from '../../storage/erasure-notes/missed-entries.ts';
 import { noteHoles } from '../../storage/erasure-notes/unchecked-holes.ts';
 import { postpone } from '../../storage/lifecycle/retention/progress.ts';
-import { encodeStoredSegment, lacksBodies } from '../../storage/store/archived-segment.ts';
+import { lacksBodies, withRecords } from '../../storage/store/archived-segment.ts';
 import type { Batch } from '../../storage/store/batch.ts';
 import { damaged, readStored, unlessDamaged } from '../../storage/store/damage.ts';
 import { readHead } from '../../storage/store/head-record.ts';
@@ -22,6 +22,7 @@ import type { Indexes } from '../../storage/store/indexes/indexes.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { seqKey } from '../../storage/store/keys.ts';
 import { putQuarantined, type Quarantined, readQuarantined, type Stretch } from '../../storage/store/quarantine.ts';
+import { replaceSegments } from '../../storage/store/replace-segments.ts';
 import { mayHaveGaps } from '../../storage/store/schema.ts';
 import type { LogChecks } from '../../storage/store/stored-log.ts';
 import { segmentAt, treeOf } from '../../storage/store/stored-log.ts';
@@ -30,7 +31,7 @@ import { isHidden } from '../../storage/views/duplicates.ts';
 import { forgetErased } from '../../storage/views/erasure/erasure.ts';
 import { projectReturned } from '../../storage/views/projection.ts';
 import { checkSegmentViews, repairSegmentViews } from '../../storage/views/segment-views.ts';
-import { provenGap, storeGap } from '../../storage/views/stored-gaps.ts';
+import { provenGap, settleGap } from '../../storage/views/stored-gaps.ts';
 import { isPosted, postingPlaceOf } from '../../storage/views/topic-postings.ts';
 import { type FoundSegment, readSegment } from './read-segment.ts';
 
@@ -68,7 +69,7 @@ export function repairSegment(
   if (!checks.verifier.verify(head)) throw refused(record, 'the signature of its head is not valid');
   const grown = withSegment(checks.hash, treeBefore(batch, origin, firstSeq, checks), found);
   if (grown === undefined) throw refused(record, 'it does not continue the log');
-  batch.put('segments', seqKey(origin, firstSeq), found.segment.bytes);
+  replaceSegments(batch, { kind: 'repair', after: found.segment });
   if (!isInOwnLog(batch, found, grown.frontier, checks)) throw refused(record, 'it is of another branch of the log');
   writeNodes(batch, origin, grown.nodes);
   markRepaired(batch, record, head.size, nowMs);
@@ -95,8 +96,7 @@ function withoutErasedHere(data: Batch, copy: FoundSegment): FoundSegment {
   const records = copy.segment.records.map(
     (record, i): SegmentRecord => (entries[i] ? record : { kind: 'erased', leafHash: hashAt(copy.leafHashes, i) }),
   );
-  const segment = { ...copy.segment, records };
-  return { ...copy, entries, segment: { ...segment, bytes: encodeStoredSegment(segment) } };
+  return { ...copy, entries, segment: withRecords(copy.segment, records) };
 }
 
 /** Ends the quarantine of the entries before `endSeq`. */
@@ -131,9 +131,9 @@ function repairWithGap(batch: Batch, indexes: Indexes, checks: LogChecks, stretc
   const head = copy.head.size <= endSeq ? copy.head : headAfter(batch, stretch);
   const gap = provenGap(batch, checks, firstSeq, head);
   // The views need the gap to be readable, and the ids that it is about to remove from the tree.
-  batch.put('segments', seqKey(origin, firstSeq), gap.bytes);
+  replaceSegments(batch, { kind: 'repair', after: gap });
   forgetErased(batch, indexes, gap);
-  storeGap(batch, gap);
+  settleGap(batch, gap);
   noteMissed(batch, gap);
   return head.size;
 }

@@ -9,6 +9,7 @@ import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import type { KeyValue, Table } from '../../storage/store/key-value.ts';
 import { everything, metaKey, postingKey, seqKey, topicKey } from '../../storage/store/keys.ts';
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
+import { segmentFrom } from '../../storage/store/stored-log.ts';
 import { eraseEntries } from '../../storage/views/erasure/erasure.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import { allRecords, decodeRecord } from '../../storage/views/state-records.ts';
@@ -129,7 +130,7 @@ describe('the scrub of views', () => {
     await store.log.maintain((batch, indexes) => {
       const seqs = segment.records.map((_, i) => segment.firstSeq + i);
       eraseEntries(batch, indexes, nodeTreeHash, segment, seqs);
-      pruneSegments(batch, checks, [segment]);
+      pruneSegments(batch, checks, [segmentFrom(batch, segment.origin, segment.firstSeq)]);
     });
     await store.disk.write([{ table: 'postings', key, value }]);
     await Array.fromAsync(scrubTopics(store.log, { countRepairedViews() {} }));

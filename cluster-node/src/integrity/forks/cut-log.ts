@@ -12,6 +12,7 @@ import { encodeHeadRecord, readHead } from '../../storage/store/head-record.ts';
 import type { Indexes } from '../../storage/store/indexes/indexes.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { originKey, seqKey, tileKey, tileOfKey } from '../../storage/store/keys.ts';
+import { replaceSegments } from '../../storage/store/replace-segments.ts';
 import { segmentAt } from '../../storage/store/stored-log.ts';
 import { eraseEntries } from '../../storage/views/erasure/erasure.ts';
 import { keepHorizons } from '../../storage/views/erasure/horizons.ts';
@@ -41,7 +42,7 @@ export function cutLog(batch: Batch, indexes: Indexes, hash: TreeHash, origin: s
     const segment = requireSegment(batch, origin, end - 1);
     const seqs = segment.records.map((_, i) => segment.firstSeq + i);
     if (!isGap(segment)) eraseEntries(batch, indexes, hash, segment, seqs);
-    batch.delete('segments', seqKey(origin, segment.firstSeq));
+    replaceSegments(batch, { kind: 'cut', key: seqKey(origin, segment.firstSeq) });
     forgetRequested(batch, { origin, firstSeq: segment.firstSeq, endSeq: segment.head.size });
     cutHead(batch, origin, segment.firstSeq);
     end = segment.firstSeq;

@@ -11,6 +11,7 @@ import type { Gap } from '../../replication/wire/segment.ts';
 import type { Batch } from '../store/batch.ts';
 import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
 import { afterPrefix, metaKey, seqKey, seqOfKey } from '../store/keys.ts';
+import { type Rewrite, replaceSegments } from '../store/replace-segments.ts';
 
 /**
  * Entries in one block. Smaller blocks would waste space, because packing leaves about two pages of each partly empty.
@@ -31,13 +32,14 @@ export interface LooseBlock {
 }
 
 /** Replaces a stored segment by a shorter form of it. */
-export function shortenSegment(batch: Batch, key: Uint8Array, before: Uint8Array, after: Uint8Array): void {
-  batch.put('segments', key, after);
-  const seq = seqOfKey(key);
-  const block = { origin: toHex(key.subarray(0, originLength)), firstSeq: seq - (seq % blockEntries) };
+export function shortenSegment(batch: Batch, rewrite: Rewrite): void {
+  replaceSegments(batch, rewrite);
+  const { before, after } = rewrite;
+  const block = { origin: after.origin, firstSeq: after.firstSeq - (after.firstSeq % blockEntries) };
+  const lost = Math.max(0, before.bytes.length - after.bytes.length);
   const [dueKey, waitingKey] = [keyOf(due, block), keyOf(waiting, block)];
   const wasDue = batch.get('meta', dueKey);
-  const bytes = countIn(wasDue ?? batch.get('meta', waitingKey)) + Math.max(0, before.length - after.length);
+  const bytes = countIn(wasDue ?? batch.get('meta', waitingKey)) + lost;
   const count = new ByteWriter(countBytes, countBytes);
   count.u48(bytes);
   if (wasDue === undefined && bytes >= dueBytes) batch.delete('meta', waitingKey);

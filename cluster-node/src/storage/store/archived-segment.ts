@@ -49,6 +49,11 @@ export function encodeStoredSegment(segment: Omit<Segment, 'bytes'>): Uint8Array
   return bytes;
 }
 
+/** The segment with other records, encoded for this node's disk. */
+export function withRecords(segment: Segment, records: readonly SegmentRecord[]): Segment {
+  return { ...segment, records, bytes: encodeStoredSegment({ ...segment, records }) };
+}
+
 /** Decodes what `encodeStoredSegment` has encoded. Throws `DecodeError` if the bytes are damaged. */
 export function decodeArchivedSegment(bytes: Uint8Array): Segment {
   const end = new ByteReader(bytes.subarray(Math.max(0, bytes.length - endBytes)));

@@ -2,6 +2,9 @@ import { compareBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { ChangeMap } from './change-map.ts';
 import type { Change, KeyRange, KeyValue, KeyValueReader, Table } from './key-value.ts';
 
+/** Segments change only through `replaceSegments`, which checks the invariants. */
+type PlainTable = Exclude<Table, 'segments'>;
+
 /**
  * Changes that will be written in one transaction. Reads include these changes, so several segments can be projected
  * into one transaction. If a key is changed repeatedly, only the last value is written.
@@ -19,15 +22,15 @@ export class Batch implements KeyValueReader {
     return change === undefined ? this.#base.get(table, key) : change.value;
   }
 
-  put(table: Table, key: Uint8Array, value: Uint8Array): void {
+  put(table: PlainTable, key: Uint8Array, value: Uint8Array): void {
     this.add({ table, key, value });
   }
 
-  delete(table: Table, key: Uint8Array): void {
+  delete(table: PlainTable, key: Uint8Array): void {
     this.add({ table, key, value: undefined });
   }
 
-  deleteRange(table: Table, range: KeyRange): void {
+  deleteRange(table: PlainTable, range: KeyRange): void {
     for (const key of Array.from(this.range(table, range), ([key]) => Uint8Array.from(key))) this.delete(table, key);
   }
 

@@ -4,17 +4,18 @@ import { joinGaps, treeAfterGap } from '../../replication/wire/gap.ts';
 import { isGap } from '../../replication/wire/segment.ts';
 import { noteErasure } from '../erasure-notes/erased-blocks.ts';
 import { noteMissed } from '../erasure-notes/missed-entries.ts';
-import { encodeStoredSegment } from '../store/archived-segment.ts';
+import { withRecords } from '../store/archived-segment.ts';
 import type { Batch } from '../store/batch.ts';
 import { encodeHeadRecord, readHead, sizeOf } from '../store/head-record.ts';
 import type { Indexes } from '../store/indexes/indexes.ts';
-import { originKey, seqKey, tileKey } from '../store/keys.ts';
+import { originKey, tileKey } from '../store/keys.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
+import { replaceSegments } from '../store/replace-segments.ts';
 import { gapAt } from '../store/stored-log.ts';
 import { writeNodes } from '../store/tree-changes.ts';
 import { noteUnseen } from './erasure/horizons.ts';
 import { projectSegment } from './projection.ts';
-import { storeGap } from './stored-gaps.ts';
+import { settleGap } from './stored-gaps.ts';
 
 /**
  * Appends a segment to its log, and updates the tree and the views. Throws `UNAVAILABLE` if there is no room for a new
@@ -25,7 +26,12 @@ export function appendSegment(batch: Batch, indexes: Indexes, checked: CheckedSe
   const { origin, firstSeq, head } = segment;
   // The tree can keep the leaf at each end of a gap, and a start indexes those like any other.
   indexes.reserve(batch, isGap(segment) ? 2 : segment.records.length);
-  const ordinal = readHead(batch, origin)?.ordinal ?? indexes.ordinals.assign(batch, origin);
+  const last = readHead(batch, origin);
+  // A peer sends a segment without its bodies if the archive has lost them.
+  const isBodiless = segment.records.some(({ kind }) => kind === 'archived');
+  const after = isBodiless ? withRecords(segment, segment.records) : segment;
+  replaceSegments(batch, { kind: 'append', size: last?.head.size ?? 0, after });
+  const ordinal = last?.ordinal ?? indexes.ordinals.assign(batch, origin);
   batch.put('heads', originKey(origin), encodeHeadRecord({ ordinal, head }));
   if (isGap(segment) || checked.entries.includes(undefined)) {
     noteMissed(batch, segment);
@@ -33,13 +39,10 @@ export function appendSegment(batch: Batch, indexes: Indexes, checked: CheckedSe
   }
   if (isGap(segment)) {
     writeNodes(batch, origin, nodes);
-    storeGap(batch, segment);
+    settleGap(batch, segment);
     noteUnseen(batch, segment);
     return;
   }
-  // A peer sends a segment without its bodies if the archive has lost them.
-  const isBodiless = segment.records.some(({ kind }) => kind === 'archived');
-  batch.put('segments', seqKey(origin, firstSeq), isBodiless ? encodeStoredSegment(segment) : segment.bytes);
   const tiles = new TileWriter((group, tile) => batch.get('tiles', tileKey(origin, group, tile)));
   for (const { level, first, hashes } of nodes) tiles.add(level, first, hashes);
   for (const { group, tile, bytes } of tiles.take()) batch.put('tiles', tileKey(origin, group, tile), bytes);

@@ -9,7 +9,7 @@ import { forgetBlocksIn } from '../erasure-notes/loose-blocks.ts';
 import type { Batch } from '../store/batch.ts';
 import { damaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
-import { seqKey } from '../store/keys.ts';
+import { replaceSegments } from '../store/replace-segments.ts';
 import { gapsMark, mayHaveGaps } from '../store/schema.ts';
 import type { LogChecks } from '../store/stored-log.ts';
 import { treeOf } from '../store/stored-log.ts';
@@ -25,11 +25,12 @@ export function provenGap(reader: KeyValueReader, checks: LogChecks, firstSeq: n
   throw damaged(`The stored tree of ${origin} does not lead to a signed head at ${size}.`, { origin, seq: size - 1 });
 }
 
-/** Replaces the segments that a gap covers. The tree must have its hashes, and the views none of its entries. */
-export function storeGap(batch: Batch, gap: Gap): void {
-  const { origin, firstSeq, head, bytes } = gap;
-  batch.deleteRange('segments', { from: seqKey(origin, firstSeq), to: seqKey(origin, head.size) });
-  batch.put('segments', seqKey(origin, firstSeq), bytes);
+/**
+ * Removes the tree nodes and notes that a newly stored gap makes needless. The tree must have its hashes, and the views
+ * none of its entries.
+ */
+export function settleGap(batch: Batch, gap: Gap): void {
+  const { origin, firstSeq, head } = gap;
   pruneTiles(batch, gap);
   forgetBlocksIn(batch, gap);
   forgetRequested(batch, { origin, firstSeq, endSeq: head.size });
@@ -43,7 +44,9 @@ export function storeGap(batch: Batch, gap: Gap): void {
 export function pruneSegments(batch: Batch, checks: LogChecks, segments: readonly Segment[]): number {
   const [first, last] = [segments[0], segments.at(-1)];
   if (first === undefined || last === undefined || (first === last && isGap(first))) return 0;
-  storeGap(batch, provenGap(batch, checks, first.firstSeq, last.head));
+  const gap = provenGap(batch, checks, first.firstSeq, last.head);
+  replaceSegments(batch, { kind: 'prune', before: segments, after: gap });
+  settleGap(batch, gap);
   const entries = segments.reduce((sum, { records }) => sum + records.length, 0);
   countDeadRecords(batch, entries);
   return entries;

@@ -140,7 +140,7 @@ export class CommitPipeline {
     for (const { firstSizes } of this.#inFlight) {
       for (const { origin, size } of sizes) {
         if (size < (firstSizes.get(origin) ?? Number.POSITIVE_INFINITY)) continue;
-        throw new RangeError(`Expected to advertise only flushed entries, found ${size} of ${origin}.`);
+        throw new RangeError(`Invariant R1: expected to advertise only flushed entries, found ${size} of ${origin}.`);
       }
     }
   }

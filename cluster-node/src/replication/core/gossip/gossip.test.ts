@@ -97,7 +97,7 @@ it('throws instead of advertising entries that are on their way to disk', async 
   const commit = replica.step({ type: 'publish', orders }, at(2_000)).find(({ type }) => type === 'commit');
   assert.ok(replica.step({ type: 'wake' }, at(2_500)).some(({ type }) => type === 'send'));
   replica.flushed.apply(commit.segments);
-  assert.throws(() => replica.step({ type: 'wake' }, at(3_000)), /only flushed entries/);
+  assert.throws(() => replica.step({ type: 'wake' }, at(3_000)), /R1: .* only flushed entries/);
 });
 
 it('does not write after the timeout if any message has reported more of its own log', async () => {

@@ -4,11 +4,11 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { LocalEntry } from '../../../replication/wire/archived-record.ts';
 import { checkSegmentContent, isGap, type Segment } from '../../../replication/wire/segment.ts';
 import { wasRequested } from '../../erasure-notes/erased-on-request.ts';
-import { encodeStoredSegment } from '../../store/archived-segment.ts';
+import { withRecords } from '../../store/archived-segment.ts';
 import type { Batch } from '../../store/batch.ts';
 import { readHead } from '../../store/head-record.ts';
 import type { Indexes } from '../../store/indexes/indexes.ts';
-import { seqKey } from '../../store/keys.ts';
+import { replaceSegments } from '../../store/replace-segments.ts';
 import { entryIn, type LogChecks, segmentAt, treeOf } from '../../store/stored-log.ts';
 import type { RequestedErasures } from '../../views/erasure/requested-erasures.ts';
 import { projectReturned } from '../../views/projection.ts';
@@ -57,7 +57,7 @@ export function fillHoles(
     }
     if (taken.size === 0) continue;
     const records = own.records.map((record, i) => (taken.has(i) ? (copy.records[i] ?? record) : record));
-    storeFilled(batch, indexes, { ...own, records });
+    storeFilled(batch, indexes, own, withRecords(own, records));
     // Retention may have passed this segment already.
     if (parts.rules.all.length > 0) postpone(batch, { origin, firstSeq, untilMs: 0 });
   }
@@ -92,10 +92,9 @@ function isKept({ rules, erasures, clock }: FillParts, entry: LocalEntry, id: Ui
   return !hasExpired(entry, segment, { rules, nowMs: clock.wallMs() });
 }
 
-function storeFilled(batch: Batch, indexes: Indexes, filled: Omit<Segment, 'bytes'>): void {
-  const segment = { ...filled, bytes: encodeStoredSegment(filled) };
+function storeFilled(batch: Batch, indexes: Indexes, before: Segment, segment: Segment): void {
   const { origin, firstSeq, records } = segment;
-  batch.put('segments', seqKey(origin, firstSeq), segment.bytes);
+  replaceSegments(batch, { kind: 'fill', before, after: segment });
   const entries = records.map((_, i) => entryIn(segment, firstSeq + i));
   projectReturned(batch, indexes, { segment, entries }, readHead(batch, origin)?.ordinal ?? 0);
 }

@@ -5,7 +5,7 @@ import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import { withoutBody } from '../../../replication/wire/archived-record.ts';
 import type { Segment, SegmentRecord } from '../../../replication/wire/segment.ts';
 import { shortenSegment } from '../../erasure-notes/loose-blocks.ts';
-import { archivedRecordBytes, encodeStoredSegment } from '../../store/archived-segment.ts';
+import { archivedRecordBytes, withRecords } from '../../store/archived-segment.ts';
 import type { Batch } from '../../store/batch.ts';
 import { seqKey } from '../../store/keys.ts';
 import { entryIn } from '../../store/stored-log.ts';
@@ -33,9 +33,8 @@ export function removableBodies({ firstSeq, records, ...segment }: Segment, work
 
 /** A stored segment, and the same one without bodies that the archive has. */
 export interface Removal {
-  readonly key: Uint8Array;
-  readonly before: Uint8Array;
-  readonly after: Uint8Array;
+  readonly before: Segment;
+  readonly after: Segment;
 }
 
 /**
@@ -50,7 +49,7 @@ export function removalOf(
   tree: NodeReader,
   hash: TreeHash,
 ): Removal | undefined {
-  const { origin, firstSeq, bytes: before } = segment;
+  const { firstSeq } = segment;
   const records: SegmentRecord[] = [...segment.records];
   for (const seq of seqs) {
     const [own, other] = [segment, copy].map((one) => one?.records[seq - firstSeq]);
@@ -61,8 +60,8 @@ export function removalOf(
     if (Buffer.compare(own.bytes, other.bytes) !== 0 || !equalBytes(hash.leaf(other.bytes), leafHash)) continue;
     records[seq - firstSeq] = withoutBody(own.bytes, entry, leafHash);
   }
-  const after = encodeStoredSegment({ ...segment, records });
-  return after.length < before.length ? { key: seqKey(origin, firstSeq), before, after } : undefined;
+  const after = withRecords(segment, records);
+  return after.bytes.length < segment.bytes.length ? { before: segment, after } : undefined;
 }
 
 /**
@@ -70,11 +69,11 @@ export function removalOf(
  */
 export function applyRemovals(batch: Batch, removals: readonly Removal[]): number {
   let saved = 0;
-  for (const { key, before, after } of removals) {
-    const stored = batch.get('segments', key);
-    if (stored === undefined || Buffer.compare(stored, before) !== 0) continue;
-    shortenSegment(batch, key, before, after);
-    saved += before.length - after.length;
+  for (const { before, after } of removals) {
+    const stored = batch.get('segments', seqKey(before.origin, before.firstSeq));
+    if (stored === undefined || Buffer.compare(stored, before.bytes) !== 0) continue;
+    shortenSegment(batch, { kind: 'archive', before, after });
+    saved += before.bytes.length - after.bytes.length;
   }
   return saved;
 }

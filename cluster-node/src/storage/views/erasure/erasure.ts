@@ -16,7 +16,7 @@ import {
 import { noteArchived } from '../../erasure-notes/archived-remains.ts';
 import { isPruning, noteErasure } from '../../erasure-notes/erased-blocks.ts';
 import { shortenSegment } from '../../erasure-notes/loose-blocks.ts';
-import { encodeStoredSegment } from '../../store/archived-segment.ts';
+import { withRecords } from '../../store/archived-segment.ts';
 import type { Batch } from '../../store/batch.ts';
 import { damaged, unlessDamaged } from '../../store/damage.ts';
 import type { Indexes } from '../../store/indexes/indexes.ts';
@@ -86,7 +86,7 @@ export function eraseEntries(
     if (idempotencyKey !== undefined) freed.push({ author, key: idempotencyKey });
   }
   noteErasure(batch, origin, firstSeq);
-  shortenSegment(batch, seqKey(origin, firstSeq), segment.bytes, encodeStoredSegment({ ...segment, records }));
+  shortenSegment(batch, { kind: 'erase', before: segment, after: withRecords(segment, records) });
   const place = postingPlaceOf(segment);
   for (const [topic, posting] of postings) {
     if (!removeFromPosting(batch, topic, place, posting)) {
