@@ -20,7 +20,7 @@ export class HoleNotes {
   readonly #new: Uint8Array;
   readonly #taken: Uint8Array;
 
-  constructor(kind: string) {
+  constructor(kind: 'holes' | 'doubts') {
     this.#mark = noteKey(`${kind} listed`);
     this.#new = noteKey(`${kind} new `);
     this.#taken = noteKey(`${kind} taken `);

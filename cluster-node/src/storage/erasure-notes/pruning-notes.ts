@@ -1,28 +1,14 @@
-/**
- * What pruning and the comparison with other members store in the table `meta`:
- *
- * ```
- * "pruning on", "pruning block …", "pruning queue …"    see erased-blocks.ts
- * "pruning missed", "pruning comparing"                 see missed-entries.ts
- * "pruning kept since"                                  see kept-since.ts
- * "pruning member …"                                    see lifecycle/members/roster.ts
- * "pruning holes …"                                     see hole-notes.ts
- * "pruning doubts …"                                    see hole-notes.ts
- * "pruning shared rules"                                see shared-rules.ts
- * "pruning unconfirmed clock"                           see unconfirmed-clock.ts
- * "pruning requested …"                                 see erased-on-request.ts
- * "pruning dead"                                        see dead-records.ts
- * ```
- */
+/** What pruning and the comparison with other members store in the table `meta`. `PruningName` lists the notes. */
 import { ByteReader, ByteWriter } from '@grapevine/shared/encoding/bytes.ts';
 import type { KeyRange } from '../store/key-value.ts';
 import { afterPrefix, metaKey } from '../store/keys.ts';
+import type { PruningName } from '../store/meta-names.ts';
 
 const numberBytes = 6;
 
 export const pruningNotes: KeyRange = notesUnder(noteKey(''));
 
-export function noteKey(name: string): Uint8Array {
+export function noteKey(name: PruningName): Uint8Array {
   return metaKey(`pruning ${name}`);
 }
 

@@ -2,13 +2,7 @@
  * The keys of the tables, big-endian so that the order of their bytes is the order of their numbers:
  *
  * ```
- * meta      name                                     → see the readers of each name
- * meta      "archive …"                             → see erasure-notes/archived-remains.ts and archive/
- * meta      "loose …"                               → see erasure-notes/loose-blocks.ts
- * meta      "pruning …"                             → see erasure-notes/pruning-notes.ts
- * meta      "scrub"                                 → see damage/scrub-position.ts
- * meta      "unsigned"                              → see migrations/formats/unsigned-record.ts
- * meta      1 to 3 · topic · 0 · …                   → see views/state-records.ts
+ * meta      name · …                                 → see meta-names.ts
  * heads     origin 16                                → ordinal u16 · head, see head-record.ts
  * origins   ordinal u16                              → origin 16
  * segments  origin 16 · firstSeq u48                 → a segment or gap as in wire/segment.ts or archived-segment.ts
@@ -25,6 +19,7 @@
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { topicName } from '@grapevine/shared/log/topic-syntax.ts';
 import type { KeyRange } from './key-value.ts';
+import type { MetaName } from './meta-names.ts';
 
 /** Greater than every key: no key starts with so many 0xff bytes. */
 export const lastKey = new Uint8Array(64).fill(0xff);
@@ -37,7 +32,7 @@ const seqLimit = 2 ** 48 - 1;
 const writer = new ByteWriter(maxKeyBytes, maxKeyBytes);
 const textEncoder = new TextEncoder();
 
-export function metaKey(name: string): Uint8Array {
+export function metaKey(name: MetaName): Uint8Array {
   return textEncoder.encode(name);
 }
 
