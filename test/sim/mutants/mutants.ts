@@ -128,7 +128,7 @@ export const mutants: readonly Mutant[] = [
     name: 'continues its log in a copy of its data folder',
     patches: [
       {
-        file: 'cluster-node/src/storage/data-folder/database-identity.ts',
+        file: 'cluster-node/src/storage/data-folder/origin-database.ts',
         find: 'return recorded !== undefined && recorded !== identity;',
         replace: 'return false;',
       },
@@ -304,8 +304,8 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: 'cluster-node/src/storage/data-folder/boot-epoch.ts',
-        find: 'Math.max(clock.wallMs(), readLast(path) + 1)',
-        replace: 'Math.max(clock.wallMs(), readLast(path))',
+        find: 'Math.max(clock.wallMs(), readLast(folder) + 1)',
+        replace: 'Math.max(clock.wallMs(), readLast(folder))',
       },
     ],
     caughtBy: { test: 'cluster-node/src/storage/data-folder/boot-epoch.test.ts' },

@@ -279,7 +279,8 @@ describe('a rebuild of a data folder', () => {
     await rebuildFolder(dataDir, () => undefined);
     assert.ok(journal().includes('the secret'));
     store = await openNodeStore(dataDir);
-    await new Eraser({ ...store, store: store.log, hash: nodeTreeHash, clock: systemClock }).wipe();
+    const eraser = new Eraser({ ...store, store: store.log, hash: nodeTreeHash, clock: systemClock });
+    await eraser.wipe(new AbortController().signal);
     await store.close();
     assert.ok(!journal().includes('the secret'));
   });
