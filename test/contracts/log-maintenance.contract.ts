@@ -26,7 +26,7 @@ export function describeLogMaintenance(name: string, open: () => Promise<StoreUn
         log.commit([two]),
         assert.rejects(
           log.maintain((batch) => {
-            batch.delete('segments', seqKey(origin.id, 0));
+            batch.add({ table: 'segments', key: seqKey(origin.id, 0), value: undefined });
             throw new Error('expected failure');
           }),
           /expected failure/,

@@ -5,7 +5,7 @@ import { readStored } from '../../storage/store/damage.ts';
 import type { KeyValueReader, Place } from '../../storage/store/key-value.ts';
 import { metaKey } from '../../storage/store/keys.ts';
 
-export const unsignedPlace: Place = { table: 'meta', key: metaKey('unsigned') };
+export const unsignedPlace = { table: 'meta', key: metaKey('unsigned') } satisfies Place;
 
 /** Returns the entries that a crash has left unsigned, if any. Throws `DataDamage`. */
 export function readUnsigned(reader: KeyValueReader): Entry[] {
