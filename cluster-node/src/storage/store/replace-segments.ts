@@ -41,16 +41,13 @@ export function replaceSegments(batch: Batch, transition: Transition): void {
   const key = seqKey(origin, firstSeq);
   const broken = brokenInvariant(batch, key, transition);
   if (broken !== undefined) {
-    throw damaged(`Refused to ${transition.kind} ${origin}/${firstSeq}. Invariant ${broken}.`, {
-      origin,
-      seq: firstSeq,
-    });
+    const message = `Refused to ${transition.kind} ${origin}/${firstSeq}. Invariant ${broken}.`;
+    throw damaged(message, { origin, seq: firstSeq });
   }
   if (isGap(transition.after)) {
     const covered = batch.range('segments', { from: key, to: seqKey(origin, head.size) });
-    for (const old of Array.from(covered, ([key]) => Uint8Array.from(key))) {
-      batch.add({ table: 'segments', key: old, value: undefined });
-    }
+    const keys = Array.from(covered, ([key]) => Uint8Array.from(key));
+    for (const key of keys) batch.add({ table: 'segments', key, value: undefined });
   }
   batch.add({ table: 'segments', key, value: bytes });
 }
@@ -68,7 +65,7 @@ function brokenInvariant(batch: Batch, key: Uint8Array, transition: Rewrite | Ar
     case 'prune': {
       const { before } = transition;
       const adjoin = before.every(({ firstSeq }, i) => firstSeq === (before[i - 1]?.head.size ?? after.firstSeq));
-      if (!adjoin || !hasSameRoot(before.at(-1), after)) return 'D5: the gap does not match these segments';
+      if (!adjoin || before.at(-1)?.head.size !== after.head.size) return 'D5: the gap does not match these segments';
       return before.every(isAllErased) ? undefined : 'D5: some entries are not erased';
     }
     default:
@@ -79,7 +76,7 @@ function brokenInvariant(batch: Batch, key: Uint8Array, transition: Rewrite | Ar
 function brokenByRewrite(stored: Uint8Array | undefined, { kind, before, after }: Rewrite): string | undefined {
   // Rewriting an outdated copy would bring back what was erased since.
   if (stored === undefined || Buffer.compare(stored, before.bytes) !== 0) return 'D4: the stored segment has changed';
-  if (!hasSameRoot(before, after)) return 'D4: the root differs';
+  if (!equalBytes(before.head.root, after.head.root)) return 'D4: the root differs';
   const { from, to } = recordChanges[kind];
   for (const [i, old] of before.records.entries()) {
     const record = after.records[i];
@@ -90,8 +87,4 @@ function brokenByRewrite(stored: Uint8Array | undefined, { kind, before, after }
     if (!keepsHash) return `D4: record ${i} gets another hash`;
   }
   return undefined;
-}
-
-function hasSameRoot(before: Segment | undefined, after: Segment): boolean {
-  return before !== undefined && equalBytes(before.head.root, after.head.root);
 }

@@ -5,11 +5,12 @@ import type { Task } from '../../../background/scheduler.ts';
 import type { Segment } from '../../../replication/wire/segment.ts';
 import type { CopySource } from '../../../replication/wire/segment-copies.ts';
 import { useArchive } from '../../erasure-notes/archived-remains.ts';
-import { applyRemovals, type Removal, removableBodies, removalOf } from '../../lifecycle/retention/body-remover.ts';
+import { applyRemovals, removableBodies, removalOf } from '../../lifecycle/retention/body-remover.ts';
 import type { UnfinishedWork } from '../../lifecycle/retention/unfinished-work.ts';
 import { type ArchivedObject, blockEntries, nextBlock, objectsOf } from '../../store/archive-blocks.ts';
 import { DataDamage, unlessDamaged } from '../../store/damage.ts';
 import type { LogStore } from '../../store/log-store.ts';
+import type { Rewrite } from '../../store/replace-segments.ts';
 import { segmentAt, treeOf } from '../../store/stored-log.ts';
 import { readBack } from '../objects.ts';
 import type { ErasedEverywhere } from './erasable-bodies.ts';
@@ -284,7 +285,7 @@ export class Archiver {
       // Its bodies stay until a search after the repair finds them again.
       if (isBroken) return;
       const stored = written === 0 ? before : await readBack(archive, object);
-      const removals: Removal[] = [];
+      const removals: Rewrite[] = [];
       let verified = 0;
       for (const [segment, ofSegment] of seqs) {
         const tree = treeOf(store.flushed, segment.origin);

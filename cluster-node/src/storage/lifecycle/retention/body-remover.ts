@@ -8,6 +8,7 @@ import { shortenSegment } from '../../erasure-notes/loose-blocks.ts';
 import { archivedRecordBytes, withRecords } from '../../store/archived-segment.ts';
 import type { Batch } from '../../store/batch.ts';
 import { seqKey } from '../../store/keys.ts';
+import type { Rewrite } from '../../store/replace-segments.ts';
 import { entryIn } from '../../store/stored-log.ts';
 import type { UnfinishedWork } from './unfinished-work.ts';
 
@@ -31,12 +32,6 @@ export function removableBodies({ firstSeq, records, ...segment }: Segment, work
   return saved > 0 ? removable : [];
 }
 
-/** A stored segment, and the same one without bodies that the archive has. */
-export interface Removal {
-  readonly before: Segment;
-  readonly after: Segment;
-}
-
 /**
  * Prepares to remove the bodies of the entries `seqs` from a stored segment. Leaves out those that `copy`, the
  * archive's copy of the segment, does not have as the tree requires. Returns undefined if nothing is left to remove.
@@ -48,7 +43,7 @@ export function removalOf(
   copy: Segment | undefined,
   tree: NodeReader,
   hash: TreeHash,
-): Removal | undefined {
+): Rewrite | undefined {
   const { firstSeq } = segment;
   const records: SegmentRecord[] = [...segment.records];
   for (const seq of seqs) {
@@ -61,13 +56,13 @@ export function removalOf(
     records[seq - firstSeq] = withoutBody(own.bytes, entry, leafHash);
   }
   const after = withRecords(segment, records);
-  return after.bytes.length < segment.bytes.length ? { before: segment, after } : undefined;
+  return after.bytes.length < segment.bytes.length ? { kind: 'archive', before: segment, after } : undefined;
 }
 
 /**
  * Applies the removals whose segments have not changed since `removalOf`. Returns the number of bytes that this saved.
  */
-export function applyRemovals(batch: Batch, removals: readonly Removal[]): number {
+export function applyRemovals(batch: Batch, removals: readonly Rewrite[]): number {
   let saved = 0;
   for (const { before, after } of removals) {
     const stored = batch.get('segments', seqKey(before.origin, before.firstSeq));
