@@ -23,7 +23,7 @@ export class World extends Surroundings {
    * harm. A sole voter is never that one.
    */
   readonly suspect = this.pick(this.nodes.length === 2 ? this.nodes.slice(1) : this.nodes);
-  readonly excuses = new Excuses(this.time, this.suspect);
+  readonly excuses = new Excuses(this.time, this.suspect, this.nodes);
   /** One shares the clock and the network of the suspect. */
   readonly bffs = [{ name: 'edge', clockAheadMs: 0 }, this.suspect].map((host) => this.#startBff(host));
   /** No fault of the network reaches this one. */
@@ -55,6 +55,7 @@ export class World extends Surroundings {
     expected: readonly Code[] = [],
     bff = this.pick(this.bffs),
   ): Promise<Result | Code | 'failed'> {
+    const startedMs = this.time.nowMs;
     try {
       return await send(bff);
     } catch (error) {
@@ -63,7 +64,7 @@ export class World extends Surroundings {
       if (!(error instanceof GrapevineError)) throw error;
       this.story.note('call', `${what}: ${error.code} (${error.message})`);
       const code = expected.find((one) => one === error.code);
-      const isAllowed = code !== undefined || passing.test(error.code) || this.excuses.allowsError(error.code);
+      const isAllowed = code !== undefined || passing.test(error.code) || this.excuses.allowsError(error.code, startedMs);
       this.story.expect(isAllowed, 'calls fail only as the manual says', `${what}: ${error.code}`, what);
       return code ?? 'failed';
     }

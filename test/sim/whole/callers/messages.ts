@@ -1,8 +1,10 @@
+import { trueWallMs } from '../../node-clock.ts';
+import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
 import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import { splitCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import type { Ledger, Sent } from '../model/ledger.ts';
-import { topics } from '../setting.ts';
+import { maxAgeMs, topics } from '../setting.ts';
 import { service, type World } from '../world.ts';
 import { type StartActivity, several } from './activity.ts';
 import { publish, recentIn } from './publish.ts';
@@ -31,6 +33,7 @@ export const messages: StartActivity = (world, ledger) => {
         world.repeat(1_000, withRecent(1_000, readBack)),
         world.repeat(2_000, withRecent(200, erase)),
       ]),
+    unfinished: () => overdueMessage(world),
     async check() {
       for (const topic of Object.values(topics).flat()) await checkTopic(world, ledger, topic);
     },
@@ -62,6 +65,17 @@ async function erase(world: World, _ledger: Ledger, sent: Sent): Promise<void> {
   if (typeof outcome !== 'object') return;
   sent.erased = { ...outcome, startedMs };
   world.story.note('call', `erase ${body}: held by ${outcome.heldBy}`);
+}
+
+/** "A node normally erases a message a second or two after it has expired." */
+async function overdueMessage(world: World): Promise<string | undefined> {
+  if (!world.setting.hasRetention) return undefined;
+  const dueMs = trueWallMs(world.time.nowMs) - maxAgeMs - 5_000;
+  for (const { name } of world.nodes) {
+    const [oldest] = await readAll(world, name, 'readPage', topics.expiring[0]);
+    if (oldest !== undefined && hlcMs(BigInt(`0x${oldest.hlc}`)) < dueMs) return `${oldest.body} is still at ${name}`;
+  }
+  return undefined;
 }
 
 /** "All nodes list the messages of a topic in the same order", and their states and counts agree with that list. */

@@ -15,9 +15,9 @@ export async function publish(world: World, batch: readonly Sent[]): Promise<boo
   const outcome = await world.call(what, (bff) => bff.publish(service, { messages, acks, timeoutMs: 2_000 }));
   if (outcome === 'failed') return false;
   const { results, token } = outcome;
-  for (const [i, { id, origin, heldBy }] of results.entries()) {
+  for (const [i, { id, origin, seq, heldBy }] of results.entries()) {
     const sent = batch[i];
-    if (sent !== undefined) sent.acknowledged = { id, origin, heldBy, token, startedMs };
+    if (sent !== undefined) sent.acknowledged = { id, origin, seq, heldBy, token, startedMs };
   }
   const node = world.nodes.find(({ origins }) => origins.has(results[0]?.origin ?? ''));
   world.story.note('call', `${what}: stored at ${node?.name}, held by ${results[0]?.heldBy}`);

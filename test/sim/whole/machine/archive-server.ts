@@ -17,10 +17,10 @@ export class ArchiveServer {
 
   connect(process: SimProcess): Archive {
     const { stored } = this;
-    const travel = (): Promise<void> => process.wait(this.callMs * this.#random.float());
-    let isClosed = false;
+    const closed = Promise.withResolvers<never>();
+    closed.promise.catch(() => {});
+    const travel = (): Promise<void> => Promise.race([closed.promise, process.wait(this.callMs * this.#random.float())]);
     const call = async <Result>(work: () => Promise<Result>): Promise<Result> => {
-      if (isClosed) throw archiveFailure('this node is stopping');
       await travel();
       const result = await work();
       await travel();
@@ -36,9 +36,7 @@ export class ArchiveServer {
       delete: (...object) => call(() => stored.delete(...object)),
       purge: () => call(() => stored.purge()),
       orphans: () => stored.orphans(),
-      close: async () => {
-        isClosed = true;
-      },
+      close: async () => closed.reject(archiveFailure('this node is stopping')),
     };
   }
 }

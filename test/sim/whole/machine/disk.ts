@@ -98,6 +98,7 @@ export class Disk {
         void awaitRoom();
       }
       if (trouble !== undefined) return Promise.reject(trouble);
+      process.hasStalled ||= this.flushMs > 1;
       observer.begun();
       space.writtenBytes += usualSpace(write.changes);
       if (waiting.push(write) === 1) void process.wait(2 * this.flushMs * this.#random.float()).then(flush);

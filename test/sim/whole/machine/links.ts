@@ -2,7 +2,7 @@ import type { Random } from '@grapevine/shared/ports/random.ts';
 
 export type Protocol = 'udp' | 'tcp';
 
-/** What a fault does to a packet from one host to another: its delay in milliseconds, which is infinite if it is lost. */
+/** What a fault does to a packet from one host to another: its delay in milliseconds, infinite if it is lost. */
 export type Disturbance = (from: string, to: string, protocol: Protocol) => number;
 
 /** The network between the hosts. */

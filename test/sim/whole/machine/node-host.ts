@@ -66,7 +66,10 @@ export class NodeHost implements Host {
   async stop(): Promise<void> {
     const { process, running } = this;
     this.running = undefined;
-    if (running !== undefined) await Promise.race([running.stop(), this.#world.time.sleep(stopMs)]);
+    const stopping = running?.stop().then(() => true) ?? true;
+    const hasStopped = (await Promise.race([stopping, this.#world.time.sleep(stopMs)])) === true;
+    const isExcused = process?.isAlive !== true || process.hasStalled;
+    this.#world.story.expect(hasStopped || isExcused, `a node stops within ${stopMs / 1_000} s`, this.name);
     if (this.process === process) this.kill();
   }
 

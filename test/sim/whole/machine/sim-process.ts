@@ -17,6 +17,8 @@ export class SimProcess implements Clock {
   readonly #time: Time;
   readonly #startedMs: number;
   readonly #onKilled = new Set<() => void>();
+  /** Whether a freeze or a slow disk has held it up. */
+  hasStalled = false;
   #isAlive = true;
   /** Undefined unless it is frozen. */
   #waiting: (() => void)[] | undefined;
@@ -65,6 +67,7 @@ export class SimProcess implements Clock {
   }
 
   freeze(): void {
+    this.hasStalled = true;
     this.#waiting ??= [];
   }
 

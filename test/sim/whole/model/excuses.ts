@@ -4,28 +4,44 @@ import type { Time } from '../machine/time.ts';
 /** The faults after which the manual promises less. */
 export type Harm = 'lost disk' | 'damage' | 'wrong rule' | 'wrong clock' | 'cut off';
 
+/** For this long, a BFF may still report that the nodes did not accept it, in milliseconds. */
+const rememberedMs = 10_000;
+
 /** A write, as its caller knows it. */
 export interface Written {
   readonly startedMs: number;
   readonly heldBy: number;
   /** Undefined if the response does not name the log. */
   readonly origin?: string;
+  readonly seq?: number;
+}
+
+interface Span {
+  readonly harm: Harm;
+  /** How much of each of the suspect's logs another node had at its beginning. */
+  readonly copied: ReadonlyMap<string, number>;
+  endMs: number;
 }
 
 /** The exceptions in docs/reference/guarantees.md, and whether the faults of a run allow them. */
 export class Excuses {
   readonly #time: Time;
   readonly #suspect: NodeHost;
-  readonly #spans: { readonly harm: Harm; endMs: number }[] = [];
+  readonly #others: readonly NodeHost[];
+  readonly #spans: Span[] = [];
 
-  constructor(time: Time, suspect: NodeHost) {
+  constructor(time: Time, suspect: NodeHost, nodes: readonly NodeHost[]) {
+    this.#others = nodes.filter((node) => node !== suspect);
     this.#time = time;
     this.#suspect = suspect;
   }
 
   /** The harm lasts until the result is disposed. */
   begin(harm: Harm): Disposable {
-    const span = { harm, endMs: Number.POSITIVE_INFINITY };
+    const copiedOf = (origin: string): number =>
+      Math.max(0, ...this.#others.map(({ running }) => running?.node.head(origin)?.size ?? 0));
+    const copied = new Map(this.#suspect.origins.values().map((origin) => [origin, copiedOf(origin)]));
+    const span = { harm, copied, endMs: Number.POSITIVE_INFINITY };
     this.#spans.push(span);
     return {
       [Symbol.dispose]: () => {
@@ -40,9 +56,12 @@ export class Excuses {
   }
 
   /** A lost disk or a wrong rule costs "the messages that no other node had yet". */
-  mayBeLost({ startedMs, heldBy, origin }: Written): boolean {
-    const isOnlyAtSuspect = heldBy < 2 && (origin === undefined || this.#suspect.origins.has(origin));
-    return isOnlyAtSuspect && (this.had('lost disk', startedMs) || this.had('wrong rule', startedMs));
+  mayBeLost({ startedMs, heldBy, origin, seq = Number.POSITIVE_INFINITY }: Written): boolean {
+    if (heldBy > 1 || (origin !== undefined && !this.#suspect.origins.has(origin))) return false;
+    return this.#spans.some(
+      ({ harm, copied, endMs }) =>
+        (harm === 'lost disk' || harm === 'wrong rule') && endMs >= startedMs && seq >= (copied.get(origin ?? '') ?? 0),
+    );
   }
 
   /** If a node with a wrong clock "is also cut off, its messages can expire early". */
@@ -50,13 +69,14 @@ export class Excuses {
     return this.#suspect.origins.has(origin) && this.had('wrong clock', startedMs) && this.had('cut off');
   }
 
-  /** "Use the same rules on every node, or the nodes show different messages", until the node has fetched them again. */
+  /** With different rules, "the nodes show different messages", until the node has fetched them again. */
   get readsMayLack(): boolean {
     return this.had('wrong rule');
   }
 
-  allowsError(code: string): boolean {
-    if (code === 'INTERNAL_AUTH_FAILED') return this.had('wrong clock');
+  /** `sinceMs` is when the call began. */
+  allowsError(code: string, sinceMs: number): boolean {
+    if (code === 'INTERNAL_AUTH_FAILED') return this.had('wrong clock', sinceMs - rememberedMs);
     return code === 'DATA_DAMAGED' && this.had('damage');
   }
 }

@@ -59,8 +59,9 @@ export class Ledger {
 
   /** Checks all messages of a topic at one node, once the cluster has come to rest. */
   checkWhole(topic: string, messages: readonly Message[], node: string): void {
-    const { story, excuses, setting, time } = this.#world;
+    const { story, excuses } = this.#world;
     const byBody = Map.groupBy(messages, ({ body }) => body);
+    const keys = new Set(messages.map(({ key }) => key));
     for (const message of messages) this.seen(message, node);
     for (const sent of this.in(topic)) {
       const { body, erased, acknowledged } = sent;
@@ -72,12 +73,10 @@ export class Ledger {
         body,
       );
       story.expect(copies.length < 2, 'a message is stored once', `${node} has ${body} ${copies.length} times`, body);
+      const mayLackKey = sent.key === undefined || acknowledged === undefined || excuses.mayBeLost(acknowledged);
+      story.expect(mayLackKey || keys.has(sent.key), 'a key keeps a message', `${node} has none of ${sent.key}`, body);
       const isBack = erased !== undefined && copies.some(({ id }) => id === acknowledged?.id);
       story.expect(!isBack || excuses.mayBeLost(erased), 'nothing erased returns', `${node} has ${body}`, body);
-      const isOverdue =
-        setting.hasRetention && topic.startsWith('short/') && time.nowMs - sent.startedMs > 10 * maxAgeMs;
-      const mayStay = copies.length === 0 || excuses.had('wrong clock');
-      story.expect(!isOverdue || mayStay, 'messages expire', `${node} still has ${body}`, body);
     }
   }
 }
