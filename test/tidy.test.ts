@@ -8,6 +8,7 @@ import { checkDeadFiles, checkFileNames } from './tidy/files.ts';
 import { checkFolderLayers } from './tidy/folder-layers.ts';
 import { checkBrowserCode, checkCores, checkLayering, checkProcessUse } from './tidy/layering.ts';
 import { checkLinks, checkPackageLinks } from './tidy/links.ts';
+import { checkNodePorts } from './tidy/node-ports.ts';
 import { checkDependencies, checkVersions } from './tidy/packages.ts';
 import { makeSourceTree, readSourceTree, type SourceTree } from './tidy/source-tree.ts';
 import { checkText } from './tidy/text.ts';
@@ -59,6 +60,25 @@ const rules: readonly {
       /id\.ts:1: Math\.random .*Random port/,
       /keys\.ts:2: node:fs/,
       /tree\.ts:1: node:crypto \(through \.\.\/hash\.ts\)/,
+    ],
+  },
+  {
+    name: 'a node gets time, randomness, files and connections from its ports',
+    check: checkNodePorts,
+    broken: {
+      'cluster-node/src/api/a.ts': 'setInterval(f, 1);\nresponse.setTimeout(1);\nsetImmediate(f);',
+      'cluster-node/src/node/b.ts': "import { readFile } from 'node:fs/promises';\nrandomBytes(1);",
+      'cluster-node/src/queues/c.ts': "import { machinePorts } from '../start/machine-ports.ts';",
+      'cluster-node/src/relay/d.ts': 'pause(1, signal);\npause(1, signal, clock);\nnew LRUCache({ ttl: 1 });',
+      'cluster-node/src/start/machine-ports.ts': "import { statSync } from 'node:fs';\nDate.now();",
+    },
+    found: [
+      /a\.ts:1: setInterval/,
+      /b\.ts:2: randomBytes/,
+      /b\.ts:1: node:fs/,
+      /c\.ts:1: \.\.\/start\/machine-ports/,
+      /d\.ts:1: pause/,
+      /d\.ts:3: ttl/,
     ],
   },
   {

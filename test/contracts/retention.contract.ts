@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
 import { checkSegmentContent, decodeSegment } from '@grapevine/cluster-node/replication/wire/segment.ts';
-import { Retention } from '@grapevine/cluster-node/storage/retention/retention.ts';
-import { RetentionRules } from '@grapevine/cluster-node/storage/retention/rules.ts';
+import { Retention } from '@grapevine/cluster-node/storage/lifecycle/retention/retention.ts';
+import { RetentionRules } from '@grapevine/cluster-node/storage/lifecycle/retention/rules.ts';
 import type { CheckedSegment, LogStore } from '@grapevine/cluster-node/storage/store/log-store.ts';
 import { MemoryLogStore } from '@grapevine/cluster-node/storage/views/memory-log-store.fixture.ts';
 import type { RetentionRule } from '@grapevine/shared/config/node-schema.ts';
@@ -13,7 +13,6 @@ import { packHlc } from '@grapevine/shared/log/hlc.ts';
 import { inclusionProof, rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import { verifyInclusion } from '@grapevine/shared/merkle/verify.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
-import { createLogger } from '@grapevine/shared/process/logging.ts';
 import fc from '../fixtures/fast-check.ts';
 import { OriginLog, type TestMessage } from '../fixtures/nodes/origin-log.ts';
 import { runWithStore, type StoreTest, type StoreUnderTest } from './store-under-test.ts';
@@ -197,13 +196,11 @@ class RetentionUnderTest {
   readonly #retention: Retention;
 
   constructor(store: LogStore, rules: readonly RetentionRule[]) {
-    const logger = createLogger({ name: 'test', level: 'silent' });
     this.#retention = new Retention({
       rules: new RetentionRules(rules),
       store,
       hash: nodeTreeHash,
       clock: this.#clock,
-      logger,
       onDamage: (damage) => assert.fail(damage),
     });
   }

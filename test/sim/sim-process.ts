@@ -18,11 +18,11 @@ import type { PublishRequest } from '@grapevine/shared/contracts/messages/publis
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
-import { createSweepers } from '../../cluster-node/src/start/start-sweepers.ts';
+import { createSweepers } from '../../cluster-node/src/start/create-sweepers.ts';
 import { type Bodies, localBodies } from '../../cluster-node/src/storage/archive/bodies.ts';
-import type { Comparison } from '../../cluster-node/src/storage/comparison/comparison.ts';
-import type { Members } from '../../cluster-node/src/storage/members/members.ts';
-import type { Pruning } from '../../cluster-node/src/storage/pruning/pruning.ts';
+import type { Comparison } from '../../cluster-node/src/storage/lifecycle/comparison/comparison.ts';
+import type { Members } from '../../cluster-node/src/storage/lifecycle/members/members.ts';
+import type { Pruning } from '../../cluster-node/src/storage/lifecycle/pruning/pruning.ts';
 import { clusterKeys } from './cluster-keys.ts';
 import type { Settings } from './plan/plan.ts';
 import { eraserOf, retentionOf, rulesOf, unheard } from './retention.ts';

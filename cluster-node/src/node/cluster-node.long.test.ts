@@ -10,6 +10,7 @@ import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { eraseHandler } from '../api/messages/erase-handler.ts';
+import { running } from '../background/scheduler.fixture.ts';
 import { createRepairs, createScrubber } from '../integrity/damage/scrubber.fixture.ts';
 import { idleForkWatch } from '../integrity/forks/fork-watch.fixture.ts';
 import type { PublishOutcome } from '../publishing/publisher.ts';
@@ -23,7 +24,7 @@ import { CleartextOpener, CleartextSealer } from '../replication/wire/cleartext.
 import type { Address } from '../replication/wire/messages.ts';
 import { spokenVersions } from '../replication/wire/version.ts';
 import { localBodies } from '../storage/archive/bodies.ts';
-import { VersionEraser } from '../storage/retention/version-eraser.ts';
+import { versionEraser } from '../storage/lifecycle/retention/version-eraser.ts';
 import { MemoryLogStore } from '../storage/views/memory-log-store.fixture.ts';
 import { schemaRecord } from '../storage/views/records/schema-record.ts';
 import { ClusterNode } from './cluster-node.ts';
@@ -32,7 +33,7 @@ const maxDatagramBytes = 1_400;
 /** Time limit for waits, in milliseconds. */
 const patienceMs = 10_000;
 const log = createLogger({ name: 'test', level: 'silent' });
-const running: ClusterNode[] = [];
+const started: ClusterNode[] = [];
 const stores = new Map<number, MemoryLogStore>();
 
 interface TestNode {
@@ -114,7 +115,7 @@ async function startNode(network: MemoryNetwork, address: Address, seeds: readon
     maxBodyBytes: 1_000,
     voters: [],
   });
-  running.push(node);
+  started.push(node);
   const publish = (request: PublishRequestInput) => node.publish('ada', publishRequestSchema.parse(request));
   return { node, store, publish };
 }
@@ -126,7 +127,7 @@ function sole(nodes: readonly TestNode[]): TestNode {
 }
 
 afterEach(async () => {
-  await Promise.all(running.splice(0).map((node) => node.stop()));
+  await Promise.all(started.splice(0).map((node) => node.stop()));
 });
 
 describe('a node', () => {
@@ -312,7 +313,7 @@ describe('a node', () => {
       true,
       'a publish that does not wait for other nodes is accepted',
     );
-    await Promise.all(running.splice(0).map((node) => node.stop()));
+    await Promise.all(started.splice(0).map((node) => node.stop()));
     for (const { acknowledged } of await Promise.all(waiting)) assert.equal(acknowledged, false);
   });
 
@@ -456,8 +457,7 @@ describe("an end user's erasure", () => {
       const addresses = [1, 2].map((port): Address => ({ host: '127.0.0.1', port }));
       const nodes = await Promise.all(addresses.map((address) => startNode(network, address, [])));
       const [near, far] = nodes;
-      const eraser = new VersionEraser(nodes[erasing].node, nodes[erasing].store.log.erasedVersions, log);
-      eraser.start();
+      const eraser = running(versionEraser(nodes[erasing].node, nodes[erasing].store.log.erasedVersions));
       context.after(() => eraser.stop());
       const nextMillisecond = (sinceMs = Date.now()) => until('the clock moves on', () => Date.now() > sinceMs);
 
@@ -482,8 +482,7 @@ describe("an end user's erasure", () => {
     const addresses = [1, 2].map((port): Address => ({ host: '127.0.0.1', port }));
     const nodes = await Promise.all(addresses.map((address) => startNode(network, address, [])));
     const [near, far] = nodes;
-    const eraser = new VersionEraser(near.node, near.store.log.erasedVersions, log);
-    eraser.start();
+    const eraser = running(versionEraser(near.node, near.store.log.erasedVersions));
     context.after(() => eraser.stop());
     await far.publish(version('another key', '~ada~other'));
     await far.node.publish('service', publishRequestSchema.parse(version('of a service')));

@@ -5,6 +5,7 @@
 
 import { badMemberMutants } from './bad-member-mutants.ts';
 import { conditionMutants } from './condition-mutants.ts';
+import { fitnessMutants } from './fitness-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { pruningMutants } from './pruning-mutants.ts';
 import { queueMutants } from './queue-mutants.ts';
@@ -127,7 +128,7 @@ export const mutants: readonly Mutant[] = [
     name: 'continues its log in a copy of its data folder',
     patches: [
       {
-        file: 'cluster-node/src/storage/data-folder/database-identity.ts',
+        file: 'cluster-node/src/storage/data-folder/origin-database.ts',
         find: 'return recorded !== undefined && recorded !== identity;',
         replace: 'return false;',
       },
@@ -303,8 +304,8 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: 'cluster-node/src/storage/data-folder/boot-epoch.ts',
-        find: 'Math.max(clock.wallMs(), readLast(path) + 1)',
-        replace: 'Math.max(clock.wallMs(), readLast(path))',
+        find: 'Math.max(clock.wallMs(), readLast(folder) + 1)',
+        replace: 'Math.max(clock.wallMs(), readLast(folder))',
       },
     ],
     caughtBy: { test: 'cluster-node/src/storage/data-folder/boot-epoch.test.ts' },
@@ -403,7 +404,7 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: 'cluster-node/src/integrity/damage/apply-finding.ts',
-        find: "  batch.delete('segments', key);\n",
+        find: "  replaceSegments(batch, { kind: 'quarantine', key });\n",
         replace: '',
       },
     ],
@@ -532,6 +533,7 @@ export const mutants: readonly Mutant[] = [
   },
   ...queueMutants,
   ...conditionMutants,
+  ...fitnessMutants,
   ...pruningMutants,
   ...badMemberMutants,
 ];

@@ -22,8 +22,8 @@ import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.t
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { databaseFolder } from '../../storage/data-folder/database-identity.ts';
+import { Eraser } from '../../storage/lifecycle/retention/eraser.ts';
 import { openNodeStore } from '../../storage/open-node-store.ts';
-import { Eraser } from '../../storage/retention/eraser.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
 import { positionChange, readPosition, withNewSalt } from '../../storage/store/journal/journal-position.ts';
 import type { Change, KeyValueReader, Table } from '../../storage/store/key-value.ts';
@@ -279,7 +279,8 @@ describe('a rebuild of a data folder', () => {
     await rebuildFolder(dataDir, () => undefined);
     assert.ok(journal().includes('the secret'));
     store = await openNodeStore(dataDir);
-    await new Eraser({ ...store, store: store.log, hash: nodeTreeHash, clock: systemClock }).wipe();
+    const eraser = new Eraser({ ...store, store: store.log, hash: nodeTreeHash, clock: systemClock });
+    await eraser.wipe(new AbortController().signal);
     await store.close();
     assert.ok(!journal().includes('the secret'));
   });

@@ -4,8 +4,8 @@ import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash as hash } from '../../replication/crypto/node-tree-hash.ts';
 import { noteRemains } from '../erasure-notes/remains.ts';
-import { Slice } from '../retention/slice.ts';
-import { noWork } from '../retention/unfinished-work.ts';
+import { Slice } from '../lifecycle/retention/slice.ts';
+import { noWork } from '../lifecycle/retention/unfinished-work.ts';
 import { segmentAt } from '../store/stored-log.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { ArchiveReader } from './archive-reader.ts';
@@ -62,7 +62,7 @@ export async function archivingNode(settings: Settings) {
     run: async (afterMs = 0) => {
       clock.advance(afterMs);
       while (await archiver.step());
-      while (await archiver.repair());
+      while (await archiver.repair(new AbortController().signal));
     },
     /** Erases entries of `own` as a request does. */
     erase: (...seqs: number[]) => remove(seqs, true),

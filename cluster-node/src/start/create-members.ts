@@ -1,0 +1,61 @@
+import type { Task } from '../background/scheduler.ts';
+import { TransferLimit } from '../background/transfer-limit.ts';
+import type { ClusterNode } from '../node/cluster-node.ts';
+import { httpUrl } from '../replication/membership-report.ts';
+import { PeerClient } from '../replication/peers/peer-client.ts';
+import { Members } from '../storage/lifecycle/members/members.ts';
+import { RetentionRules } from '../storage/lifecycle/retention/rules.ts';
+import type { NodeNetwork } from './join-network.ts';
+import type { NodeData } from './open-data.ts';
+import type { Startup } from './startup.ts';
+
+/**
+ * Time limit for one request to another member, in milliseconds. It reads for some milliseconds to respond. Segments
+ * can take longer while they keep arriving.
+ */
+const requestMs = 5_000;
+/** Time between two looks at the members that gossip lists, in milliseconds. Retention runs as often. */
+const everyMs = 1_000;
+/** Members that change within this time are asked in one roll call, in milliseconds. */
+const gatherMs = 20;
+
+/** Creates what follows the other members, their clocks and their rules. `stopping` ends all requests to them. */
+export function createMembers(
+  { config, clock }: Startup,
+  { store }: NodeData,
+  { access }: NodeNetwork,
+  { replica }: ClusterNode,
+  stopping: AbortSignal,
+): Members {
+  const { pruneAfterSeconds, gossip, retention, queues } = config.node;
+  return new Members({
+    rules: new RetentionRules(retention),
+    pruneAfterSeconds,
+    voters: queues.voters,
+    forgetAfterMs: gossip.forgetAfterMs,
+    store: store.log,
+    views: store.views,
+    replica,
+    clock,
+    peerNamed(name) {
+      const member = replica.membership.reachable().find((one) => one.name === name);
+      if (member === undefined) return undefined;
+      const limit = new TransferLimit(clock, requestMs);
+      return new PeerClient({ name, http: httpUrl(member) }, access, stopping, limit);
+    },
+  });
+}
+
+export function askingMembers(members: Members, { driver, fitness }: ClusterNode): Task {
+  return {
+    name: 'asking the other members',
+    everyMs,
+    firstMs: 0,
+    async step() {
+      await members.watch();
+      fitness.events.emit('compared');
+      return Math.max(gatherMs, Math.min(everyMs, members.nextRollCallInMs));
+    },
+    hurryWith: (hurry) => driver.events.on('membersChanged', () => hurry(gatherMs)),
+  };
+}

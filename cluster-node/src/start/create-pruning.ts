@@ -1,0 +1,46 @@
+import { scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
+import type { Task } from '../background/scheduler.ts';
+import type { ClusterNode } from '../node/cluster-node.ts';
+import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
+import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
+import { Pruning, type PruningParts } from '../storage/lifecycle/pruning/pruning.ts';
+import type { NodeData } from './open-data.ts';
+import type { Startup } from './startup.ts';
+
+export function createPruning(
+  { config, metrics }: Startup,
+  { store, archived }: NodeData,
+  node: ClusterNode,
+  others: Pick<PruningParts, 'members' | 'comparison'>,
+): Pruning {
+  const pruning = new Pruning({
+    ...others,
+    pruneAfterSeconds: config.node.pruneAfterSeconds,
+    isArchiveOff: archived === undefined,
+    store: store.log,
+    views: store.views,
+    replica: node.replica,
+    checks: { hash: nodeTreeHash, verifier: nodeHeadVerifier },
+    onDamage: (damage) => node.suspect(damage),
+  });
+  const { counter, gauge } = scrapedMetrics(metrics);
+  counter(
+    'grapevine_pruned_entries_total',
+    'Erased entries that this node has pruned.',
+    () => pruning.report()?.prunedEntries ?? 0,
+  );
+  gauge(
+    'grapevine_pruning_held_up_by_members',
+    'Members that hold up pruning.',
+    () => pruning.report()?.heldUpBy.length ?? 0,
+  );
+  return pruning;
+}
+
+export function pruningEntries(pruning: Pruning): Task {
+  return {
+    name: 'pruning',
+    everyMs: pruning.everyMs,
+    step: async () => ((await pruning.prune()) ? 'more' : undefined),
+  };
+}
