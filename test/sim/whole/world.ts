@@ -64,7 +64,8 @@ export class World extends Surroundings {
       if (!(error instanceof GrapevineError)) throw error;
       this.story.note('call', `${what}: ${error.code} (${error.message})`);
       const code = expected.find((one) => one === error.code);
-      const isAllowed = code !== undefined || passing.test(error.code) || this.excuses.allowsError(error.code, startedMs);
+      const isAllowed =
+        code !== undefined || passing.test(error.code) || this.excuses.allowsError(error.code, startedMs);
       this.story.expect(isAllowed, 'calls fail only as the manual says', `${what}: ${error.code}`, what);
       return code ?? 'failed';
     }

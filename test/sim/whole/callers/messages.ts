@@ -1,8 +1,8 @@
-import { trueWallMs } from '../../node-clock.ts';
-import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
 import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import { splitCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
+import { hlcMs } from '@grapevine/shared/log/hlc.ts';
+import { trueWallMs } from '../../node-clock.ts';
 import type { Ledger, Sent } from '../model/ledger.ts';
 import { maxAgeMs, topics } from '../setting.ts';
 import { service, type World } from '../world.ts';

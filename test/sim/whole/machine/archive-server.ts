@@ -19,7 +19,8 @@ export class ArchiveServer {
     const { stored } = this;
     const closed = Promise.withResolvers<never>();
     closed.promise.catch(() => {});
-    const travel = (): Promise<void> => Promise.race([closed.promise, process.wait(this.callMs * this.#random.float())]);
+    const travel = (): Promise<void> =>
+      Promise.race([closed.promise, process.wait(this.callMs * this.#random.float())]);
     const call = async <Result>(work: () => Promise<Result>): Promise<Result> => {
       await travel();
       const result = await work();
