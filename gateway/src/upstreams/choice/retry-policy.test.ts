@@ -53,7 +53,7 @@ test('other requests are retried only if they were not sent', () => {
 
 test('a streamed body is retried only while it is unread and nothing was sent', () => {
   const request = Object.assign(new Readable({ read: () => {} }), { complete: true });
-  const body = new StreamedBody({ body: request, headers: {} } as never, [Buffer.from('a')], 1);
+  const body = new StreamedBody({ body: request, headers: {}, context: {} } as never, [Buffer.from('a')], 1);
   assert.equal(retryTargetAfter(refused, options({ body })), 'any-instance');
   assert.equal(retryTargetAfter(broke, options({ body })), 'none');
   body.read();
