@@ -25,10 +25,12 @@ export const messages: StartActivity = (world, ledger) => {
     const sent = recentIn(world, ledger, world.pick([...topics.kept, ...topics.expiring]), count);
     if (sent !== undefined) await act(world, ledger, sent);
   };
+  // Only complete blocks of 256 entries are archived or pruned. Without those, fewer messages make the run cheaper.
+  const publishers = world.setting.hasArchive || world.setting.prunes ? world.pick([1, 1, 3]) : 1;
   return {
     run: () =>
       Promise.all([
-        several(3, () => world.repeat(400, publishSome)),
+        several(publishers, () => world.repeat(500, publishSome)),
         world.repeat(500, withRecent(5, readBack)),
         world.repeat(1_000, withRecent(1_000, readBack)),
         world.repeat(2_000, withRecent(200, erase)),

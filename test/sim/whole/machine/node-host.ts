@@ -5,6 +5,7 @@ import { type AssembledNode, assembleNode } from '@grapevine/cluster-node/start/
 import type { Network, NodePorts } from '@grapevine/cluster-node/start/node-ports.ts';
 import { nodeStoreOn } from '@grapevine/cluster-node/storage/node-store.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { Registry } from 'prom-client';
 import { clusterKeys } from '../../cluster-keys.ts';
@@ -38,7 +39,7 @@ export class NodeHost implements Host {
     this.#world = world;
   }
 
-  /** Does nothing if a node runs. Like a supervisor, it restarts a node that asks for that. */
+  /** Does nothing if a node runs. Like a supervisor, it restarts a node that ends by itself. */
   start(): void {
     if (this.process !== undefined) return;
     const process = new SimProcess(this, this.#world.time);
@@ -53,7 +54,16 @@ export class NodeHost implements Host {
       await this.stop();
       this.start();
     };
-    run().catch((error: unknown) => this.#world.story.crashed(this.name, error));
+    run().catch((error: unknown) => {
+      // A new database cannot be created on a full disk, so that start fails.
+      if (!(error instanceof GrapevineError) || error.code !== 'DISK_FULL')
+        return this.#world.story.crashed(this.name, error);
+      this.#world.story.note('warning', `${this.name} cannot start: ${error.message}`);
+      process.setTimer(() => {
+        this.kill();
+        this.start();
+      }, 1_000);
+    });
   }
 
   kill(): void {
