@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync } from 'node:fs';
+import { nodeOptionsOf } from '@grapevine/shared/process/generated-code.js';
 import { restartCode } from '@grapevine/shared/process/lifecycle.ts';
 import { CommandError } from '../command-error.ts';
 import { defaultRestartPolicy, nextDelay } from './backoff.ts';
@@ -100,7 +101,8 @@ class Child implements Part {
       // Ctrl-C in a terminal signals the whole foreground process group. Children run in their own group, so that they
       // can be stopped in order.
       const child = spawn(program, args, {
-        env: environment,
+        // Without the flag, the child would start Node again, and lose its channel to this process.
+        env: { ...environment, NODE_OPTIONS: nodeOptionsOf(environment) },
         stdio: ['ignore', log.descriptor, log.descriptor, 'ipc'],
         detached: true,
       });

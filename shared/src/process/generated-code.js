@@ -17,12 +17,21 @@ export const noGeneratedCode = '--disallow-code-generation-from-strings';
  * @param {NodeJS.Process} host
  */
 export function forbidGeneratedCode(host) {
-  const options = host.env['NODE_OPTIONS'] ?? '';
-  if (!options.includes(noGeneratedCode)) host.env['NODE_OPTIONS'] = `${options} ${noGeneratedCode}`.trim();
+  host.env['NODE_OPTIONS'] = nodeOptionsOf(host.env);
   // A preloaded module may have replaced `Function`, and would do so after every restart.
   if (host.execArgv.at(-1) === noGeneratedCode || !canGenerateCode()) return;
   if (host.execve === undefined) throw new Error(`Start Node with ${noGeneratedCode}.`);
   host.execve(host.execPath, [host.execPath, ...host.execArgv, noGeneratedCode, ...host.argv.slice(1)], host.env);
+}
+
+/**
+ * Returns the `NODE_OPTIONS` of an environment, with the flag.
+ *
+ * @param {NodeJS.ProcessEnv} environment
+ */
+export function nodeOptionsOf(environment) {
+  const options = environment['NODE_OPTIONS'] ?? '';
+  return options.includes(noGeneratedCode) ? options : `${options} ${noGeneratedCode}`.trim();
 }
 
 function canGenerateCode() {
