@@ -30,7 +30,7 @@ const otherRoute = { name: 'other', path: '/other', upstream: 'shop', scopes: 'p
 const rate = { perSecond: 70, burst: 70 };
 
 /**
- * For each option that a reload applies: another value, and what may begin anew with it. A section stands for all its
+ * For each option that a reload applies: another value, and what changing it may reset. A section stands for all its
  * options if the gateway takes it as a whole. A function gets the URL of the upstream.
  */
 const changes = {

@@ -31,8 +31,8 @@ export interface AssembledNode {
 }
 
 /**
- * Builds a whole node and starts it: the only way to get one, in production, in the simulator and in tests. Throws the
- * errors of `openData` and `joinNetwork`, or `PORT_TAKEN`. After an error, everything is closed again.
+ * Builds a whole node and starts it, in production and in the simulator. Throws the errors of `openData` and
+ * `joinNetwork`, or `PORT_TAKEN`. After an error, everything is closed again.
  */
 export async function assembleNode(config: Config, ports: NodePorts): Promise<AssembledNode> {
   await using opened = new AsyncDisposableStack();

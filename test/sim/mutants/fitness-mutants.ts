@@ -10,7 +10,7 @@ const fitness = (condition: string): Patch => never('node/fitness.ts', condition
 const always = (find: string): Patch => ({ ...fitness(find), replace: 'true' });
 const mutant = (name: string, ...patches: Patch[]): Mutant => ({ name, patches, caughtBy: { simulation: 'whole' } });
 
-/** Faults that lie where two parts of a node meet, so that only whole nodes show them. */
+/** Faults that lie where two parts of a node meet. The simulation of whole nodes has to find them. */
 export const fitnessMutants: readonly Mutant[] = [
   mutant(
     'owns slots with other rules or unchecked holes',

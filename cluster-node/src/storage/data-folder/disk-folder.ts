@@ -11,7 +11,7 @@ import { databaseIdentity } from './database-identity.ts';
 /** Only the node's user may read its keys and messages. */
 const mode = 0o600;
 
-/** The data folder at `dataDir`. Whoever writes to it must hold its lock. */
+/** The data folder at `dataDir`. The caller must hold its lock to write to it. */
 export function diskFolder(dataDir: string): DataFolder {
   const pathOf = (name: string): string => join(dataDir, name);
   const change = (name: string, write: (path: string) => void): void => {

@@ -10,7 +10,7 @@ export interface Host {
 
 /**
  * One run of a program, and its clock. Everything from outside reaches the program through `run`. So a frozen one gets
- * its events late, and a killed one never goes on.
+ * its events late, and a killed one gets none.
  */
 export class SimProcess implements Clock {
   readonly host: Host;
