@@ -184,6 +184,8 @@ test('an outbox keeps the messages of one user until that user is back', async (
   await other.goto(gateway);
   await shows(other, 'Hello, ada');
   await other.evaluate(() => void grapevine.session.signOut({ atProvider: true }));
+  // The chat has a button of the same name as the provider's.
+  await other.waitForURL(`${provider.url}/**`);
   await other.getByRole('button', { name: 'Sign out' }).click();
   await shows(other, 'Not signed in');
   await other.close();
