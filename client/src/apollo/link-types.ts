@@ -27,4 +27,6 @@ export type Forward = (operation: Operation) => { subscribe(observer: Observer):
 /** What `createClient` of graphql-ws returns. */
 export interface SocketClient {
   subscribe(payload: { readonly query: string }, sink: Observer): () => void;
+  on?(event: string, listener: (socket: unknown) => void): unknown;
+  terminate?(): void;
 }

@@ -1,5 +1,8 @@
 /** `grapevine/apollo`: subscriptions without gaps or repeats for Apollo Client 3 and 4. */
 import { getOperationAST } from 'graphql';
+import { RecentIds } from '../react/recent-ids.ts';
+import { CachedLists } from './cached-lists.ts';
+import { closeWhenSilent } from './close-when-silent.ts';
 import type { Forward, Observer, Operation, SocketClient } from './link-types.ts';
 import { ReadPages } from './read-pages.ts';
 import { ResumedSubscription } from './resumed-subscription.ts';
@@ -8,9 +11,9 @@ import { ResumedSubscription } from './resumed-subscription.ts';
  * Returns the request handler for an `ApolloLink` that goes before the HTTP link. It sends subscriptions by `socket`, a
  * client of graphql-ws, and forwards other operations. `Observable` is the class that Apollo Client exports.
  *
- * `messageAdded` and `messageErased` start at their `since`, or else after the page that a query has read of the same
- * topic, or else at the present. They continue after their last event whenever the connection was lost. Only errors
- * that a retry cannot solve reach the application.
+ * `messageAdded` and `messageErased` start at their `since`, or else where the lists of the same topic in Apollo's cache
+ * end, or else at the present. They continue after their last event whenever the connection was lost or silent. Only
+ * errors that a retry cannot solve reach the application.
  *
  * @example
  * const socket = createClient({ url: 'wss://grapevine.example.org/graphql', connectionParams });
@@ -21,14 +24,17 @@ export function resumeSubscriptions(
   Observable: new (subscribe: (observer: Observer) => () => void) => unknown,
 ): <Request extends Operation, Results>(operation: Request, forward: (operation: Request) => Results) => Results {
   const pages = new ReadPages();
+  const erased = new RecentIds();
+  closeWhenSilent(socket);
   return <Request extends Operation, Results>(operation: Request, next: (operation: Request) => Results) => {
     const kind = getOperationAST(operation.query)?.operation;
     if (kind !== 'query' && kind !== 'subscription') return next(operation);
     // The link forwards only copies of `operation`, and Apollo's results are observables.
     const forward = next as unknown as Forward;
+    const lists = CachedLists.of(operation);
     return new Observable((observer) => {
       if (kind === 'query') return pages.read(operation, forward, observer);
-      const subscription = new ResumedSubscription(operation, forward, observer, socket, pages);
+      const subscription = new ResumedSubscription({ operation, forward, observer, socket, pages, lists, erased });
       subscription.start();
       return () => subscription.stop();
     }) as Results;

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parse } from 'graphql';
-import { withEventTokens, withPageTokens } from './position-fields.ts';
+import { withEventTokens, withPageField } from './position-fields.ts';
 
 const page = parse('query ($filter: MessageFilter) { messages(topic: "a", filter: $filter) { edges { cursor } } }');
 const added = parse('subscription ($filter: F) { messageAdded(topic: "a", filter: $filter) { message { id } } }');
 
 function continues(ofPage, ofSubscription) {
-  const [{ selection }] = withPageTokens({ query: page, variables: { filter: ofPage } }).pages;
-  return selection === withEventTokens({ query: added, variables: { filter: ofSubscription } }).selection;
+  const [{ selections }] = withPageField({ query: page, variables: { filter: ofPage } }, 'consistencyToken').pages;
+  return selections.messageAdded === withEventTokens({ query: added, variables: { filter: ofSubscription } }).selection;
 }
 
 test('a subscription continues a page with the same filter, however that is written', () => {

@@ -11,32 +11,45 @@ import {
 } from 'graphql';
 import type { Operation, Variables } from './link-types.ts';
 
-const resumableFields = ['messageAdded', 'messageErased'];
-/** What the server takes without `first` and `last`. */
-const defaultPageSize = 20;
+/** A document with the values of its variables. */
+export type Request = Pick<Operation, 'query' | 'variables'>;
+
+/** A text for each kind of subscription that can continue a page. */
+export type ByKind = Readonly<Record<'messageAdded' | 'messageErased', string>>;
 
 /** A page that a query reads. */
 export interface PageField {
   /** Its place in the result. */
   readonly path: readonly string[];
-  /** Equal for a page and a subscription with the same messages. */
-  readonly selection: string;
-  readonly size: number;
-  /** Whether it continues another page. */
-  readonly hasCursor: boolean;
+  /** Equal to the `selection` of the subscriptions that continue it. */
+  readonly selections: ByKind;
+}
+
+/** What the link uses of a page or an event. */
+interface Found {
+  readonly consistencyToken?: string;
+  readonly id?: string;
+  readonly message?: { readonly id?: string };
+  readonly edges?: readonly { readonly node?: { readonly id?: string } }[];
+  /** Where the subscriptions of a list continue. Only the cache has this field. */
+  readonly grapevinePositions?: ByKind | null;
 }
 
 export interface ResumableSubscription {
   readonly query: DocumentNode;
   readonly path: readonly string[];
+  readonly kind: keyof ByKind;
   readonly selection: string;
   /** The variable for `since`, and the application's own value. */
   readonly sinceName: string;
   readonly since: unknown;
 }
 
-/** Returns a query whose pages have tokens. Pages with `before` have only older messages, and are left out. */
-export function withPageTokens({ query, variables }: Operation): { query: DocumentNode; pages: PageField[] } {
+/** Returns a query whose pages have the field `added`. Pages with `before` have only older messages, and are left out. */
+export function withPageField(
+  { query, variables }: Request,
+  added: string,
+): { query: DocumentNode; pages: PageField[] } {
   const pages: PageField[] = [];
   const parents: FieldNode[] = [];
   const changed = visit(query, {
@@ -50,11 +63,11 @@ export function withPageTokens({ query, variables }: Operation): { query: Docume
         if (field.name.value !== 'messages' || !mayHaveEdges(field)) return undefined;
         const [parent] = parents;
         const ofParent = parent?.name.value === 'topic' ? argumentsOf(parent, variables)['name'] : undefined;
-        const { topic = ofParent, first, last, after, before, ...others } = argumentsOf(field, variables);
+        const { topic = ofParent, before, ...others } = argumentsOf(field, variables);
         if (topic === undefined || before != null) return undefined;
-        const size = Number(first ?? last ?? defaultPageSize);
-        pages.push({ path, selection: selectionOf({ topic, ...others }), size, hasCursor: after != null });
-        return withToken(field);
+        const messageAdded = selectionOf('messageAdded', { topic, ...others });
+        pages.push({ path, selections: { messageAdded, messageErased: selectionOf('messageErased', { topic }) } });
+        return withField(field, added);
       },
     },
   });
@@ -66,14 +79,15 @@ export function withEventTokens({ query, variables }: Operation): ResumableSubsc
   let found: Omit<ResumableSubscription, 'query'> | undefined;
   const withSince = visit(query, {
     Field(field) {
-      if (!resumableFields.includes(field.name.value) || found !== undefined) return undefined;
+      const kind = field.name.value;
+      if ((kind !== 'messageAdded' && kind !== 'messageErased') || found !== undefined) return undefined;
       const values = argumentsOf(field, variables);
       const own = field.arguments?.find(({ name }) => name.value === 'since');
       const sinceName = own?.value.kind === Kind.VARIABLE ? own.value.name.value : 'grapevineSince';
-      found = { path: [keyOf(field)], selection: selectionOf(values), sinceName, since: values['since'] };
+      found = { path: [keyOf(field)], kind, selection: selectionOf(kind, values), sinceName, since: values['since'] };
       const since = { kind: Kind.ARGUMENT, name: nameOf('since'), value: variableOf(sinceName) };
       const others = field.arguments?.filter((one) => one !== own) ?? [];
-      return { ...withToken(field), arguments: [...others, since] };
+      return { ...withField(field, 'consistencyToken'), arguments: [...others, since] };
     },
   });
   if (found === undefined) return undefined;
@@ -88,9 +102,9 @@ export function withEventTokens({ query, variables }: Operation): ResumableSubsc
   return { ...found, query: declared };
 }
 
-/** Returns the token of the page or event at `path` in the data of a result. */
-export function tokenAt(data: unknown, path: readonly string[]): string | undefined {
-  return path.reduce((parent, key) => Object(parent[key]), Object(data)).consistencyToken;
+/** Returns the page or event at `path` in the data of a result; an empty object if there is none. */
+export function objectAt(data: unknown, path: readonly string[]): Found {
+  return path.reduce((parent, key) => Object(parent[key]), Object(data));
 }
 
 /** A field with only `totalCount` or `pageInfo` shows no messages. Fragments are not inspected. */
@@ -98,10 +112,10 @@ function mayHaveEdges({ selectionSet }: FieldNode): boolean {
   return selectionSet?.selections.some((one) => one.kind !== Kind.FIELD || one.name.value === 'edges') === true;
 }
 
-function selectionOf({ topic, topics, filter, newestPerKey }: Variables): string {
+function selectionOf(kind: string, { topic, topics, filter, newestPerKey }: Variables): string {
   const { headers, ...others } = (filter ?? {}) as Variables;
   const names = [topic ?? [], topics ?? []].flat();
-  return JSON.stringify([names, membersOf(others), membersOf(headers), newestPerKey ?? false]);
+  return JSON.stringify([kind, names, membersOf(others), membersOf(headers), newestPerKey ?? false]);
 }
 
 /** Sorted, and without null, which the server takes as absent. */
@@ -120,9 +134,8 @@ function keyOf({ alias, name }: FieldNode): string {
 }
 
 /** Without an alias, because the server limits their number. It merges the field with the application's own. */
-function withToken(field: FieldNode): FieldNode {
-  const token: FieldNode = { kind: Kind.FIELD, name: nameOf('consistencyToken') };
-  const selections = [...(field.selectionSet?.selections ?? []), token];
+function withField(field: FieldNode, name: string): FieldNode {
+  const selections = [...(field.selectionSet?.selections ?? []), { kind: Kind.FIELD, name: nameOf(name) } as const];
   return { ...field, selectionSet: { kind: Kind.SELECTION_SET, selections } };
 }
 

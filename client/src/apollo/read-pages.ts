@@ -1,28 +1,17 @@
-import type { DocumentNode } from 'graphql';
 import type { Forward, Observer, Operation } from './link-types.ts';
-import { type PageField, tokenAt, withPageTokens } from './position-fields.ts';
+import { objectAt, type PageField, type ResumableSubscription, withPageField } from './position-fields.ts';
 
-/** The page that an application shows of some messages, which its subscriptions continue. */
-export interface ShownPage {
-  readonly token: string;
-  readonly size: number;
-  readonly query: DocumentNode;
-  /** The token of the last event since this page, by subscription. */
-  readonly reached: Map<string, string>;
-}
+/** Tokens to remember, about three for each room: more rooms than a user opens in one visit. */
+const maxTokens = 3_000;
 
-/** Selections to remember, each with a few tokens: more rooms than a user opens in one visit. */
-const maxSelections = 1_000;
-
-/** Follows an application's queries, to know where its subscriptions must start. */
+/** Gives the pages of an application's queries their positions, and remembers those that no watched list has. */
 export class ReadPages {
-  readonly #shown = new Map<string, ShownPage>();
+  readonly #tokens = new Map<string, string>();
   readonly #underWay = new Set<{ readonly pages: readonly PageField[]; readonly ended: Promise<void> }>();
-  readonly #listeners = new Set<(selection: string) => void>();
 
-  /** Forwards a query, and notes the tokens of its pages. Returns a function that cancels it. */
+  /** Forwards a query. Returns a function that cancels it. */
   read(operation: Operation, forward: Forward, observer: Observer): () => void {
-    const { query, pages } = withPageTokens(operation);
+    const { query, pages } = withPageField(operation, 'consistencyToken');
     let end = (): void => {};
     const ended = new Promise<void>((resolve) => {
       end = () => {
@@ -35,7 +24,7 @@ export class ReadPages {
     this.#underWay.add(reading);
     const subscription = results.subscribe({
       next: (result) => {
-        for (const page of pages) this.#note(page, operation.query, tokenAt(result.data, page.path));
+        for (const page of pages) this.#note(page, result.data);
         observer.next(result);
       },
       error: (error) => observer.error(error),
@@ -48,32 +37,30 @@ export class ReadPages {
     };
   }
 
-  /** Resolves when the queries for these messages that are under way have ended. */
-  async settled(selection: string): Promise<void> {
-    const awaited = [...this.#underWay].filter(({ pages }) => pages.some((page) => page.selection === selection));
-    await Promise.all(awaited.map(({ ended }) => ended));
+  /** The ends of the queries that are reading a page for this subscription. */
+  underWay({ kind, selection }: ResumableSubscription): Promise<void>[] {
+    const fits = ({ selections }: PageField): boolean => selections[kind] === selection;
+    return [...this.#underWay].filter(({ pages }) => pages.some(fits)).map(({ ended }) => ended);
   }
 
-  shown(selection: string): ShownPage | undefined {
-    return this.#shown.get(selection);
+  /** Returns a remembered token. That of a selection is the token of its latest page. */
+  recall(key: string): string | undefined {
+    return this.#tokens.get(key);
   }
 
-  /** Calls `listener` when the query of a shown page is fetched again, until the returned function is called. */
-  onReplaced(listener: (selection: string) => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+  remember(key: string, token: string): void {
+    this.#tokens.delete(key);
+    this.#tokens.set(key, token);
+    const [oldest = ''] = this.#tokens.keys();
+    if (this.#tokens.size > maxTokens) this.#tokens.delete(oldest);
   }
 
-  /** Apollo does not say which query a subscription updates. The largest page is the list, and a smaller a preview. */
-  #note({ selection, size, hasCursor }: PageField, query: DocumentNode, token: string | undefined): void {
-    const before = this.#shown.get(selection);
-    const isContinued = hasCursor && before?.query === query;
-    if (token === undefined || (!isContinued && size < (before?.size ?? 0))) return;
-    this.#shown.delete(selection);
-    this.#shown.set(selection, { token, size, query, reached: new Map() });
-    const [oldest = ''] = this.#shown.keys();
-    if (this.#shown.size > maxSelections) this.#shown.delete(oldest);
-    if (before?.query === query && !hasCursor) for (const listener of this.#listeners) listener(selection);
+  #note({ path, selections }: PageField, data: unknown): void {
+    const page = objectAt(data, path);
+    const token = page.consistencyToken;
+    if (token === undefined) return;
+    Reflect.set(page, 'grapevinePositions', { messageAdded: token, messageErased: token });
+    for (const selection of Object.values(selections)) this.remember(selection, token);
   }
 }
 

@@ -1,93 +1,119 @@
 import { parse, print } from 'graphql';
 import { present } from '../documents/texts.ts';
+import type { RecentIds } from '../react/recent-ids.ts';
+import { commonToken, covers } from '../reading/consistency.ts';
+import { pauseMs } from '../transport/retry.ts';
+import type { CachedLists } from './cached-lists.ts';
 import type { Forward, Observer, Operation, Result, SocketClient, Variables } from './link-types.ts';
-import { type ResumableSubscription, tokenAt, withEventTokens } from './position-fields.ts';
+import { objectAt, type ResumableSubscription, withEventTokens } from './position-fields.ts';
 import { changed, type ReadPages } from './read-pages.ts';
 
-/** Milliseconds before the first retry, and before any later one. Each is shortened by up to half, at random. */
-const firstDelayMs = 250;
-const longestDelayMs = 10_000;
 /** The close codes of graphql-ws for an invalid message, refused credentials and the wrong subprotocol. */
 const finalCloseCodes: readonly unknown[] = [4004, 4400, 4401, 4403, 4406, 4409, 4429];
 /** A token of any page stands for the present in all topics. */
 const presentTopic = 'grapevine';
 
+interface Parts {
+  readonly operation: Operation;
+  readonly forward: Forward;
+  readonly observer: Observer;
+  readonly socket: SocketClient;
+  readonly pages: ReadPages;
+  readonly lists: CachedLists | undefined;
+  /** Erasures have a subscription of their own, so one can arrive before its message. */
+  readonly erased: RecentIds;
+}
+
 /** One subscription of an application, over as many connections as it takes. */
 export class ResumedSubscription {
-  readonly #operation: Operation;
-  readonly #forward: Forward;
-  readonly #observer: Observer;
-  readonly #socket: SocketClient;
-  readonly #pages: ReadPages;
+  readonly #parts: Parts;
   readonly #resumable: ResumableSubscription | undefined;
   readonly #query: string;
-  /** Tells it from other subscriptions to the same messages. */
-  readonly #key: string;
   /** graphql-ws subscribes again with this object after it has reconnected, so the last token is kept in it. */
   readonly #variables: Variables;
   /** Ends the current step: a wait, a query or a subscription. */
   #cancel: () => void = () => {};
-  #stopListening: () => void = () => {};
+  #stopListening: (() => void) | undefined;
   #failures = 0;
+  /** The token after its last event. Undefined until it has begun, and if it has its own `since`. */
+  #position: string | undefined;
+  /** Its document, its variables and the token at which it has begun. */
+  #key = '';
+  /** Whether the application writes its events to lists of the cache. Undefined until an event has shown it. */
+  #updatesLists: boolean | undefined;
+  /** By list, the position for which events were repeated. What the list still lacks then, the application leaves out. */
+  readonly #repeatedFrom = new Map<string, string>();
 
-  constructor(operation: Operation, forward: Forward, observer: Observer, socket: SocketClient, pages: ReadPages) {
-    this.#operation = operation;
-    this.#forward = forward;
-    this.#observer = observer;
-    this.#socket = socket;
-    this.#pages = pages;
-    this.#resumable = withEventTokens(operation);
-    this.#query = print(this.#resumable?.query ?? operation.query);
-    this.#key = this.#query + JSON.stringify(operation.variables);
-    this.#variables = { ...operation.variables };
+  constructor(parts: Parts) {
+    this.#parts = parts;
+    this.#resumable = withEventTokens(parts.operation);
+    this.#query = print(this.#resumable?.query ?? parts.operation.query);
+    this.#variables = { ...parts.operation.variables };
   }
 
   start(): void {
     const resumable = this.#resumable;
     if (resumable === undefined) this.#subscribe();
     else if (resumable.since != null) this.#continueAt(resumable.since);
-    // A component starts its query and its subscription in the same turn, in any order.
-    else this.#after(0, () => void this.#continuePage(resumable.selection));
+    else {
+      // Apollo lets a new component share a subscription that is under way, without telling the link.
+      this.#stopListening = this.#parts.lists?.onList(resumable, (position, isNewPage) => {
+        if (isNewPage || this.#updatesLists !== false) this.#goBackTo(position);
+      });
+      // A component starts its query and its subscription in the same turn, in any order.
+      this.#after(0, () => this.#afterQueries(resumable, () => this.#begin(resumable)));
+    }
   }
 
   stop(): void {
     this.#cancel();
-    this.#stopListening();
+    this.#stopListening?.();
   }
 
-  async #continuePage(selection: string): Promise<void> {
+  #afterQueries(resumable: ResumableSubscription, step: () => void): void {
     let isCancelled = false;
+    this.#cancel();
     this.#cancel = () => {
       isCancelled = true;
     };
-    await this.#pages.settled(selection);
-    if (isCancelled) return;
-    const continueShown = (): void => {
-      const page = this.#pages.shown(selection);
-      this.#cancel();
-      if (page === undefined) this.#askForPresent(selection);
-      else this.#continueAt(page.reached.get(this.#key) ?? page.token);
-    };
-    this.#stopListening();
-    // A page that replaces the list may lack events that were delivered, and contain others that were not.
-    this.#stopListening = this.#pages.onReplaced((replaced) => replaced === selection && continueShown());
-    continueShown();
+    void Promise.all(this.#parts.pages.underWay(resumable)).then(() => isCancelled || step());
+  }
+
+  /** Apollo does not say which lists a subscription updates, so it begins where none of them misses an event. */
+  #begin(resumable: ResumableSubscription, present?: string): void {
+    const { lists, pages, operation } = this.#parts;
+    const positions = lists?.watched(resumable).filter((position) => position !== undefined) ?? [];
+    const start = positions.length > 0 ? positions.reduce(commonToken) : (pages.recall(resumable.selection) ?? present);
+    if (start === undefined) this.#askForPresent(resumable);
+    else {
+      this.#key = this.#query + JSON.stringify(operation.variables) + start;
+      this.#position = pages.recall(this.#key) ?? start;
+      this.#continueAt(this.#position);
+    }
+  }
+
+  /** Repeats the events that a list at `position` lacks. Lists that have them ignore them. */
+  #goBackTo(position: string): void {
+    if (this.#position === undefined || covers(position, this.#position)) return;
+    this.#position = commonToken(position, this.#position);
+    this.#cancel();
+    this.#continueAt(this.#position);
   }
 
   /** Without a token, a connection that is lost before the first event would skip what is published meanwhile. */
-  #askForPresent(selection: string): void {
+  #askForPresent(resumable: ResumableSubscription): void {
     const query = { query: parse(present), variables: { topic: presentTopic }, extensions: {} };
-    const asking = changed(this.#operation, { ...query, operationName: undefined, operationType: 'query' });
+    const asking = changed(this.#parts.operation, { ...query, operationName: undefined, operationType: 'query' });
     // A query that failed at first may have read its page meanwhile.
-    const retry = (): void => void this.#continuePage(selection);
+    const retry = (): void => this.#afterQueries(resumable, () => this.#begin(resumable));
     let isOpen = true;
     // The next step replaces `#cancel`, even if a link responds at once.
     const later = (step: () => void): void => queueMicrotask(() => isOpen && step());
-    const subscription = this.#forward(asking).subscribe({
+    const subscription = this.#parts.forward(asking).subscribe({
       next: (result) => {
-        const token = tokenAt(result.data, ['messages']);
+        const token = objectAt(result.data, ['messages']).consistencyToken;
         if (token === undefined) later(() => this.#onErrors(result, retry));
-        else later(() => this.#continueAt(this.#pages.shown(selection)?.token ?? token));
+        else later(() => this.#begin(resumable, token));
       },
       error: (error) => later(() => this.#onFailure(error, retry)),
       complete: () => {},
@@ -104,15 +130,15 @@ export class ResumedSubscription {
   }
 
   #subscribe(): void {
-    const { operationName, extensions } = this.#operation;
+    const { operationName, extensions } = this.#parts.operation;
     const payload = { query: this.#query, variables: this.#variables, operationName, extensions };
     const retry = (): void => this.#subscribe();
     let isOpen = true;
-    const dispose = this.#socket.subscribe(payload, {
-      next: (result) => isOpen && (result.data == null ? this.#onErrors(result, retry) : this.#deliver(result)),
+    const dispose = this.#parts.socket.subscribe(payload, {
+      next: (result) => isOpen && (result.data == null ? this.#onErrors(result, retry) : this.#receive(result)),
       error: (error) =>
         isOpen && (Array.isArray(error) ? this.#onErrors({ errors: error }, retry) : this.#onFailure(error, retry)),
-      complete: () => isOpen && this.#observer.complete(),
+      complete: () => isOpen && this.#parts.observer.complete(),
     });
     this.#cancel = () => {
       isOpen = false;
@@ -120,40 +146,65 @@ export class ResumedSubscription {
     };
   }
 
-  #deliver(result: Result): void {
+  #receive(result: Result): void {
     this.#failures = 0;
     const resumable = this.#resumable;
-    const token = resumable && tokenAt(result.data, resumable.path);
-    if (resumable !== undefined && token !== undefined) {
+    const { pages, lists, observer, erased } = this.#parts;
+    const { consistencyToken: token, id, message } = objectAt(result.data, resumable?.path ?? []);
+    const previous = this.#position;
+    if (resumable === undefined || token === undefined) observer.next(result);
+    else if (previous && pages.underWay(resumable).length > 0 && lists?.watched(resumable).includes(undefined)) {
+      // As during `resetStore`: `updateQuery` would get no list.
+      this.#afterQueries(resumable, () => this.#subscribe());
+    } else {
       this.#variables[resumable.sinceName] = token;
-      // Apollo's cache keeps the events, so a component that is shown again continues here.
-      if (resumable.since == null) this.#pages.shown(resumable.selection)?.reached.set(this.#key, token);
+      this.#position &&= token;
+      if (id !== undefined) erased.add(id);
+      // Erasures may be repeated, so each list keeps the position of its page for them.
+      if (previous === undefined || resumable.kind === 'messageErased' || !lists) observer.next(result);
+      else if (!erased.has(message?.id ?? '')) {
+        const isNext = (list: string, position: string): boolean => this.#isNext(list, position, previous, token);
+        lists.during({ selection: resumable.selection, token, id: message?.id, isNext }, () => observer.next(result));
+        if (this.#updatesLists === undefined && !lists.watched(resumable).includes(undefined))
+          this.#updatesLists = false;
+        // The application keeps the events elsewhere, so a component that is shown again continues here.
+        if (this.#updatesLists === false) pages.remember(this.#key, token);
+      }
     }
-    this.#observer.next(result);
+  }
+
+  /** Whether a list at `position` has all events before the one from `previous` to `token`. If not, repeats them. */
+  #isNext(list: string, position: string, previous: string, token: string): boolean {
+    this.#updatesLists = true;
+    const wasRepeated = this.#repeatedFrom.get(list) === position && this.#position === token;
+    if (wasRepeated || covers(position, previous)) return true;
+    this.#repeatedFrom.set(list, position);
+    this.#goBackTo(commonToken(position, previous));
+    return false;
   }
 
   #onErrors(result: Result, retry: () => void): void {
     const { retryable, retryAfter = 0 } = result.errors?.[0]?.extensions ?? {};
-    if (retryable === true) this.#retryLater(retry, Number(retryAfter) * 1_000);
+    if (retryable === true) this.#retryLater(retry, Number(retryAfter));
     else {
       // Each version of Apollo turns such a result into its own kind of error.
-      this.#observer.next(result);
-      this.#observer.complete();
+      this.#parts.observer.next(result);
+      this.#parts.observer.complete();
     }
   }
 
   /** `failure`: a close event, an error of the connection, or Apollo's error for the status of a response. */
   #onFailure(failure: unknown, retry: () => void): void {
     const { code, reason, statusCode } = Object(failure);
-    if (finalCloseCodes.includes(code)) this.#observer.error(new Error(`Socket closed with event ${code} ${reason}`));
-    else if (statusCode < 500 && statusCode !== 408 && statusCode !== 429) this.#observer.error(failure);
+    if (finalCloseCodes.includes(code))
+      this.#parts.observer.error(new Error(`Socket closed with event ${code} ${reason}`));
+    else if (statusCode < 500 && statusCode !== 408 && statusCode !== 429) this.#parts.observer.error(failure);
     else this.#retryLater(retry, 0);
   }
 
-  #retryLater(retry: () => void, atLeastMs: number): void {
-    const delayMs = Math.min(longestDelayMs, firstDelayMs * 2 ** this.#failures++) * (1 - Math.random() / 2);
+  #retryLater(retry: () => void, retryAfterSeconds: number): void {
     this.#cancel();
-    this.#after(Math.max(atLeastMs, delayMs), retry);
+    this.#after(pauseMs(this.#failures++, { retryAfterSeconds }), retry);
   }
 
   #after(ms: number, step: () => void): void {

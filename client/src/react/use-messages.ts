@@ -7,6 +7,7 @@ import { isJsonType, randomKey } from '../message.ts';
 import { editHeader, type ListedMessage, type WaitingMessage } from './message-list.ts';
 import { initialWindow, MessageWindow, type WindowValue } from './message-window.ts';
 import { useStores } from './provider.ts';
+import { requireContent } from './require-content.ts';
 import { requireTopic } from './require-topic.ts';
 import { useStore } from './use-store.ts';
 import type { WriteOptions } from './waiting-writes.ts';
@@ -21,7 +22,7 @@ export interface MessagesOptions<Body = unknown> {
 interface Writes<Body> {
   /**
    * Publishes a message with a key of its own, which is in `waiting` at once. Resolves when it is in the outbox, or
-   * without one, when it is stored. Rejects an empty text.
+   * without one, when it is stored. Rejects an empty text and empty bytes.
    */
   readonly send: (body: Body | Blob | Uint8Array, options?: WriteOptions) => Promise<void>;
   /**
@@ -88,8 +89,7 @@ function useWrites<Body>(topic: string | undefined, pageSize: number): Writes<Bo
   const stores = useStores();
   return useMemo(() => {
     const write = async (key: string, body: unknown, options: WriteOptions): Promise<void> => {
-      if (body === '')
-        throw new TypeError('An empty text would delete the key of the message. To delete one, call remove.');
+      requireContent(body);
       await stores.writes.publish(requireTopic(topic), key, body, options);
     };
     return {
@@ -97,6 +97,9 @@ function useWrites<Body>(topic: string | undefined, pageSize: number): Writes<Bo
       edit: async (message, body, options = {}) => {
         const { key, writtenAt } = message;
         if (key === undefined) throw new TypeError('A message without a key cannot be edited.');
+        if (message.topic !== requireTopic(topic)) {
+          throw new TypeError(`Expected a message of the topic ${topic}, found one of ${message.topic}.`);
+        }
         const contentType = options.contentType ?? (isSameKind(message, body) ? message.contentType : undefined);
         const headers = { ...(options.headers ?? ownHeaders(message)), [editHeader]: writtenAt.toISOString() };
         await write(key, body, { ...options, ...(contentType && { contentType }), headers });

@@ -3,6 +3,7 @@ import type { Message, StateSnapshot } from '../connect.ts';
 import type { BodyOf } from '../declared-types.ts';
 import type { WaitingMessage } from './message-list.ts';
 import { useStores } from './provider.ts';
+import { requireContent } from './require-content.ts';
 import { requireTopic } from './require-topic.ts';
 import { initialState, type StateMessage, type StateValue, StateView } from './state-view.ts';
 import { useStore } from './use-store.ts';
@@ -20,7 +21,7 @@ export interface LiveState<Body = unknown> {
   readonly error: Error | undefined;
   /**
    * Replaces the message of a key. `state` shows it at once, and goes back if it is refused. Resolves when it is in the
-   * outbox, or without one, when it is stored. Rejects an empty text.
+   * outbox, or without one, when it is stored. Rejects an empty text and empty bytes.
    */
   readonly set: (key: string, body: Body | Blob | Uint8Array, options?: WriteOptions) => Promise<void>;
   /**
@@ -67,7 +68,7 @@ export function useTopicState<Body = unknown, Name extends string = string>(
       stores.writes.publish(requireTopic(topic), requireKey(key), body, options);
     return {
       set: async (key, body, options = {}) => {
-        if (body === '') throw new TypeError('An empty text would delete the key. To do that, call remove.');
+        requireContent(body);
         await write(key, body, options);
       },
       update: async (key, change, options) => {

@@ -1,6 +1,6 @@
 import { errorFrom, GrapevineError } from '../client-error.ts';
-import { pingMs, type SilenceLimit } from './silence-limit.ts';
-import { checkMs } from './waking.ts';
+import { type Heartbeat, startHeartbeat } from './heartbeat.ts';
+import type { SilenceLimit } from './silence-limit.ts';
 
 /** Receives what the server sends for one subscription. After `end` nothing more comes. */
 export interface Listener {
@@ -54,17 +54,12 @@ export class LiveConnection {
   readonly ready: Promise<void>;
   readonly #socket: Socket;
   readonly #listeners = new Map<string, Listener>();
-  readonly #heartbeat: ReturnType<typeof setInterval>;
+  readonly #heartbeat: Heartbeat;
   /** Browsers restore a page from their back/forward cache only if it had no open connections. */
   readonly #leave = (): void => this.close();
-  readonly #silence: SilenceLimit;
-  /** Counted in pings instead of by the clock, because timers of hidden pages and suspended machines run late. */
-  #openPings = 0;
   #refuse: (error: GrapevineError) => void = () => undefined;
   #lastId = 0;
   #lingering: ReturnType<typeof setTimeout> | undefined;
-  /** Runs while `check` waits for a message. */
-  #checking: ReturnType<typeof setTimeout> | undefined;
   #isRetired = false;
   #isLost = false;
   /** Messages that could be sent at `#countedMs`: a token bucket. */
@@ -73,7 +68,6 @@ export class LiveConnection {
 
   /** Browsers cannot set headers on a WebSocket, so the `credential` is offered as a second subprotocol. */
   constructor(Socket: SocketConstructor, url: string, credential: string, silence: SilenceLimit) {
-    this.#silence = silence;
     this.#socket = new Socket(url, ['graphql-transport-ws', credential]);
     this.ready = new Promise((resolve, reject) => {
       this.#refuse = reject;
@@ -83,7 +77,7 @@ export class LiveConnection {
       this.#socket.onclose = () => this.#lose();
     });
     this.ready.catch(() => undefined);
-    this.#heartbeat = setInterval(() => this.#ping(), pingMs);
+    this.#heartbeat = startHeartbeat(silence, () => this.#send({ type: 'ping' }), this.#leave);
     globalThis.addEventListener?.('pagehide', this.#leave);
   }
 
@@ -118,12 +112,7 @@ export class LiveConnection {
 
   /** Pings the server. Unless it responds within `checkMs`, calls `onDead` and closes the connection. */
   check(onDead: () => void): void {
-    if (this.#isLost || this.#checking !== undefined) return;
-    this.#send({ type: 'ping' });
-    this.#checking = setTimeout(() => {
-      onDead();
-      this.close();
-    }, checkMs);
+    if (!this.#isLost) this.#heartbeat.check(onDead);
   }
 
   close(): void {
@@ -142,8 +131,7 @@ export class LiveConnection {
 
   #take(text: string, ready: () => void): void {
     const { type, id = '', payload } = JSON.parse(text) as ServerMessage;
-    this.#openPings = 0;
-    this.#endCheck();
+    this.#heartbeat.heard();
     if (type === 'connection_ack') ready();
     if (type === 'ping') this.#send({ type: 'pong' });
     if (type === 'next') {
@@ -183,25 +171,10 @@ export class LiveConnection {
     if (this.#socket.readyState === 1) this.#socket.send(JSON.stringify(message));
   }
 
-  #ping(): void {
-    if (this.#openPings++ < this.#silence.intervals) {
-      this.#send({ type: 'ping' });
-      return;
-    }
-    this.#silence.exceeded();
-    this.close();
-  }
-
-  #endCheck(): void {
-    clearTimeout(this.#checking);
-    this.#checking = undefined;
-  }
-
   #lose(): void {
     if (this.#isLost) return;
     this.#isLost = true;
-    clearInterval(this.#heartbeat);
-    this.#endCheck();
+    this.#heartbeat.stop();
     clearTimeout(this.#lingering);
     globalThis.removeEventListener?.('pagehide', this.#leave);
     const error = lostError();

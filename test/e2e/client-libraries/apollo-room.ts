@@ -1,4 +1,4 @@
-/** A room as Apollo's manual builds it: a query and `subscribeToMore`. It runs in Node and in browsers. */
+/** A room as the guide of release 0.5.0 builds it: a query and `subscribeToMore`. It runs in Node and in browsers. */
 
 import type * as Apollo from '@apollo/client';
 import { resumeSubscriptions } from '@grapevine/client/apollo/link.ts';
@@ -12,24 +12,32 @@ interface Added {
 }
 
 /** `apollo`: the exports of version 3 or 4. graphql-ws reconnects `retryAttempts` times before the link has to. */
-export function apolloRooms(apollo: typeof Apollo, gateway: string, token: string, retryAttempts: number) {
+export function apolloRooms(
+  apollo: typeof Apollo,
+  gateway: string,
+  token: string,
+  retryAttempts: number,
+  forQueries = gateway,
+) {
   const { ApolloClient, ApolloLink, gql, HttpLink, InMemoryCache, Observable } = apollo;
   const headers = { authorization: `Bearer ${token}` };
   const url = `${gateway}/web/graphql`;
   const retryWait = async (): Promise<void> => {};
   const socket = createClient({ url: url.replace('http', 'ws'), connectionParams: headers, retryAttempts, retryWait });
   const resuming = new ApolloLink(resumeSubscriptions(socket, Observable));
-  const link = ApolloLink.from([resuming, new HttpLink({ uri: url, headers })]);
+  const link = ApolloLink.from([resuming, new HttpLink({ uri: `${forQueries}/web/graphql`, headers })]);
   const client = new ApolloClient({ cache: new InMemoryCache(), link });
   const page = gql`query ($topic: String!, $last: Int!) {
     messages(topic: $topic, last: $last) { edges { node { id body } } } }`;
   const added = gql`subscription ($topic: String!) { messageAdded(topic: $topic) { message { id body } } }`;
 
-  function open(topic: string, show: (bodies: string[]) => void, last = 50) {
+  function open(topic: string, show: (bodies: string[]) => void, last = 50, onError = console.error) {
     const query = client.watchQuery<Page>({ query: page, variables: { topic, last } });
-    const watching = query.subscribe(({ data }) =>
-      show(data?.messages?.edges?.map((edge) => `${edge?.node?.body}`) ?? []),
-    );
+    const watching = query.subscribe({
+      next: ({ data, error }) =>
+        error ? onError(error) : show(data?.messages?.edges?.map((edge) => `${edge?.node?.body}`) ?? []),
+      error: onError,
+    });
     const follow = (): (() => void) =>
       query.subscribeToMore<Added>({
         document: added,
@@ -40,7 +48,7 @@ export function apolloRooms(apollo: typeof Apollo, gateway: string, token: strin
           return { messages: { ...messages, edges: [...messages.edges, edge] } };
         },
       });
-    return { follow, refetch: () => query.refetch(), close: () => watching.unsubscribe() };
+    return { follow, query, close: () => watching.unsubscribe() };
   }
   return { client, socket, added, open };
 }

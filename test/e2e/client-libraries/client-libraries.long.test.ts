@@ -202,45 +202,93 @@ for (const [version, apollo, retryAttempts] of [
       return { ...rooms, relay, topic, list, send, showsAll };
     }
 
-    test('continues a page, across cuts, a pause and a refetch', async (t) => {
-      const { open, client, relay, topic, list, send, showsAll } = await start(t);
+    test('fills the gap of a list that joins a subscription late', async (t) => {
+      const { open, topic, list, send, showsAll } = await start(t);
+      let previewed = [];
+      const preview = open(topic, (bodies) => (previewed = bodies), 3);
+      t.after(preview.close);
       await send('history');
-      const room = open(topic, list.show);
-      t.after(room.close);
+      const rooms = [open(topic, list.show), open(topic, () => {})];
+      for (const room of rooms) t.after(room.close);
       await showsAll();
-      await send('between query and subscription');
-      const preview = apollo.gql`query ($topic: String!) { messages(topic: $topic, last: 1) { edges { cursor } } }`;
-      await client.query({ query: preview, variables: { topic } });
-      relay.inject({ kind: 'cut', to: 'client', match: /messageAdded/ });
-      const stop = room.follow();
-      await showsAll();
-      relay.inject({ kind: 'cut', to: 'client', match: /messageAdded/ });
-      await send('lost on its way');
-      await showsAll();
-      assert.ok(!relay.isPending);
-      stop();
-      await send('while not shown');
-      t.after(room.follow());
-      await showsAll();
-      relay.inject({ kind: 'silence', to: 'client', match: /messageAdded/ });
-      await send('only in the new page');
-      await until('the event is lost', () => !relay.isPending);
-      await room.refetch();
-      relay.cut();
+      preview.follow();
+      await send('only in the preview');
+      await until('the preview has it', () => previewed.includes('only in the preview'));
+      for (const room of rooms) room.follow();
       await send('last');
       await showsAll();
     });
 
-    test('waits for a query that is under way', async (t) => {
-      const { open, relay, topic, list, send, showsAll } = await start(t);
-      await send('history');
-      relay.inject({ kind: 'delay', to: 'client', match: /edges/, delayMs: 500 });
+    test('holds events back while resetStore reads a list again', async (t) => {
+      const { open, client, relay, topic, list, send, showsAll } = await start(t);
       const room = open(topic, list.show);
       t.after(room.close);
-      t.after(room.follow());
+      room.follow();
+      for (const body of ['in the page', 'live']) await send(body).then(showsAll);
+      relay.inject({ kind: 'delay', to: 'client', match: /edges/, delayMs: 500 });
+      const reset = client.resetStore();
       await until('the page is on its way', () => !relay.isPending);
-      await send('after the page');
+      await send('during the reset');
+      await reset;
       await showsAll();
+    });
+
+    test('keeps the position of a list that gets older messages', async (t) => {
+      const { open, topic, list, send, showsAll } = await start(t);
+      for (const body of ['older', 'newer']) await send(body);
+      const room = open(topic, list.show, 1);
+      t.after(room.close);
+      const stop = room.follow();
+      await until('the page', () => list.bodies.length === 1);
+      await send('live');
+      await until('the event', () => list.bodies.length === 2);
+      stop();
+      const older = { __typename: 'MessageEdge', node: { __typename: 'Message', id: 'older', body: 'older' } };
+      room.query.updateQuery(({ messages }) => ({ messages: { ...messages, edges: [older, ...messages.edges] } }));
+      await send('while not followed');
+      room.follow();
+      await showsAll();
+    });
+
+    test('repeats nothing for an application that keeps the events itself', async (t) => {
+      const { open, client, added, topic, list, send, showsAll } = await start(t);
+      const { promise: loaded, resolve } = Promise.withResolvers();
+      const room = open(topic, () => room.query.getCurrentResult().data && resolve());
+      t.after(room.close);
+      await loaded;
+      for (const visit of ['first', 'second']) {
+        await send(`before the ${visit} visit`);
+        const events = client.subscribe({ query: added, variables: { topic } });
+        const subscription = events.subscribe(({ data }) => list.bodies.push(data.messageAdded.message.body));
+        await showsAll();
+        t.after(open(topic, () => {}).close);
+        await send(`in the ${visit} visit`);
+        await showsAll();
+        subscription.unsubscribe();
+      }
+    });
+
+    test('marks the whole list of members, also after a cut', async (t) => {
+      const { client, relay, topic } = await start(t);
+      const changes = [];
+      const follow = (text, next) => {
+        const query = apollo.gql(`subscription ($topic: String!) { ${text} }`);
+        const subscription = client.subscribe({ query, variables: { topic } }).subscribe(next);
+        t.after(() => subscription.unsubscribe());
+      };
+      follow('presenceChanged(topic: $topic) { isWholeList count }', ({ data }) => changes.push(data.presenceChanged));
+      await until('the first list', () => changes.length === 1);
+      follow('join(topic: $topic, session: "tab") { id }', () => {});
+      await until('the member', () => changes.length === 2);
+      relay.cut();
+      await until('the next list', () => changes.length > 2);
+      assert.equal(
+        changes
+          .slice(0, 3)
+          .map(({ isWholeList }) => isWholeList)
+          .join(),
+        'true,false,true',
+      );
     });
 
     test('without a page, loses nothing by a cut before the first event', async (t) => {

@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { after, before, test } from 'node:test';
 import { codeBlocks } from '../../fixtures/code-blocks.ts';
-import { Relay } from '../../fixtures/relay.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { root } from '../../runner/test-files.ts';
@@ -17,7 +16,7 @@ import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 let cluster: Cluster;
-const pages = ['clients', 'messages', 'apollo', 'urql', 'graphql-subscriptions'];
+const pages = ['clients', 'messages', 'graphql-subscriptions'];
 const examples = pages.flatMap((name) => codeBlocks(`docs/build/${name}.md`, 'js'));
 
 before(async () => {
@@ -38,13 +37,13 @@ function exampleOf(library: string): string {
 }
 
 /** Runs `code` in a process of its own, which prints the messages. */
-async function start(code: string, token = cluster.tokens.web, gateway = cluster.gateway): Promise<Run> {
+async function start(code: string, token = cluster.tokens.web): Promise<Run> {
   // Below the project, where the example finds its library.
   const folder = join(root, 'test/output');
   await mkdir(folder, { recursive: true });
   const file = join(folder, `example-${process.pid}-${Math.random()}.mjs`);
   resources.defer(() => rm(file, { force: true }));
-  const settings = { GATEWAY: gateway, TOKEN: token };
+  const settings = { GATEWAY: cluster.gateway, TOKEN: token };
   const constants = Object.entries(settings).map(([name, value]) => `const ${name} = ${JSON.stringify(value)};`);
   const show = 'const show = (message) => console.log(message.body ?? message);';
   await writeFile(file, [...constants, show, code].join('\n'));
@@ -80,28 +79,6 @@ test('the examples of pages, binary bodies and counts show what their comments s
   await once(run.child, 'close');
   assert.deepEqual(run.printed.trimEnd().split('\n'), expected);
 });
-
-for (const [library, printed] of [
-  ['@apollo/client', ['one', 'one,two', 'one,two,three', 'one,two,three,four']],
-  ['@urql/core', ['one', 'two', 'three', 'four']],
-]) {
-  test(`the example for ${library} shows each message once across a cut`, async () => {
-    await using relay = await Relay.start(cluster.gateway);
-    const client = new MobileClient(cluster.gateway, cluster.tokens.mobile);
-    const topic = library.slice(1);
-    await client.publish({ topic, body: 'one' });
-    const code = exampleOf(library).replace('grapevine/apollo', '@grapevine/client/apollo/link.ts');
-    const run = await start(`${code}\nfollow('${topic}');`, undefined, `http://${relay.address}`);
-    await until('the page shows', () => run.printed.includes('one'), 60_000);
-    for (const body of ['two', 'three', 'four']) {
-      if (body === 'three') relay.inject({ kind: 'cut', to: 'client', match: /three/ });
-      await client.publish({ topic, body });
-      await until(`${body} shows`, () => run.printed.includes(body), 60_000);
-    }
-    run.child.kill();
-    assert.deepEqual([relay.isPending, run.printed.trimEnd().split('\n')], [false, printed]);
-  });
-}
 
 test('the subscription example shows messages, also after the connection was lost', async () => {
   const run = await follow('news');

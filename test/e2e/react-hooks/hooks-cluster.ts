@@ -15,7 +15,7 @@ export interface HooksCluster {
   readonly gateway: string;
   readonly operator: Grapevine;
   /** By default, the token is that of an end user who may read and post everywhere. */
-  token(subject: string, scope?: string): Promise<string>;
+  token(subject: string, scope?: string, ttlSeconds?: number): Promise<string>;
   /** Returns a client that is closed with the cluster. */
   connect(options: Partial<ConnectOptions>): Grapevine;
   /** Publishes so much to a topic below `small/` that all its earlier messages expire, except `keptBytes` of them. */
@@ -23,10 +23,13 @@ export interface HooksCluster {
 }
 
 /** Starts Grapevine in one process, until `resources` are disposed. */
-export async function startHooksCluster(resources: AsyncDisposableStack): Promise<HooksCluster> {
+export async function startHooksCluster(resources: AsyncDisposableStack, nodes = 1): Promise<HooksCluster> {
   const { path: dataDir } = resources.use(await temporaryFolder());
-  const environment = { GRAPEVINE_NODE__RETENTION: JSON.stringify([{ topics: 'small/*', maxBytes: smallBytes }]) };
-  const cluster = resources.adopt(await startCluster({ dataDir, single: true, nodes: 1, environment }), stopCluster);
+  const environment = {
+    GRAPEVINE_NODE__RETENTION: JSON.stringify([{ topics: 'small/*', maxBytes: smallBytes }]),
+    GRAPEVINE_GATEWAY__AUTH__CLOCK_SKEW_SECONDS: '0',
+  };
+  const cluster = resources.adopt(await startCluster({ dataDir, single: true, nodes, environment }), stopCluster);
   const key = await readTokenKey(join(dataDir, 'secrets'), 'EdDSA');
   const clientOf = (options: Partial<ConnectOptions>): Grapevine =>
     resources.adopt(connect({ url: cluster.gateway, ...options }), (one) => one.close());
@@ -35,9 +38,9 @@ export async function startHooksCluster(resources: AsyncDisposableStack): Promis
     gateway: cluster.gateway,
     operator,
     connect: clientOf,
-    token(subject, scope = 'messages:read messages:post') {
+    token(subject, scope = 'messages:read messages:post', ttlSeconds = 3_600) {
       const scopes = scope.split(' ') as GrantedScope[];
-      const claims = { subject, scopes, ttlSeconds: 3_600, issuer: 'grapevine', audience: 'grapevine' };
+      const claims = { subject, scopes, ttlSeconds, issuer: 'grapevine', audience: 'grapevine' };
       return signToken(claims, 'EdDSA', key, systemClock, systemRandom);
     },
     async flood(topic, keptBytes = 0) {

@@ -22,6 +22,9 @@ const PresenceChangeType = builder.objectRef<PresenceChange>('PresenceChange').i
     updated: t.expose('updated', { type: [PresenceMemberType], extensions: { ...list } }),
     left: t.exposeIDList('left'),
     count: t.exposeInt('count', { description: 'All members, including those that are not listed.' }),
+    isWholeList: t.exposeBoolean('isWholeList', {
+      description: 'Whether `joined` replaces your list, as in the first result and after a lost connection.',
+    }),
   }),
 });
 

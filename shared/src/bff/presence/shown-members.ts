@@ -22,6 +22,8 @@ export interface PresenceChange {
   readonly left: readonly string[];
   /** All members, including those that are not listed. */
   readonly count: number;
+  /** Whether `joined` has all listed members. */
+  readonly isWholeList: boolean;
 }
 
 export const noMembers: MemberList = { count: 0, members: [] };
@@ -85,5 +87,6 @@ function changeBetween(before: MemberList, after: MemberList): PresenceChange {
     updated: changed.filter(({ id }) => states.has(id)),
     left: [...states.keys()].filter((id) => !remaining.has(id)),
     count: after.count,
+    isWholeList: before === noMembers,
   };
 }
