@@ -1,6 +1,6 @@
 /** `grapevine/apollo`: subscriptions without gaps or repeats for Apollo Client 3 and 4. */
 import { getOperationAST } from 'graphql';
-import { RecentIds } from '../react/recent-ids.ts';
+import { RecentIds } from '../reading/recent-ids.ts';
 import { CachedLists } from './cached-lists.ts';
 import { closeWhenSilent } from './close-when-silent.ts';
 import type { Forward, Observer, Operation, SocketClient } from './link-types.ts';

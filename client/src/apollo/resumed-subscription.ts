@@ -1,7 +1,7 @@
 import { parse, print } from 'graphql';
 import { present } from '../documents/texts.ts';
-import type { RecentIds } from '../react/recent-ids.ts';
 import { commonToken, covers } from '../reading/consistency.ts';
+import type { RecentIds } from '../reading/recent-ids.ts';
 import { pauseMs } from '../transport/retry.ts';
 import type { CachedLists } from './cached-lists.ts';
 import type { Forward, Observer, Operation, Result, SocketClient, Variables } from './link-types.ts';

@@ -1,6 +1,6 @@
 import type { Message, Page, PageOptions } from '../connect.ts';
+import { RecentIds } from '../reading/recent-ids.ts';
 import { type ListedMessage, listOf, nameOf } from './message-list.ts';
-import { RecentIds } from './recent-ids.ts';
 
 /**
  * After every 500 live versions, the history is cut back to its newest 500 listed messages. A tab that stays open

@@ -1,9 +1,9 @@
 import type { Erasure, Grapevine, Message } from '../connect.ts';
 import { merged } from '../reading/merged.ts';
+import { RecentIds } from '../reading/recent-ids.ts';
 import { pause, pauseMs } from '../transport/retry.ts';
 import { endedBy } from '../transport/when-aborted.ts';
 import { isEdit, nameOf } from './message-list.ts';
-import { RecentIds } from './recent-ids.ts';
 
 /** A badge has room for two digits, and each counted message has to be downloaded. */
 const maxCount = 99;

@@ -252,10 +252,9 @@ for (const [version, apollo, retryAttempts] of [
 
     test('repeats nothing for an application that keeps the events itself', async (t) => {
       const { open, client, added, topic, list, send, showsAll } = await start(t);
-      const { promise: loaded, resolve } = Promise.withResolvers();
-      const room = open(topic, () => room.query.getCurrentResult().data && resolve());
-      t.after(room.close);
-      await loaded;
+      await send('history');
+      t.after(open(topic, (bodies) => (list.bodies = list.bodies.length > 0 ? list.bodies : bodies)).close);
+      await showsAll();
       for (const visit of ['first', 'second']) {
         await send(`before the ${visit} visit`);
         const events = client.subscribe({ query: added, variables: { topic } });

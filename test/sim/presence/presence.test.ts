@@ -118,7 +118,7 @@ test('a large room is listed in part, and a change costs its readers only that c
   assert.deepEqual([Object.keys(atB.states()).length, atB.changes.at(-1).count], [listedMembers, 502]);
   await join(sim, a, 'late');
   await sim.run(300);
-  assert.deepEqual(atB.changes.at(-1), { joined: [], updated: [], left: [], count: 503 });
+  assert.deepEqual(atB.changes.at(-1), { joined: [], updated: [], left: [], count: 503, isWholeList: false });
   bob.end();
   await sim.run(300);
   const { joined, left, count } = atB.changes.at(-1);
