@@ -41,7 +41,7 @@ export class ResumedSubscription {
   #key = '';
   /** Whether the application writes its events to lists of the cache. Undefined until an event has shown it. */
   #updatesLists: boolean | undefined;
-  /** By list, the position for which events were repeated. What the list still lacks then, the application leaves out. */
+  /** By list, the position from which events were repeated. What it still lacks then, `updateQuery` leaves out. */
   readonly #repeatedFrom = new Map<string, string>();
 
   constructor(parts: Parts) {
@@ -152,25 +152,22 @@ export class ResumedSubscription {
     const { pages, lists, observer, erased } = this.#parts;
     const { consistencyToken: token, id, message } = objectAt(result.data, resumable?.path ?? []);
     const previous = this.#position;
-    if (resumable === undefined || token === undefined) observer.next(result);
-    else if (previous && pages.underWay(resumable).length > 0 && lists?.watched(resumable).includes(undefined)) {
-      // As during `resetStore`: `updateQuery` would get no list.
-      this.#afterQueries(resumable, () => this.#subscribe());
-    } else {
-      this.#variables[resumable.sinceName] = token;
-      this.#position &&= token;
-      if (id !== undefined) erased.add(id);
-      // Erasures may be repeated, so each list keeps the position of its page for them.
-      if (previous === undefined || resumable.kind === 'messageErased' || !lists) observer.next(result);
-      else if (!erased.has(message?.id ?? '')) {
-        const isNext = (list: string, position: string): boolean => this.#isNext(list, position, previous, token);
-        lists.during({ selection: resumable.selection, token, id: message?.id, isNext }, () => observer.next(result));
-        if (this.#updatesLists === undefined && !lists.watched(resumable).includes(undefined))
-          this.#updatesLists = false;
-        // The application keeps the events elsewhere, so a component that is shown again continues here.
-        if (this.#updatesLists === false) pages.remember(this.#key, token);
-      }
-    }
+    const isListMissing = (): boolean => !!resumable && !!lists?.watched(resumable).includes(undefined);
+    if (resumable === undefined || token === undefined) return void observer.next(result);
+    // As during `resetStore`, when `updateQuery` would get no list.
+    const mustWait = previous !== undefined && pages.underWay(resumable).length > 0 && isListMissing();
+    if (mustWait) return void this.#afterQueries(resumable, () => this.#subscribe());
+    this.#variables[resumable.sinceName] = token;
+    this.#position &&= token;
+    if (id !== undefined) erased.add(id);
+    // Erasures may be repeated, so each list keeps the position of its page for them.
+    if (previous === undefined || resumable.kind === 'messageErased' || !lists) return void observer.next(result);
+    if (erased.has(message?.id ?? '')) return;
+    const isNext = (list: string, position: string): boolean => this.#isNext(list, position, previous, token);
+    lists.during({ selection: resumable.selection, token, id: message?.id, isNext }, () => observer.next(result));
+    if (this.#updatesLists === undefined && !isListMissing()) this.#updatesLists = false;
+    // The application keeps the events elsewhere, so a component that is shown again continues here.
+    if (this.#updatesLists === false) pages.remember(this.#key, token);
   }
 
   /** Whether a list at `position` has all events before the one from `previous` to `token`. If not, repeats them. */
@@ -196,9 +193,9 @@ export class ResumedSubscription {
   /** `failure`: a close event, an error of the connection, or Apollo's error for the status of a response. */
   #onFailure(failure: unknown, retry: () => void): void {
     const { code, reason, statusCode } = Object(failure);
-    if (finalCloseCodes.includes(code))
-      this.#parts.observer.error(new Error(`Socket closed with event ${code} ${reason}`));
-    else if (statusCode < 500 && statusCode !== 408 && statusCode !== 429) this.#parts.observer.error(failure);
+    const { observer } = this.#parts;
+    if (finalCloseCodes.includes(code)) observer.error(new Error(`Socket closed with event ${code} ${reason}`));
+    else if (statusCode < 500 && statusCode !== 408 && statusCode !== 429) observer.error(failure);
     else this.#retryLater(retry, 0);
   }
 

@@ -20,7 +20,7 @@ const quietMs = 45_000;
  * then opens the view again.
  */
 const failedQuery =
-  /fetch failed|terminated|timeout|status code 401|token has expired|Store reset|message%22%3A(42|96)%2C/i;
+  /fetch failed|terminated|timeout|status code (401|50)|\[Network\]|Store reset|message%22%3A(42|96)%2C/i;
 const otherQuery = gql`query ($topic: String!) { messages(topic: $topic, last: 100) { edges { node { id author } } } }`;
 
 interface OpenView {
@@ -36,9 +36,10 @@ export async function playVisit(cluster: HooksCluster, client: Client, seed: num
   const user = crypto.randomUUID();
   const lastingToken = await cluster.token(user);
   // All early tokens expire at one time, so that even on a busy machine the next one is valid.
-  const expiryMs = Date.now() + 3_000 + 1_000 * (seed % 4);
+  const now = (): number => Math.floor(Date.now() / 1_000);
+  const expiry = now() + 3 + (seed % 4);
   const getToken = async (): Promise<string> => {
-    const seconds = Math.floor((expiryMs - Date.now()) / 1_000);
+    const seconds = expiry - now();
     return seconds > 0 ? cluster.token(user, undefined, seconds) : lastingToken;
   };
   const access = { url: `http://${relay.address}`, safeUrl: cluster.gateway, getToken, lastingToken };
