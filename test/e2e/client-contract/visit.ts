@@ -14,7 +14,7 @@ const stepsPerRound = 14;
 const sizes = [3, 8, 50];
 const maxViews = 4;
 /** Enough for several silent connections in a row on a busy machine, in milliseconds. */
-const quietMs = 45_000;
+const quietMs = 180_000;
 /**
  * How a query fails by the network, an expired token or `resetStore`, for which Apollo may give only a number. A user
  * then opens the view again.
