@@ -35,7 +35,8 @@ export function presenceService(ports: Ports): ServiceImpl<typeof PresenceServic
     },
     async *watchMembers({ topic }, context) {
       const reader = await presence.changes(callerOf(context, 'readPage'), topic);
-      const changes = stream(context, reader, ({ count }) => ({ joined: [], updated: [], left: [], count }));
+      const noChange = { joined: [], updated: [], left: [], isWholeList: false };
+      const changes = stream(context, reader, ({ count }) => ({ ...noChange, count }));
       for await (const { joined, updated, left, count } of changes) {
         yield { joined: joined.map(memberView), updated: updated.map(memberView), left: [...left], count };
       }

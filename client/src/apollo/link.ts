@@ -11,9 +11,9 @@ import { ResumedSubscription } from './resumed-subscription.ts';
  * Returns the request handler for an `ApolloLink` that goes before the HTTP link. It sends subscriptions by `socket`, a
  * client of graphql-ws, and forwards other operations. `Observable` is the class that Apollo Client exports.
  *
- * `messageAdded` and `messageErased` start at their `since`, or else where the lists of the same topic in Apollo's cache
- * end, or else at the present. They continue after their last event whenever the connection was lost or silent. Only
- * errors that a retry cannot solve reach the application.
+ * `messageAdded` and `messageErased` start at their `since`, or else where the cached lists of the same topic end, or
+ * else at the present. They continue after their last event whenever the connection was lost or silent. Only errors
+ * that a retry cannot solve reach the application.
  *
  * @example
  * const socket = createClient({ url: 'wss://grapevine.example.org/graphql', connectionParams });

@@ -45,7 +45,7 @@ export interface ResumableSubscription {
   readonly since: unknown;
 }
 
-/** Returns a query whose pages have the field `added`. Pages with `before` have only older messages, and are left out. */
+/** Returns a query whose pages have the field `added`. Those with `before` have only older messages, and do not. */
 export function withPageField(
   { query, variables }: Request,
   added: string,
