@@ -58,7 +58,7 @@ export function createSharedParts(
     currentApp,
     currentCache,
     requestMetrics: new GatewayMetrics(metrics),
-    fleet: new UpstreamFleet({ clock, random, tls, currentInstances }),
+    fleet: new UpstreamFleet({ clock, random, tls, logger, currentInstances }),
     discovery: new Discovery(logger),
     cellKeys: new CellKeys({ rotateAfterMs, clock, logger }),
     signInKeys: new KeyFiles({ rotateAfterMs: signInRotateAfterMs, clock, logger }),

@@ -31,6 +31,7 @@ export interface InstanceReport {
 const reasons = {
   sound: 'it passes its health checks, and fails no more requests than the others',
   suspect: 'it has failed more requests than the others, or returns after an ejection',
+  starting: 'it has not passed a health check since it was added or restarted',
   ejected: 'it has failed or delayed requests that another instance would have served',
   broken: 'many of its requests have failed, and so has the health check that they caused',
   unhealthy: 'it fails its health checks',

@@ -4,6 +4,7 @@ import { problemHeaders, problemOf } from '@grapevine/shared/contracts/problem.t
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Logger } from 'pino';
 import { lingeringClose } from '../http/linger.ts';
+import { keepsUploading } from '../limit/upload-progress.ts';
 import { notEncoded } from '../routes/request-target.ts';
 import type { Http1Request, Http1Response } from './http1-exchange.ts';
 import type { Pipelining } from './steps/pipelining.ts';
@@ -23,7 +24,7 @@ export type EdgeServer = Server<typeof Http1Request, typeof Http1Response>;
  */
 export function handleProtocolErrors(server: EdgeServer, pipelining: Pipelining, logger: Logger): void {
   const refused = new WeakSet<Duplex>();
-  server.on('clientError', (error: NodeJS.ErrnoException, socket) => {
+  const refuse = (error: NodeJS.ErrnoException, socket: Duplex): void => {
     // The parser reports another error for every byte that arrives while the response is being sent.
     if (refused.has(socket)) return;
     refused.add(socket);
@@ -36,6 +37,21 @@ export function handleProtocolErrors(server: EdgeServer, pipelining: Pipelining,
     logger.debug({ code: problem.code, reason: error.code }, 'a connection broke the protocol');
     if (cannotRespond || !socket.writable) socket.destroy();
     else sendError(socket, problem);
+  };
+  server.on('clientError', (error: NodeJS.ErrnoException, socket) => {
+    const request = error.code === 'ERR_HTTP_REQUEST_TIMEOUT' ? pipelining.latest(socket)?.request : undefined;
+    if (request === undefined || request.complete) return refuse(error, socket);
+    // Node reports the timeout of a request only once.
+    const check = (): void => {
+      if (request.complete || socket.destroyed) return;
+      if (keepsUploading(request, server.requestTimeout)) timer = setTimeout(check, server.requestTimeout);
+      else refuse(error, socket);
+    };
+    let timer: NodeJS.Timeout | undefined;
+    const stop = (): void => clearTimeout(timer);
+    socket.once('close', stop);
+    request.body.once('end', () => socket.off('close', stop)).once('end', stop);
+    check();
   });
   server.on('connect', (_request, socket) => {
     sendError(socket, new GrapevineError('METHOD_NOT_ALLOWED', 'The gateway does not support CONNECT.'));

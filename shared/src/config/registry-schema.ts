@@ -21,7 +21,9 @@ export const dnsQuestion = {
     .min(100)
     .max(3_600_000)
     .default(30_000)
-    .describe('Milliseconds between two queries. Higher: fewer queries, but new instances are discovered later.'),
+    .describe(
+      'Longest time between two queries. A and AAAA records are queried again after their TTL if that is shorter, but at most once a second. Higher: fewer queries, but new instances are discovered later.',
+    ),
   servers: z
     .array(z.string().regex(serverPattern, notServer).refine(isServer, notServer))
     .min(1)

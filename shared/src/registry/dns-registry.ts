@@ -13,7 +13,7 @@ export interface DnsRegistryOptions {
   readonly port?: number | undefined;
   /** The address family to which this process can send: A records for 4, AAAA records for 6. */
   readonly family: 4 | 6 | 'both';
-  /** Milliseconds between a response and the next query. */
+  /** Most milliseconds between a response and the next query. A shorter TTL of A or AAAA records comes first. */
   readonly intervalMs: number;
   /** Name servers as `address:port`; by default those of the system. */
   readonly servers?: readonly string[] | undefined;
@@ -24,11 +24,13 @@ export interface DnsRegistryOptions {
 
 /** Timeout of a query in milliseconds, and number of attempts. */
 const queryLimits = { timeout: 2_000, tries: 2 } as const;
+/** Shortest time between two queries that a TTL causes, and between two that `refresh` does. */
+const minPauseMs = 1_000;
 
 /**
- * Peers from DNS, which is queried at an interval. A failure, an empty response or an invalid address does not change
- * the list. If the first query fails, the process starts without peers, because the name may only exist once this
- * process is running.
+ * Peers from DNS, which is queried again when its records expire. A failure, an empty response or an invalid address
+ * does not change the list. If the first query fails, the process starts without peers, because the name may only exist
+ * once this process is running.
  */
 export class DnsRegistry implements PeerRegistry {
   readonly name = 'DNS registry';
@@ -38,6 +40,10 @@ export class DnsRegistry implements PeerRegistry {
   #peers: readonly PeerAddress[] = [];
   #timer: NodeJS.Timeout | undefined;
   #stopped = false;
+  #querying: Promise<void> | undefined;
+  #refreshedMs = -Infinity;
+  /** Of the last addresses. Node does not report the TTL of SRV records. */
+  #ttlMs = Infinity;
   /** The last logged problem, so that it is not logged again at every interval. */
   #lastProblem: string | undefined;
   /** The name, with its domain of the search list, that had records last. */
@@ -64,11 +70,24 @@ export class DnsRegistry implements PeerRegistry {
     return () => this.#listeners.delete(listener);
   }
 
+  refresh(): Promise<void> | undefined {
+    if (this.#stopped || this.#querying !== undefined) return this.#querying;
+    if (performance.now() - this.#refreshedMs < minPauseMs) return undefined;
+    this.#refreshedMs = performance.now();
+    return this.#startQuery();
+  }
+
   async stop(): Promise<void> {
     this.#stopped = true;
     clearTimeout(this.#timer);
     this.#listeners.clear();
     this.#resolver.cancel();
+  }
+
+  #startQuery(): Promise<void> {
+    clearTimeout(this.#timer);
+    this.#querying = this.#query();
+    return this.#querying;
   }
 
   async #query(): Promise<void> {
@@ -81,7 +100,9 @@ export class DnsRegistry implements PeerRegistry {
         logger.error({ asked: name, reason }, 'DNS returned no usable peers');
       this.#lastProblem = reason;
     }
-    if (!this.#stopped) this.#timer = setTimeout(() => void this.#query(), intervalMs);
+    this.#querying = undefined;
+    const pauseMs = Math.min(intervalMs, Math.max(minPauseMs, this.#ttlMs));
+    if (!this.#stopped) this.#timer = setTimeout(() => void this.#startQuery(), pauseMs);
   }
 
   /**
@@ -130,15 +151,16 @@ export class DnsRegistry implements PeerRegistry {
       return records.map(({ name: host, port: at, priority, weight }) => ({ host, port: at, priority, weight }));
     }
     const queries = [
-      ...(family === 6 ? [] : [this.#resolver.resolve4(name)]),
-      ...(family === 4 ? [] : [this.#resolver.resolve6(name)]),
+      ...(family === 6 ? [] : [this.#resolver.resolve4(name, { ttl: true })]),
+      ...(family === 4 ? [] : [this.#resolver.resolve6(name, { ttl: true })]),
     ];
     const found = await Promise.allSettled(queries);
     // Many hosts only have addresses of one family.
     const hosts = found.flatMap((response) => (response.status === 'fulfilled' ? response.value : []));
     // If there are none, fail with the error of the first query.
     if (hosts.length === 0) await queries[0];
-    return hosts.map((host) => ({ host, port }));
+    this.#ttlMs = 1_000 * Math.min(...hosts.map(({ ttl }) => ttl));
+    return hosts.map(({ address }) => ({ host: address, port }));
   }
 
   #update(peers: readonly PeerAddress[]): void {

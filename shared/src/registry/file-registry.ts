@@ -1,7 +1,7 @@
 import type { Logger } from 'pino';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { WatchedFiles } from '../files/watched-files.ts';
-import { distinctPeers, type PeerAddress, parsePeerAddress, samePeers } from './peer-address.ts';
+import { distinctPeers, maxWeight, type PeerAddress, parsePeerAddress, samePeers } from './peer-address.ts';
 import type { PeerRegistry, PeersListener } from './peer-registry.ts';
 
 export interface FileRegistryOptions {
@@ -11,7 +11,10 @@ export interface FileRegistryOptions {
   readonly pollMs?: number;
 }
 
-/** Peers from a watched file with one `host:port` per line. Blank lines and text after a `#` are ignored. */
+/**
+ * Peers from a watched file with one `host:port` or `host:port weight=N` per line. Blank lines and text after a `#` are
+ * ignored.
+ */
 export class FileRegistry implements PeerRegistry {
   readonly name = 'file registry';
   readonly #file: WatchedFiles<readonly PeerAddress[]>;
@@ -58,8 +61,16 @@ function parsePeerList(text: string, path: string): readonly PeerAddress[] {
   }
   const peers = lines.flatMap((line, index) => {
     const entry = line.replace(/#.*$/, '').trim();
-    return entry === '' ? [] : [parsePeerAddress(entry, `${path}:${index + 1}`)];
+    return entry === '' ? [] : [parseEntry(entry, `${path}:${index + 1}`)];
   });
   if (peers.length === 0) throw new GrapevineError('CONFIG_INVALID', `${path}: found no peers, expected at least one.`);
   return distinctPeers(peers, path);
+}
+
+function parseEntry(entry: string, source: string): PeerAddress {
+  const [address = '', ...rest] = entry.split(/\s+/);
+  const weight = Number(/^weight=(\d+)$/.exec(rest.join(' '))?.[1]);
+  if (weight <= maxWeight) return { ...parsePeerAddress(address, source), weight };
+  if (!rest[0]?.startsWith('weight')) return parsePeerAddress(entry, source);
+  throw new GrapevineError('CONFIG_INVALID', `${source}: expected weight=0 to weight=${maxWeight} after the address.`);
 }

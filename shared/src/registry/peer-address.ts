@@ -9,11 +9,15 @@ export interface PeerAddress {
   readonly port: number;
   /** From an SRV record (RFC 2782): use the lowest priority that works, and share the load by weight within it. */
   readonly priority?: number;
+  /** From an SRV record or a file. */
   readonly weight?: number;
 }
 
 /** Maximum number of peers in one registry, like that of seeds. One reachable peer is enough to find all others. */
 export const maxPeers = 1_024;
+
+/** As in SRV records. */
+export const maxWeight = 65_535;
 
 const hostPattern = /^[A-Za-z0-9._:-]{1,253}$/;
 

@@ -13,4 +13,6 @@ export interface PeerRegistry extends Stoppable {
   peers(): readonly PeerAddress[];
   /** Calls `listener` with the new list after every change. Returns a function that removes the listener. */
   onChange(listener: PeersListener): () => void;
+  /** Asks a source that does not report its changes again. Returns the query in progress, if any; it never rejects. */
+  refresh?(): Promise<void> | undefined;
 }

@@ -9,10 +9,23 @@ const badShare = 0.3;
 const flawlessShare = 0.002;
 /** The share of failures is that of the last so many calls, or of so many milliseconds if that is fewer. */
 const shareMemory = { calls: 200, ms: 10_000 };
+/** What a long memory needs besides time: successes in a row to forget failures, and calls for the share. */
+const longMemory = { successes: 5, calls: 50 };
+/** A peer is small beside one that is meant to get over so many times its calls. */
+const sizeGap = 2;
+/** Successes in a row with which a small peer shows that it is better. */
+const proofCalls = 8;
+/**
+ * What a failure weighs at a small peer, which has few calls to judge by and is cheap to leave out, and what a single
+ * one weighs at a large peer, which a small one can hardly replace.
+ */
+const factors = { small: 1.75, large: 0.5 };
 /** Weight of the newest call in the expected wait. */
 const waitWeight = 0.2;
 /** Added to every wait, in milliseconds: between 1 and 3 ms lies more noise than difference. */
 const waitFloorMs = 10;
+
+const isSmall = (size = 1): boolean => size * sizeGap < 1;
 
 /** How much a failure suggests a bad peer, if the best one fails `share` of its calls: a log-likelihood ratio. */
 const evidenceOf = (share: number): number => Math.log(1 + (badShare * (1 - share)) / share);
@@ -27,17 +40,31 @@ const credit = -Math.log(1 - badShare) / fullEvidence;
  *
  * `suspicion` is a cumulative sum (CUSUM: Page, 1954) in units of failures. While another peer is flawless, a failure
  * adds 1. If even the best other one fails 10 % of its calls, it adds 0.26, and successes soon take that back.
+ *
+ * Where peers are not meant to get equally many calls, `sizes` has that of each other peer as a multiple of this one's.
  */
 export class TrackRecord {
+  readonly #hasLongMemory: boolean;
   #suspicion = 0;
   /** When the suspicion last rose from 0. */
   #suspectedMs = 0;
   /** The recent share of failed calls, by which the failures of other peers are weighed. */
   #share = 0;
+  /** The share when the suspicion last rose from 0. */
+  #usualShare = 0;
   #calls = 0;
+  #successesInARow = 0;
+  /** When the current run of `proofCalls` successes began, and the last complete one. */
+  #runMs = -Infinity;
+  #provenMs = -Infinity;
   #logWait: number | undefined;
   #servedMs = -Infinity;
   #failedMs = -Infinity;
+
+  /** A long memory adds up failures however rare the calls are. It suits peers that get calls while under suspicion. */
+  constructor(memory: 'short' | 'long' = 'short') {
+    this.#hasLongMemory = memory === 'long';
+  }
 
   /** The expected wait; undefined before the first. It is a geometric mean, so one slow call moves it little. */
   get waitMs(): number | undefined {
@@ -49,9 +76,15 @@ export class TrackRecord {
     return this.#logWait === undefined || other.#logWait === undefined ? 1 : Math.exp(this.#logWait - other.#logWait);
   }
 
+  /** Returns 0 if the last failure is old, even if the next one would add to it. */
   suspicionAt(nowMs: number): number {
+    return nowMs - this.#failedMs > forgetMs ? 0 : this.#suspicion;
+  }
+
+  /** Whether no earlier failure counts any more. */
+  isCleanAt(nowMs: number): boolean {
     this.#forget(nowMs);
-    return this.#suspicion;
+    return this.#suspicion === 0;
   }
 
   waited(ms: number): void {
@@ -62,36 +95,54 @@ export class TrackRecord {
   succeeded(nowMs: number): void {
     this.#count(0, nowMs);
     this.#servedMs = nowMs;
+    if (this.#successesInARow++ % proofCalls === 0) this.#runMs = nowMs;
+    if (this.#successesInARow % proofCalls === 0) this.#provenMs = this.#runMs;
     this.#suspicion = Math.max(0, this.#suspicion - credit);
   }
 
   /** `others`: the records of the peers that could have got the call. */
-  failed(others: readonly TrackRecord[], nowMs: number): void {
+  failed(others: readonly TrackRecord[], nowMs: number, sizes: readonly number[] = []): void {
+    if (this.isCleanAt(nowMs)) [this.#suspectedMs, this.#usualShare] = [nowMs, this.#share];
+    const isSingle = this.#successesInARow > 0;
     this.#count(1, nowMs);
     this.#failedMs = nowMs;
-    if (this.#suspicion === 0) this.#suspectedMs = nowMs;
+    this.#successesInARow = 0;
     for (const other of others) other.#forget(nowMs);
-    const best = Math.min(1, ...others.map((other) => other.#share));
-    this.#suspicion += evidenceOf(Math.max(flawlessShare, best)) / fullEvidence;
+    // Until its calls show otherwise, a small peer is taken to fail as often as this one usually does.
+    const shareOf = (other: TrackRecord, index: number): number => {
+      const unknown = isSmall(sizes[index]) ? 1 - other.#calls / shareMemory.calls : 0;
+      return other.#share + unknown * Math.max(0, this.#usualShare - other.#share);
+    };
+    const evidence = evidenceOf(Math.max(flawlessShare, Math.min(1, ...others.map(shareOf)))) / fullEvidence;
+    const larger = others.filter((_, index) => isSmall(1 / (sizes[index] ?? 1)));
+    const factor = isSingle && sizes.some(isSmall) ? factors.large : 1;
+    this.#suspicion += Math.min(1, evidence * (larger.length > 0 ? factors.small : factor));
     if (others.length === 0) return;
     // Suspicion that all peers have is taken from all: their shares take a while to show failures that are everywhere.
     const common = Math.min(this.#suspicion, ...others.map((other) => other.#suspicion));
-    for (const record of [this, ...others]) record.#suspicion -= common;
+    // The many failures of a large peer must not clear a small one, and one of a small peer stands for many.
+    for (const record of [this, ...others.filter((_, index) => !isSmall(sizes[index]))]) record.#suspicion -= common;
+    for (const record of larger) record.#suspicion /= 2;
   }
 
   /**
-   * Whether the suspicion has reached `limit`, and another peer has served a call since it began. A peer that gets no
-   * calls at all, such as a standby, counts too: only calls can show what it does.
+   * Whether the suspicion has reached `limit`, and another peer has served a call since it began; a small one, several
+   * in a row. A peer that gets no calls at all, such as a standby, counts too: only calls can show what it does.
    */
-  isMuchWorse(others: readonly TrackRecord[], limit: number, nowMs: number): boolean {
-    const isBetter = (other: TrackRecord): boolean =>
-      other.#servedMs >= this.#suspectedMs || nowMs - other.#calledMs > forgetMs;
+  isMuchWorse(others: readonly TrackRecord[], limit: number, nowMs: number, sizes: readonly number[] = []): boolean {
+    const isBetter = (other: TrackRecord, index: number): boolean => {
+      const isIdle = nowMs - other.#calledMs > forgetMs;
+      if (!isSmall(sizes[index])) return other.#servedMs >= this.#suspectedMs || isIdle;
+      const isBeyondChance = this.#servedMs < this.#suspectedMs || this.#suspicion >= 2 * limit;
+      return other.#provenMs >= this.#suspectedMs || (isIdle && isBeyondChance);
+    };
     return this.suspicionAt(nowMs) >= limit && others.some(isBetter);
   }
 
   /** Gives a peer that was left out another chance, under this much suspicion. */
   retry(suspicion: number, nowMs: number): void {
     this.#suspicion = suspicion;
+    this.#successesInARow = 0;
     this.#failedMs = nowMs;
   }
 
@@ -102,13 +153,13 @@ export class TrackRecord {
   #count(failures: 0 | 1, nowMs: number): void {
     this.#forget(nowMs);
     this.#calls = Math.min(shareMemory.calls, this.#calls + 1);
-    const weight = Math.min(1, Math.max(1 / this.#calls, (nowMs - this.#calledMs) / shareMemory.ms));
-    this.#share += weight * (failures - this.#share);
+    const byTime = Math.min(this.#hasLongMemory ? 1 / longMemory.calls : 1, (nowMs - this.#calledMs) / shareMemory.ms);
+    this.#share += Math.max(1 / this.#calls, byTime) * (failures - this.#share);
   }
 
   #forget(nowMs: number): void {
     if (nowMs - this.#failedMs <= forgetMs) return;
-    this.#suspicion = 0;
-    this.#share = 0;
+    if (!this.#hasLongMemory) this.#share = 0;
+    if (!this.#hasLongMemory || this.#successesInARow >= longMemory.successes) this.#suspicion = 0;
   }
 }

@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { AddressLimit } from '../../limit/address-limit.ts';
 import type { WarnClosed } from '../../limit/closed-connections.ts';
+import { keepsUploading } from '../../limit/upload-progress.ts';
 import { rpcProtocolOf } from '../../rpc/rpc-protocol.ts';
 import type { EdgeApp, ErrorHandler } from '../edge-app.ts';
 import { Http2Request, Http2Response } from './http2-exchange.ts';
@@ -80,7 +81,7 @@ interface OpenUpload {
   readonly response: Http2Response;
   /** Whether the response is complete. */
   isAnswered: boolean;
-  /** Checks since the request or its response. */
+  /** Checks since the request, its last sufficient progress or its response. */
   checks: number;
 }
 
@@ -262,6 +263,10 @@ export class Http2Connections {
       if (stream.writableEnded) stream.close();
       else stream.end();
     } else if (ms > requestTimeout && !isCall(upload)) {
+      if (keepsUploading(request, requestTimeout)) {
+        upload.checks = 0;
+        return;
+      }
       const message = 'The request did not arrive completely within the time allowed.';
       this.#onError(new GrapevineError('REQUEST_TIMEOUT', message), request, response);
       // The stream stays open to discard the rest, which must not complete the request at the upstream.

@@ -1,6 +1,7 @@
 import type { Random } from '@grapevine/shared/ports/random.ts';
-import type { InstanceHealth, JudgedRequest, Peers } from '../health/instance-health.ts';
-import { chooseByWeight, lowest, type Rank } from './ranked-choice.ts';
+import type { InstanceHealth, JudgedRequest } from '../health/instance-health.ts';
+import type { Peers } from '../health/peers.ts';
+import { chooseByWeight, lowest, type Rank, smallestWeight } from './ranked-choice.ts';
 
 export interface Candidate {
   readonly health: InstanceHealth;
@@ -20,6 +21,31 @@ const suspicionPenalty = 27;
 /** Limits of what suspicion and slowness take away. The remaining requests show when an instance has recovered. */
 const maxSuspicion = 2;
 const maxSlowness = 16;
+/** An instance that is warming up needs requests to become quick. Its open ones lower its share enough. */
+const maxColdSlowness = 1.5;
+/** Stated weights and priorities hold below this suspicion, and below this many failures in a row. */
+const overrules = { suspicion: 2 / 3, failuresInARow: 3 };
+/** A standby is meant to get next to nothing. */
+const standbySize = 1e-9;
+
+/** Tells the peers which instances they are, and how their requests are meant to be shared. */
+export function setPeers<Instance extends Candidate>(
+  instances: readonly Instance[],
+  { peers, rankOf }: ChoicePorts<Instance>,
+): void {
+  const first = new Set(lowest(instances, (instance) => rankOf(instance).priority));
+  const sizeOf = (one: Instance): number =>
+    Math.max(smallestWeight, rankOf(one).weight) * (first.has(one) ? 1 : standbySize);
+  peers.all = instances.map(({ health }) => health);
+  peers.sizes = new Map(instances.map((instance) => [instance.health, sizeOf(instance)]));
+  peers.isPredictable = peers.isSticky || first.size < instances.length;
+}
+
+/** Returns the instances that have passed a check, or all if none of these is in use. */
+export function admitted<Instance extends Candidate>(instances: readonly Instance[]): readonly Instance[] {
+  if (!instances.some(({ health }) => health.isReady)) return instances;
+  return instances.filter(({ health }) => health.readiness === 'ready');
+}
 
 /** Returns the instance for a request, among some that have capacity; undefined if there are none. */
 export function chooseInstance<Instance extends Candidate>(
@@ -31,30 +57,40 @@ export function chooseInstance<Instance extends Candidate>(
   if (instances.length <= 1) return instances[0];
   const preferred = lowest(instances, tierOf);
   // Before the priority: only another instance can show whether the caller's requests fail everywhere.
-  const untried = lowest(preferred, ({ health }) =>
-    Number(peers.failedCallers.hasFailed(request.caller, health, nowMs)),
-  );
+  const untried = lowest(preferred, ({ health }) => {
+    if (!peers.failedCallers.hasFailed(request.caller, health, nowMs)) return 0;
+    const isEven = preferred.every((other) => peers.sizes.get(other.health) === peers.sizes.get(health));
+    return Number(isEven || health.failuresInARow >= overrules.failuresInARow);
+  });
   const candidates = lowest(untried, (instance) => rankOf(instance).priority);
   const onTrial = request.isTimed ? candidates.find(({ health }) => health.awaitsTrial) : undefined;
   if (onTrial !== undefined || candidates.length === 1) return onTrial ?? candidates[0];
-  const penaltyOf = ({ health }: Instance): number => penaltyFor(health.suspicionOf(request.route, nowMs));
-  const byWeight = chooseByWeight(candidates, rankOf, random, penaltyOf);
+  const byWeight = chooseByWeight(candidates, rankOf, random, ({ health }, weight, largest) => {
+    const suspicion = health.suspicionOf(request.route, nowMs);
+    // A canary's share is small enough to begin with.
+    const ramped = Math.min(weight, largest * health.rampAt(peers, nowMs));
+    return suspicion > overrules.suspicion ? ramped / penaltyFor(suspicion) : ramped;
+  });
   if (byWeight !== undefined) return byWeight;
   // Two different ones: the second lies 1 to n - 1 places before the first, in a circle.
   const at = random.below(candidates.length);
   const [first, second] = [candidates[at], candidates.at(at - 1 - random.below(candidates.length - 1))];
   if (first === undefined || second === undefined) return undefined;
   // By chance, so that an instance that is only a little worse keeps a good share: a third if it is twice as slow.
-  return random.float() * (1 + costRatio(first, second, request, nowMs)) < 1 ? first : second;
+  const ramps = second.health.rampAt(peers, nowMs) / first.health.rampAt(peers, nowMs);
+  return random.float() * (1 + ramps * costRatio(first, second, request, nowMs)) < 1 ? first : second;
 }
 
 /** Returns when an instance is used: only if there is none with a lower number. */
 export function tierOf({ health, host }: Candidate): number {
-  if (health.refuses) return 5;
-  if (host.away) return 4;
+  if (health.refuses) return 6;
+  if (host.away) return 5;
   const isPaused = health.breaker.state !== 'closed' && !health.awaitsTrial;
   // An ejection counts even if all instances fail their checks.
-  if (isPaused || !health.passesChecks) return isPaused && !health.passesChecks ? 3 : 2;
+  if (isPaused && (!health.passesChecks || health.readiness === 'unready')) return 4;
+  // One that has served before is a better last resort than one that is still starting.
+  if (health.readiness === 'unready') return 3;
+  if (isPaused || !health.passesChecks) return 2;
   // Its host is being tested, which also happens for every quiet long poll.
   return host.doubtful ? 1 : 0;
 }
@@ -66,10 +102,11 @@ function costRatio(a: Candidate, b: Candidate, request: JudgedRequest, nowMs: nu
   const suspicion = a.health.suspicionOf(route, nowMs) - b.health.suspicionOf(route, nowMs);
   return (
     ((a.loadFor(request) + 1) / (b.loadFor(request) + 1)) ** 2 *
-    clamp(slowness, 1 / maxSlowness, maxSlowness) *
+    clamp(slowness, 1 / slownessLimit(b), slownessLimit(a)) *
     penaltyFor(suspicion)
   );
 }
 
+const slownessLimit = ({ health }: Candidate): number => (health.isWarmingUp ? maxColdSlowness : maxSlowness);
 const penaltyFor = (suspicion: number): number => suspicionPenalty ** clamp(suspicion, -maxSuspicion, maxSuspicion);
 const clamp = (value: number, least: number, most: number): number => Math.min(most, Math.max(least, value));

@@ -11,7 +11,7 @@ import type { PeerAddress } from '@grapevine/shared/registry/peer-address.ts';
 import type { PeerRegistry } from '@grapevine/shared/registry/peer-registry.ts';
 import type { Logger } from 'pino';
 import { RefCountedMap, type Reference } from '../../collections/ref-counted.ts';
-import { type Rank, unranked } from './ranked-choice.ts';
+import { type Rank, rankByWeight, unranked } from './ranked-choice.ts';
 
 /** The current instances of an upstream. */
 export interface InstanceSource {
@@ -21,12 +21,13 @@ export interface InstanceSource {
   rankOf(url: string): Rank;
   /** Calls `listener` after every change until the returned function is called. */
   onChange(listener: () => void): () => void;
+  readonly refresh?: PeerRegistry['refresh'];
 }
 
 /** An upstream's options, with the source of its instances opened. */
 export type OpenUpstream = NamedUpstream & Omit<UpstreamOptions, 'instances'> & { readonly instances: InstanceSource };
 
-type Discovered = Exclude<InstancesConfig, readonly string[]>;
+type Discovered = Extract<InstancesConfig, { kind: string }>;
 
 /** Finds the instances of upstreams. Equal configurations share one registry. */
 export class Discovery {
@@ -68,8 +69,13 @@ export class Discovery {
   }
 }
 
-function staticSource(urls: readonly string[]): InstanceSource {
-  return { urls: () => urls, rankOf: () => unranked, onChange: () => () => {} };
+function staticSource(list: Exclude<InstancesConfig, Discovered>): InstanceSource {
+  const entries = list.map((entry) => (typeof entry === 'string' ? { url: entry, weight: undefined } : entry));
+  return {
+    urls: () => entries.map(({ url }) => url),
+    rankOf: (url) => rankByWeight(entries.find((entry) => entry.url === url)?.weight),
+    onChange: () => () => {},
+  };
 }
 
 async function discover(config: Discovered, logger: Logger): Promise<DiscoveredInstances> {
@@ -110,6 +116,10 @@ class DiscoveredInstances implements InstanceSource {
     return () => this.#listeners.delete(listener);
   }
 
+  refresh(): Promise<void> | undefined {
+    return this.#registry.refresh?.();
+  }
+
   stop(): Promise<void> {
     this.#listeners.clear();
     return this.#registry.stop();
@@ -123,7 +133,7 @@ class DiscoveredInstances implements InstanceSource {
     }
     this.#ranks = new Map(
       peers.map((peer) => {
-        const { priority, weight } = { ...unranked, ...peer };
+        const { priority, weight } = { ...rankByWeight(peer.weight), ...peer };
         return [urlOf(peer, this.#scheme), { priority, weight }];
       }),
     );

@@ -1,5 +1,5 @@
 /**
- * SRV records rank the instances of a service (RFC 2782): those with the lowest priority that work get the requests, by
+ * Instances are ranked as by SRV records (RFC 2782): those with the lowest priority that work get the requests, by
  * weight.
  */
 import type { Random } from '@grapevine/shared/ports/random.ts';
@@ -11,8 +11,13 @@ export interface Rank {
   readonly weight: number;
 }
 
-/** The rank of instances without an SRV record. */
-export const unranked: Rank = { priority: 0, weight: 0 };
+/** The rank of instances for which none is stated. */
+export const unranked: Rank = { priority: 0, weight: 1 };
+
+/** Returns the rank for a weight in a list or a file, where 0 marks a standby. */
+export function rankByWeight(weight = unranked.weight): Rank {
+  return { priority: weight === 0 ? 1 : 0, weight };
+}
 
 /** Returns all items that have the lowest number. */
 export function lowest<Item>(items: readonly Item[], numberOf: (item: Item) => number): readonly Item[] {
@@ -25,18 +30,19 @@ export function lowest<Item>(items: readonly Item[], numberOf: (item: Item) => n
 export const smallestWeight = 0.01;
 
 /**
- * Returns a random instance by its weight, divided by its penalty; undefined when all weights are equal, so that load
- * and latency can decide.
+ * Returns a random instance by its weight, which `adjust` may change; undefined when all weights are equal, so that
+ * load and latency can decide.
  */
 export function chooseByWeight<Instance>(
   instances: readonly Instance[],
   rankOf: (instance: Instance) => Rank,
   random: Pick<Random, 'float'>,
-  penaltyOf: (instance: Instance) => number = () => 1,
+  adjust = (_instance: Instance, weight: number, _largest: number): number => weight,
 ): Instance | undefined {
   const stated = instances.map((instance) => rankOf(instance).weight);
   if (stated.every((weight) => weight === stated[0])) return undefined;
-  const weights = instances.map((instance) => Math.max(smallestWeight, rankOf(instance).weight) / penaltyOf(instance));
+  const largest = Math.max(...stated);
+  const weights = instances.map((one) => adjust(one, Math.max(smallestWeight, rankOf(one).weight), largest));
   let left = random.float() * weights.reduce((sum, weight) => sum + weight, 0);
   return instances.find((_, index) => {
     left -= weights[index] ?? 0;

@@ -1,10 +1,11 @@
 /** The health of instances and the choice among them, on simulated time. The test must mock `setTimeout`. */
 import type { TestContext } from 'node:test';
+import { defaultSlowStartMs } from '@grapevine/shared/config/gateway/upstream-schema.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { FailedCallers } from '../health/failed-callers.ts';
 import { type Call, InstanceHealth, type JudgedRequest } from '../health/instance-health.ts';
-import { chooseInstance } from './choose-instance.ts';
+import { Peers } from '../health/peers.ts';
+import { admitted, chooseInstance, setPeers } from './choose-instance.ts';
 import { type Rank, unranked } from './ranked-choice.ts';
 
 interface Request extends Partial<JudgedRequest> {
@@ -30,25 +31,25 @@ interface Load {
 const defaults = configSchema.parse({}).gateway;
 const patienceMs = 5_000;
 
-export function simulateUpstream({ mock }: TestContext, behaviours: Behaviour[], seed: number) {
+export function simulateUpstream({ mock }: TestContext, behaviours: Behaviour[], seed: number, isSticky = false) {
   const random = new SeededRandom(seed);
-  const instances = behaviours.map(() => {
+  const newInstance = () => {
     const host = { away: false, doubtful: false };
     const open = new Map<Call, Outcome>();
     return { host, open, rank: unranked, health: new InstanceHealth(defaults, host), loadFor: () => open.size };
-  });
-  const peers = {
-    all: instances.map(({ health }) => health),
-    isPredictable: false,
-    failedCallers: new FailedCallers<InstanceHealth>(),
   };
+  const instances = behaviours.map(newInstance);
+  const peers = new Peers(isSticky, defaultSlowStartMs);
+  const ports = { peers, random, rankOf: ({ rank }: ReturnType<typeof newInstance>) => rank };
+  setPeers(instances, ports);
   let nowMs = 0;
 
   function advance(ms: number): void {
     const fromMs = nowMs;
     nowMs += ms;
     // The mock is slow, and pauses are long.
-    if (Math.floor(nowMs / 500) > Math.floor(fromMs / 500)) mock.timers.tick(500);
+    const ticks = Math.floor(nowMs / 500) - Math.floor(fromMs / 500);
+    if (ticks > 0) mock.timers.tick(500 * ticks);
     for (const { open, health } of instances) {
       for (const [call, outcome] of open) {
         const endMs = call.startedMs + Math.min(outcome.ms, patienceMs);
@@ -62,8 +63,8 @@ export function simulateUpstream({ mock }: TestContext, behaviours: Behaviour[],
   }
 
   /**
-   * Sends at least two requests a second. Returns each instance's percentage of the requests, and the percentage of all
-   * requests that instances have failed or delayed.
+   * Returns each instance's percentage of the requests, and the percentage of all requests that instances have failed
+   * or delayed.
    */
   function run({ seconds, perSecond, callers = 5, shape }: Load) {
     const counts = instances.map(() => 0);
@@ -71,11 +72,10 @@ export function simulateUpstream({ mock }: TestContext, behaviours: Behaviour[],
     for (; sent < seconds * perSecond; sent++, advance(1_000 / perSecond)) {
       const usual = { route: 'orders', caller: `user-${sent % callers}`, isTimed: true, upgrade: false };
       const shaped = shape?.(sent);
-      const request = { ...usual, ...shaped };
+      const request = { method: 'GET', path: '/', ...usual, ...shaped };
       peers.isPredictable ||= request.at !== undefined;
       const instance =
-        instances[request.at ?? instances.length] ??
-        chooseInstance(instances, request, { peers, random, rankOf: ({ rank }) => rank }, nowMs);
+        instances[request.at ?? instances.length] ?? chooseInstance(admitted(instances), request, ports, nowMs);
       if (instance === undefined) throw new Error('no instance was chosen');
       const index = instances.indexOf(instance);
       const outcome = request.outcome ?? behaviours[index]?.(random, request) ?? { ms: 0 };
@@ -91,12 +91,21 @@ export function simulateUpstream({ mock }: TestContext, behaviours: Behaviour[],
     behaviours,
     rank(...ranks: Rank[]) {
       for (const [index, instance] of instances.entries()) instance.rank = ranks[index] ?? unranked;
-      peers.isPredictable = new Set(ranks.map(({ priority }) => priority)).size > 1;
+      setPeers(instances, ports);
+    },
+    /** Adds a new process, and returns its health. */
+    add(behaviour: Behaviour): InstanceHealth {
+      const instance = newInstance();
+      instance.health.beginWarmUp();
+      instances.push(instance);
+      behaviours.push(behaviour);
+      setPeers(instances, ports);
+      return instance.health;
     },
     failChecks() {
       for (const health of peers.all) health.passesChecks = false;
     },
-    states: () => peers.all.map((health) => health.stateAt(nowMs)),
+    states: () => peers.all.map((health) => health.stateAt(nowMs, () => peers.all.some(({ isReady }) => isReady))),
     ejections: () => peers.all.reduce((sum, { ejections }) => sum + ejections, 0),
     [Symbol.dispose]() {
       for (const health of peers.all) health[Symbol.dispose]();

@@ -1,4 +1,5 @@
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
+import type { Logger } from 'pino';
 import { RefCountedMap, type Reference } from '../../collections/ref-counted.ts';
 import { IdleTimeouts } from '../engines/idle-timeouts.ts';
 import { HealthCheck, type Probe } from '../health/health-check.ts';
@@ -22,11 +23,13 @@ export interface GatewayIdentity {
 
 export interface FleetPorts extends GroupPorts {
   readonly tls: MutualTls | undefined;
+  readonly logger: Logger;
   /** Returns the instances that get new requests. Those of earlier configurations stay open for their streams. */
   readonly currentInstances: (upstream: string) => readonly UpstreamInstance[];
 }
 
 interface Member {
+  readonly upstream: string;
   readonly instance: UpstreamInstance;
   readonly check: HealthCheck | undefined;
   readonly load: Disposable;
@@ -81,15 +84,28 @@ export class UpstreamFleet {
     const { clock, random } = this.#ports;
     const { probe, healthCheck, identity } = options;
     const tls = options.hasMutualTls ? this.#ports.tls : undefined;
-    const hasSubstitute = (): boolean => this.#hasSubstitute(upstream, url);
-    const ports = { clock, random, tls, hasSubstitute, idleTimeouts: this.#idleTimeouts, signIdentity: identity?.sign };
+    const hasOther = (quality: 'isInUse' | 'isReady'): boolean =>
+      this.#ports.currentInstances(upstream).some((other) => other.url !== url && other.health[quality]);
+    const ports = {
+      clock,
+      random,
+      tls,
+      logger: this.#ports.logger.child({ upstream }),
+      hasSubstitute: () => hasOther('isInUse'),
+      hasReadyPeer: () => hasOther('isReady'),
+      idleTimeouts: this.#idleTimeouts,
+      signIdentity: identity?.sign,
+    };
     const load = this.#loads.acquire(JSON.stringify([upstream, url]), () => ({ open: 0, streams: 0 }));
     const instance = new UpstreamInstance(url, options, ports, load.value);
     const check = probe === 'none' ? undefined : new HealthCheck(instance, probe, healthCheck, ports);
-    return { instance, check, load };
+    if (this.#joins(upstream, url)) instance.health.beginWarmUp();
+    return { upstream, instance, check, load };
   }
 
-  #hasSubstitute(name: string, url: string): boolean {
-    return this.#ports.currentInstances(name).some((instance) => instance.url !== url && instance.health.isInUse);
+  /** Whether an instance is new to an upstream that has had requests. At the gateway's start, none is. */
+  #joins(name: string, url: string): boolean {
+    const known = [...this.#members.values()].flatMap(({ upstream, instance }) => (upstream === name ? instance : []));
+    return known.some(({ hasHadRequests }) => hasHadRequests) && known.every((instance) => instance.url !== url);
   }
 }

@@ -8,16 +8,23 @@ import type { Exchange } from '../engines/exchange.ts';
 import { ClientDisconnected, RequestNotSent } from '../engines/failures.ts';
 import { StreamedBody } from '../engines/request-body.ts';
 import type { UpstreamResponse } from '../engines/upstream-response.ts';
-import { FailedCallers } from '../health/failed-callers.ts';
 import { isBackpressure } from '../health/partial-failure.ts';
+import { Peers } from '../health/peers.ts';
 import type { UpstreamInstance } from '../health/upstream-instance.ts';
-import { type ChoicePorts, chooseInstance, tierOf } from './choose-instance.ts';
+import { admitted, type ChoicePorts, chooseInstance, setPeers, tierOf } from './choose-instance.ts';
 import { lowest, type Rank, unranked } from './ranked-choice.ts';
 import { RetryBudget } from './retry-budget.ts';
 import { isIdempotent, type RetryTarget, retryTargetAfter } from './retry-policy.ts';
 import { instanceFor, type Sticky } from './sticky.ts';
 
-export type GroupOptions = Pick<GatewayConfig, 'retry' | 'breaker'>;
+export interface GroupOptions extends Pick<GatewayConfig, 'retry' | 'breaker'> {
+  readonly slowStartMs?: number;
+  /** Asks the source of the instances again, if it may be out of date. */
+  readonly refresh?: () => Promise<void> | undefined;
+}
+
+/** Longest time that the last attempt of a request waits for new instances. */
+const refreshMs = 500;
 
 export interface GroupPorts {
   readonly clock: Clock;
@@ -53,7 +60,7 @@ export class UpstreamGroup {
     this.#options = options;
     this.#ports = ports;
     this.#choice = {
-      peers: { all: [], isPredictable: false, failedCallers: new FailedCallers() },
+      peers: new Peers(sticky !== undefined, options.slowStartMs ?? 0),
       rankOf: (instance) => this.#ranks.get(instance) ?? unranked,
       random: ports.random,
     };
@@ -68,10 +75,7 @@ export class UpstreamGroup {
   setInstances(instances: readonly UpstreamInstance[], ranks: ReadonlyMap<UpstreamInstance, Rank>): void {
     this.#instances = instances;
     this.#ranks = ranks;
-    const { peers, rankOf } = this.#choice;
-    peers.all = instances.map(({ health }) => health);
-    const priorities = new Set(instances.map((instance) => rankOf(instance).priority));
-    peers.isPredictable = this.sticky !== undefined || priorities.size > 1;
+    setPeers(instances, this.#choice);
   }
 
   /**
@@ -94,6 +98,7 @@ export class UpstreamGroup {
         if ('cancel' in response.body) response.body.cancel();
         else earlier = response;
       } catch (error) {
+        if (instance.host.away) await this.#refresh(exchange);
         retryTarget = this.#retryTarget(exchange, { error });
         if (retryTarget === 'none' && earlier !== undefined && error instanceof RequestNotSent) return earlier;
         if (retryTarget === 'none') throw error;
@@ -103,6 +108,13 @@ export class UpstreamGroup {
       const { body } = exchange.options;
       if (body instanceof StreamedBody && body.errored !== null) throw body.errored;
     }
+  }
+
+  /** An unreachable instance may have been replaced, and all others with it. */
+  async #refresh({ tried }: Exchange): Promise<void> {
+    const refreshing = this.#options.refresh?.();
+    if (refreshing === undefined || tried.length !== this.#options.retry.attempts - 1) return;
+    await Promise.race([refreshing, delay(refreshMs, undefined, { ref: false })]);
   }
 
   /** Rejects like `UpstreamInstance.send`. */
@@ -160,11 +172,12 @@ export class UpstreamGroup {
     const own = this.#stickyInstance(exchange);
     const { client } = exchange.options;
     if (own?.hasCapacity === false && !own.makeRoomFor(client)) throw overloaded();
+    const instances = admitted(this.instances);
     const chosen =
       own ??
       (exchange.tried.length > 0 ? this.#choose(this.#untried(exchange), exchange) : undefined) ??
-      this.#choose(this.instances.filter(accepts), exchange) ??
-      this.instances.find((instance) => !instance.health.refuses && instance.makeRoomFor(client));
+      this.#choose(instances.filter(accepts), exchange) ??
+      instances.find((instance) => !instance.health.refuses && instance.makeRoomFor(client));
     if (chosen !== undefined) return chosen;
     if (this.instances.length === 0) throw refusal('UNAVAILABLE', `No instance of the service ${this.name} was found.`);
     for (const { health } of this.instances) health.breaker.refuse();
@@ -180,7 +193,9 @@ export class UpstreamGroup {
   /** Returns the instance to which the request is tied, among the best that can be reached. */
   #stickyInstance({ options: { affinity } }: Exchange): UpstreamInstance | undefined {
     if (affinity === undefined) return undefined;
-    const reachable = this.instances.filter(({ host, health }) => !host.away && !health.refuses);
+    // A cookie shows that its instance has served, even if this process has not checked it yet.
+    const instances = 'instanceId' in affinity ? this.instances : admitted(this.instances);
+    const reachable = instances.filter(({ host, health }) => !host.away && !health.refuses);
     // A test of its host moves no client.
     const best = lowest(reachable, (instance) => Math.max(1, tierOf(instance)));
     return instanceFor(affinity, best, this.#choice.rankOf);
@@ -192,7 +207,7 @@ export class UpstreamGroup {
    */
   #untried(exchange: Exchange): readonly UpstreamInstance[] {
     const own = this.#stickyInstance(exchange);
-    const instances = own === undefined ? this.instances.filter(({ hasCapacity }) => hasCapacity) : [own];
+    const instances = own === undefined ? admitted(this.instances).filter(({ hasCapacity }) => hasCapacity) : [own];
     return instances.filter((instance) => !exchange.tried.includes(instance));
   }
 }

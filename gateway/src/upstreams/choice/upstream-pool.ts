@@ -1,4 +1,5 @@
-import type { NamedUpstream } from '@grapevine/shared/config/gateway/all-upstreams.ts';
+import { builtInBffs, type NamedUpstream } from '@grapevine/shared/config/gateway/all-upstreams.ts';
+import { defaultSlowStartMs } from '@grapevine/shared/config/gateway/upstream-schema.ts';
 import type { InstanceStatus, UpstreamInstance } from '../health/upstream-instance.ts';
 import type { InstanceSource, OpenUpstream } from './discovery.ts';
 import type { FleetOptions, GatewayIdentity, UpstreamFleet } from './upstream-fleet.ts';
@@ -37,19 +38,34 @@ export class UpstreamPool implements Disposable {
   ) {
     this.#upstreams = upstreams;
     this.#groups = new Map(
-      upstreams.map(({ name, nameInRoutes, cell, isBff, instances, healthCheck, sticky }) => {
-        const probe = healthCheck ?? { path: common.healthCheck.path };
-        const group = new UpstreamGroup(name, { retry, breaker: common.breaker }, ports, sticky, fleet.retriesOf(name));
+      upstreams.map(({ name, nameInRoutes, cell, isBff, instances, sticky, ...own }) => {
+        const { grpc, ...checks } = { grpc: undefined, ...(own.healthCheck === 'none' ? {} : own.healthCheck) };
+        const healthCheck = Object.assign({ ...common.healthCheck }, checks);
+        const ejection = Object.assign({ ...common.ejection }, own.ejection);
+        const target = grpc === undefined ? { path: healthCheck.path } : { grpc };
+        const probe = own.healthCheck === 'none' ? 'none' : target;
+        const slowStartMs = own.slowStartMs ?? (builtInBffs.includes(nameInRoutes) ? 0 : defaultSlowStartMs);
+        const options = { retry, breaker: common.breaker, slowStartMs, refresh: () => instances.refresh?.() };
+        const group = new UpstreamGroup(name, options, ports, sticky, fleet.retriesOf(name));
         const speaksHttp2 = http2Upstreams.includes(nameInRoutes) || (probe !== 'none' && 'grpc' in probe);
         const hasMutualTls = tlsUpstreams.includes(nameInRoutes);
         const identity = isBff ? ports.identityFor(cell) : undefined;
-        this.#trackSource(instances, group, { ...common, probe, speaksHttp2, hasMutualTls, identity }, fleet);
+        const ofInstances: FleetOptions = {
+          ...common,
+          healthCheck,
+          ejection,
+          probe,
+          speaksHttp2,
+          hasMutualTls,
+          identity,
+        };
+        this.#trackSource(instances, group, ofInstances, fleet);
         return [name, group];
       }),
     );
   }
 
-  /** Uses new instances immediately. Removed ones get no new requests and finish the open ones. */
+  /** Follows the source. Removed ones get no new requests and finish the open ones. */
   #trackSource(source: InstanceSource, group: UpstreamGroup, options: FleetOptions, fleet: UpstreamFleet): void {
     let acquired = new DisposableStack();
     const update = (): void => {

@@ -30,6 +30,7 @@ export function readBody(request: EdgeRequest, maxBytes: number): RequestBody | 
     const onData = (chunk: Buffer): void => {
       chunks.push(chunk);
       bytes += chunk.length;
+      request.context.recentBodyBytes += chunk.length;
       if (bytes > Math.min(maxBufferedBodyBytes, maxBytes)) stream();
     };
     const stream = (): void => {
@@ -117,6 +118,7 @@ export class StreamedBody extends Readable {
     this.#bytes = this.#messages?.longest ?? this.#bytes + chunk.length;
     this.#onProgress?.();
     const { context } = this.#request;
+    context.recentBodyBytes += chunk.length;
     context.chargeBytes?.(context, chunk.length)?.catch((refusal: Error) => this.destroy(refusal));
     if (this.#bytes > this.#maxBytes) this.destroy(tooLarge(this.#maxBytes));
     else if (!this.push(chunk)) this.#request.body.pause();

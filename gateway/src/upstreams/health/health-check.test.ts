@@ -6,6 +6,7 @@ import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { Server, ServerCredentials, status } from '@grpc/grpc-js';
+import { pino } from 'pino';
 import { startRecordingUpstream } from '../../testing/recording-upstream.ts';
 import { startRunningGateway } from '../../testing/running-gateway.ts';
 import { UpstreamFleet } from '../choice/upstream-fleet.ts';
@@ -69,7 +70,8 @@ test('an instance that was frozen recovers, even if its checks take half a secon
   const upstream = await startRecordingUpstream();
   upstream.respondWith((_request, response) => void setTimeout(() => response.end(), 500));
   const currentInstances = () => [substitute];
-  const fleet = new UpstreamFleet({ clock: systemClock, random: systemRandom, tls: undefined, currentInstances });
+  const logger = pino({ level: 'silent' });
+  const fleet = new UpstreamFleet({ clock: systemClock, random: systemRandom, logger, currentInstances });
   t.after(() => fleet.close());
   t.after(() => upstream.stop());
   const { gateway } = configSchema.parse({ gateway: { healthCheck: { intervalMs: 100, timeoutMs: 60_000 } } });

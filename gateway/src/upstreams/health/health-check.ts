@@ -8,6 +8,7 @@ import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Release } from '@grapevine/shared/process/release.ts';
 import { z } from 'zod';
 import { Attempt, type AttemptedRequest, type AttemptOwner } from '../engines/attempt.ts';
+import { RequestNotSent } from '../engines/failures.ts';
 import { IdleTimeouts } from '../engines/idle-timeouts.ts';
 import type { UpstreamResponse } from '../engines/upstream-response.ts';
 import { grpcHealthRequest, isServing } from './grpc-health.ts';
@@ -43,8 +44,13 @@ export interface HealthCheckPorts {
   readonly signIdentity: (() => string) | undefined;
 }
 
-/** Share of the interval before the first check: a gateway with a wrong key must not appear ready for long. */
-const firstCheckShare = 0.1;
+/**
+ * An instance that is starting is checked several times in an interval, so that it is used soon after it is ready. With
+ * the default interval, that lasts for two minutes at most.
+ */
+const quickChecks = { perInterval: 10, most: 240 };
+/** With an interval this long, checks are not wanted soon, and the first one is not sent at once. */
+const rareChecksMs = 600_000;
 
 /**
  * Consecutive checks without a single byte from an instance after which it counts as hung. With the default times, less
@@ -74,6 +80,7 @@ export class HealthCheck {
   /** Consecutive checks that timed out, while the instance sent nothing else either. */
   #silentChecks = 0;
   #http2Bytes = 0;
+  #quickChecks = 0;
 
   constructor(
     instance: UpstreamInstance,
@@ -90,13 +97,21 @@ export class HealthCheck {
     this.#owner = { idleTimeouts: new IdleTimeouts(), host: instance.host, life };
     instance.isBroken = () => this.#isBroken();
     instance.onStalled = () => this.#onStalled();
-    this.#schedule(firstCheckShare);
+    instance.onBack = () => this.#awaitReadiness('unready');
+    this.#awaitReadiness('unknown');
   }
 
   stop(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     this.#attempt?.cancel();
+  }
+
+  #awaitReadiness(readiness: 'unknown' | 'unready'): void {
+    const areRare = this.#options.intervalMs >= rareChecksMs;
+    this.#instance.health.readiness = areRare ? 'unknown' : readiness;
+    this.#quickChecks = 0;
+    if (!this.#isChecking) this.#schedule(areRare ? 1 / quickChecks.perInterval : 0);
   }
 
   #schedule(share = 1): void {
@@ -115,7 +130,14 @@ export class HealthCheck {
     const { health } = this.#instance;
     // The last instance keeps its requests while they succeed.
     const shouldLeave = showsBroken(result) && this.#ports.hasSubstitute();
-    health.checked(result === 'passed', shouldLeave);
+    // An instance that is only busy may keep the clients that it had before this process began to check it.
+    if (health.readiness === 'unknown' && result !== 'passed' && result !== 'timeout') health.readiness = 'unready';
+    const isQuick = health.readiness !== 'ready' && result === 'failed' && this.#quickChecks < quickChecks.most;
+    // Quick checks must not make it unhealthy any sooner.
+    if (!isQuick || this.#quickChecks++ % quickChecks.perInterval === 0)
+      health.checked(result === 'passed', shouldLeave);
+    if (health.readiness === 'ready') this.#quickChecks = 0;
+    this.#instance.logState();
     // An instance that is only busy misses checks too, and its clients would make the others as busy.
     if (result === 'failed' && !health.passesChecks && shouldLeave) this.#instance.streams.dismiss();
     this.#silentChecks = this.#hasNews() || result !== 'timeout' ? 0 : this.#silentChecks + 1;
@@ -123,7 +145,8 @@ export class HealthCheck {
     // Ending the last call of a removed instance stops its checks.
     if (this.#timer === undefined) return;
     const isUndecided = this.#silentChecks > 0 && this.#silentChecks < hungAfter;
-    this.#schedule(isUndecided && this.#mayHurry() ? 0 : 1);
+    if (isQuick) this.#schedule(1 / quickChecks.perInterval);
+    else this.#schedule(isUndecided && this.#mayHurry() ? 0 : 1);
   }
 
   /**
@@ -181,6 +204,7 @@ export class HealthCheck {
       if (response.status >= 500) return 'failed';
       return response.status < 400 ? 'passed' : 'rejected';
     } catch (error) {
+      if (error instanceof RequestNotSent) this.#instance.health.stopped();
       // The gateway does not accept the certificate of the instance.
       const isDistrust = error instanceof GrapevineError && error.code === 'INTERNAL_AUTH_FAILED';
       this.#instance.distrust = isDistrust ? error.message : undefined;

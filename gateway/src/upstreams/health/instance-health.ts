@@ -1,32 +1,28 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { Breaker } from '@grapevine/shared/resilience/breaker.ts';
 import { TrackRecord } from '@grapevine/shared/resilience/track-record.ts';
-import type { FailedCallers } from './failed-callers.ts';
+import type { Peers } from './peers.ts';
 
-/**
- * From the best to the worst:
- * - `suspect`: it has failed more than the others, or returns after an ejection, and gets fewer requests.
- * - `ejected`: it is much worse than another, and gets only trial requests.
- * - `broken`: its requests have failed, and so has the check that they caused.
- * - `unhealthy`: it fails its regular health checks.
- * - `unreachable`: it accepts no connections.
- */
-export const healthStates = ['sound', 'suspect', 'ejected', 'broken', 'unhealthy', 'unreachable'] as const;
-export type HealthState = (typeof healthStates)[number];
+/** The states from the best to the worst, with their reasons. */
+export const stateReasons = {
+  sound: 'it fails neither its health checks, nor more requests than the others',
+  suspect: 'it has failed more requests than the others, or returns after an ejection',
+  starting: 'it has not passed a health check since it was added or restarted',
+  ejected: 'it has failed or delayed requests that another instance would have served',
+  broken: 'its requests or health checks have failed, and its breaker is open',
+  unhealthy: 'it fails its health checks',
+  unreachable: 'it accepts no connections',
+};
+export type HealthState = keyof typeof stateReasons;
+export const healthStates = Object.keys(stateReasons) as readonly HealthState[];
 
 export type HealthOptions = Pick<GatewayConfig, 'breaker' | 'ejection' | 'healthCheck'>;
-
-/** The instances that are compared with each other: those of one upstream. */
-export interface Peers {
-  all: readonly InstanceHealth[];
-  /** Whether a caller can tell which instance gets its next request: by stickiness, or by priorities. */
-  isPredictable: boolean;
-  readonly failedCallers: FailedCallers<InstanceHealth>;
-}
 
 /** What the health of an instance needs to know about a request. */
 export interface JudgedRequest {
   readonly route: string;
+  readonly method: string;
+  readonly path: string;
   /** The caller's principal, or without one its address. */
   readonly caller: string;
   /** Whether the instance decides how long the response takes, unlike for a long poll or an upload. */
@@ -47,6 +43,15 @@ export interface Call {
  * failure. Those that began within `stallMs` may have waited for the same short stall, and count once.
  */
 const late = { ms: 1_000, times: 20, stallMs: 500 };
+/** Where slow responses are excused, a call that is still open after this time is taken to hang. */
+const hangsMs = 10_000;
+/**
+ * A new instance begins with a part of its share. It warms up until `slowStartMs` has passed and it has served some
+ * calls, because caches and compilers need calls rather than time.
+ */
+const warmUp = { firstShare: 0.1, calls: 100 };
+/** Requests that go to others before a further trial. Otherwise trials would be a large part of little traffic. */
+const requestsPerTrial = 30;
 /** Longest ejection unless `baseMs` is longer, so that a recovered instance has its traffic back within a minute. */
 const maxEjectionMs = 30_000;
 /** If callers can aim at an instance, several must fail. One person can be two: with a token and without. */
@@ -62,6 +67,10 @@ export class InstanceHealth implements Disposable {
   readonly breaker: Breaker;
   /** Result of the last health checks; true without any. */
   passesChecks = true;
+  /** Whether this process has passed a check, or has only failed them. `ready` if it is not checked. */
+  readiness: 'unknown' | 'unready' | 'ready' = 'ready';
+  /** Whoever their callers were. */
+  failuresInARow = 0;
   ejections = 0;
   /** Called when it has failed a trial after an ejection, which makes a mistake unlikely. */
   onEjectedAgain = (): void => {};
@@ -69,7 +78,7 @@ export class InstanceHealth implements Disposable {
   #ejectionsInARow = 0;
   readonly #options: HealthOptions;
   readonly #host: { readonly away: boolean };
-  #record = new TrackRecord();
+  #record = newRecord();
   /** Routes differ in their waits, and a rare one can fail without showing in the whole record. */
   readonly #routes = new Map<string, TrackRecord>();
   /** Why the breaker has last opened. */
@@ -78,6 +87,9 @@ export class InstanceHealth implements Disposable {
   #lateStartMs = -Infinity;
   #contraryChecks = 0;
   #failuresSinceCheck = 0;
+  #requestsUntilTrial = 0;
+  /** Undefined once it is warm. The time begins when it can first get a request. */
+  #warmUp: { sinceMs?: number; calls: number } | undefined;
 
   constructor(options: HealthOptions, host: { readonly away: boolean }) {
     const { breaker, ejection } = options;
@@ -91,16 +103,42 @@ export class InstanceHealth implements Disposable {
     });
   }
 
-  stateAt(nowMs: number): HealthState {
+  /** `hasReadyPeer` tells whether another instance `isReady`. Without one, a new instance is used like any other. */
+  stateAt(nowMs: number, hasReadyPeer: () => boolean): HealthState {
     if (this.#host.away) return 'unreachable';
     if (!this.passesChecks) return 'unhealthy';
     if (this.breaker.state !== 'closed') return this.#cause;
+    if (this.readiness !== 'ready' && hasReadyPeer()) return 'starting';
     return this.#record.suspicionAt(nowMs) > 0 ? 'suspect' : 'sound';
   }
 
-  /** Whether it is sound or suspect. */
+  /** Whether nothing is known that keeps requests away from it. */
   get isInUse(): boolean {
-    return this.passesChecks && !this.#host.away && this.breaker.state === 'closed';
+    return this.passesChecks && this.readiness !== 'unready' && !this.#host.away && this.breaker.state === 'closed';
+  }
+
+  /** Whether it is in use, and has passed a check. */
+  get isReady(): boolean {
+    return this.readiness === 'ready' && this.isInUse;
+  }
+
+  get isWarmingUp(): boolean {
+    return this.#warmUp !== undefined;
+  }
+
+  /** It is a new process beside others that have been serving. */
+  beginWarmUp(): void {
+    this.#warmUp = { calls: 0 };
+  }
+
+  /** Returns the part of its full share that it gets. Call it only while the instance can get requests. */
+  rampAt({ slowStartMs }: Peers, nowMs: number): number {
+    if (slowStartMs === 0) this.#warmUp = undefined;
+    if (this.#warmUp === undefined) return 1;
+    this.#warmUp.sinceMs ??= nowMs;
+    const progress = Math.min(1, (nowMs - this.#warmUp.sinceMs) / slowStartMs);
+    if (progress === 1 && this.#warmUp.calls >= warmUp.calls) this.#warmUp = undefined;
+    return Math.max(warmUp.firstShare, progress);
   }
 
   /**
@@ -108,12 +146,13 @@ export class InstanceHealth implements Disposable {
    * instances fail it.
    */
   canReplace(other: InstanceHealth): boolean {
+    if (this.readiness !== 'ready' && other.isReady) return false;
     return (this.passesChecks || !other.passesChecks) && !this.#host.away && this.breaker.state === 'closed';
   }
 
   /** Whether its pause has ended, and no trial request is open. */
   get awaitsTrial(): boolean {
-    return this.breaker.state === 'half-open' && this.#trial === undefined;
+    return this.breaker.state === 'half-open' && this.#trial === undefined && this.#requestsUntilTrial <= 0;
   }
 
   /** Whether a request should rather fail than go here. Failed requests alone never cause that. */
@@ -139,29 +178,29 @@ export class InstanceHealth implements Disposable {
 
   begin(request: JudgedRequest, peers: Peers, nowMs: number): Call {
     const call = { request, peers, startedMs: nowMs, isLate: false };
+    this.rampAt(peers, nowMs);
+    for (const other of peers.all) if (other.#requestsUntilTrial > 0) other.#requestsUntilTrial--;
     // A long poll would keep other trials away for as long as it lasts.
     if (request.isTimed && this.awaitsTrial) this.#trial = call;
     return call;
   }
 
-  /** The call has no response yet. */
+  /**
+   * The call has no response yet. A slow response is no reason to eject an instance that needs requests to become
+   * quick, or whose users would lose their sessions.
+   */
   waiting(call: Call, nowMs: number): void {
-    const waitedMs = nowMs - call.startedMs;
-    if (waitedMs < late.ms || call.isLate || !call.request.isTimed) return;
-    const usualMs = (instance: InstanceHealth): number => instance.recordOf(call.request.route).waitMs ?? Infinity;
-    const elsewhereMs = Math.min(...this.#othersIn(call).map(usualMs));
-    // One measure for all instances. Otherwise slow requests would count only at the one that has lately had more.
-    if (elsewhereMs === Infinity || waitedMs <= late.times * Math.min(elsewhereMs, usualMs(this))) return;
-    call.isLate = true;
-    if (Math.abs(call.startedMs - this.#lateStartMs) < late.stallMs) return;
-    this.#lateStartMs = call.startedMs;
-    this.#compare(call, nowMs);
+    const isExcused = this.isWarmingUp || call.peers.isSticky;
+    if (!isExcused || nowMs - call.startedMs >= hangsMs) this.#countIfLate(call, nowMs);
   }
 
   succeeded(call: Call, nowMs: number): void {
     const { route, caller } = call.request;
     this.#end(call, nowMs, 0);
+    if (this.#warmUp !== undefined) this.#warmUp.calls++;
     if (call.isLate) return;
+    this.failuresInARow = 0;
+    if (nowMs - call.startedMs < hangsMs && !this.#isOverdue(call, nowMs)) call.peers.served(call.request);
     // A caller who can aim could otherwise alternate between good and bad requests, and count as several.
     if (!call.peers.isPredictable) call.peers.failedCallers.succeeded(caller);
     this.#beginProbation(call, nowMs);
@@ -172,6 +211,7 @@ export class InstanceHealth implements Disposable {
 
   /** The call has ended because of its client. That proves only that the response would have taken longer. */
   abandoned(call: Call, nowMs: number): void {
+    this.#countIfLate(call, nowMs);
     this.#end(call, nowMs, this.recordOf(call.request.route).waitMs ?? Infinity);
   }
 
@@ -198,25 +238,51 @@ export class InstanceHealth implements Disposable {
     else if (this.#cause === 'broken') this.breaker.close();
   }
 
+  /** It has refused the connection of a check, so whatever listens there next is a new process. */
+  stopped(): void {
+    if (this.readiness === 'ready') this.beginWarmUp();
+    this.readiness = 'unready';
+  }
+
   /** Takes the result of a regular check. Only several in a row change the state, and may open the breaker. */
   checked(hasPassed: boolean, opensBreaker: boolean): void {
     const { healthyAfter, unhealthyAfter } = this.#options.healthCheck;
+    if (hasPassed && this.passesChecks) this.readiness = 'ready';
     this.#contraryChecks = hasPassed === this.passesChecks ? 0 : this.#contraryChecks + 1;
     if (this.#contraryChecks < (hasPassed ? healthyAfter : unhealthyAfter)) return;
     this.#contraryChecks = 0;
     this.passesChecks = hasPassed;
+    if (hasPassed) this.readiness = 'ready';
     this.confirm(opensBreaker);
   }
 
   /** It accepts connections again, so it is probably a new process. */
   restarted(): void {
     this.breaker.close();
-    this.#record = new TrackRecord();
+    this.#record = newRecord();
     this.#routes.clear();
+    this.beginWarmUp();
   }
 
   [Symbol.dispose](): void {
     this.breaker[Symbol.dispose]();
+  }
+
+  #isOverdue(call: Call, nowMs: number): boolean {
+    const waitedMs = nowMs - call.startedMs;
+    if (waitedMs < late.ms || !call.request.isTimed) return false;
+    const usualMs = (instance: InstanceHealth): number => instance.recordOf(call.request.route).waitMs ?? Infinity;
+    const elsewhereMs = Math.min(...this.#othersIn(call).map(usualMs));
+    // One measure for all instances. Otherwise slow requests would count only at the one that has lately had more.
+    return elsewhereMs !== Infinity && waitedMs > late.times * Math.min(elsewhereMs, usualMs(this));
+  }
+
+  #countIfLate(call: Call, nowMs: number): void {
+    if (call.isLate || !this.#isOverdue(call, nowMs)) return;
+    call.isLate = true;
+    if (Math.abs(call.startedMs - this.#lateStartMs) < late.stallMs) return;
+    this.#lateStartMs = call.startedMs;
+    this.#compare(call, nowMs);
   }
 
   /** Records the wait of a call that has ended, unless it is shorter than `leastMs`. */
@@ -232,16 +298,19 @@ export class InstanceHealth implements Disposable {
   /** Counts a failed or late call against the other instances, and ejects this one if it is much worse. */
   #compare(call: Call, nowMs: number): void {
     const { route, caller } = call.request;
-    const { failedCallers } = call.peers;
+    const { failedCallers, sizes } = call.peers;
+    this.failuresInARow++;
+    if (!call.peers.isComparable(call.request)) return;
     if (this.breaker.state === 'open' || failedCallers.hasFailed(caller, this, nowMs)) return;
     failedCallers.failed(caller, this, nowMs);
-    if (!this.#beginProbation(call, nowMs) && this.#record.suspicionAt(nowMs) === 0) this.#ejectionsInARow = 0;
+    if (!this.#beginProbation(call, nowMs) && this.#record.isCleanAt(nowMs)) this.#ejectionsInARow = 0;
     const others = this.#othersIn(call);
     const ofRoute = others.map((other) => other.recordOf(route));
     const whole = others.map((other) => other.#record);
-    this.recordOf(route).failed(ofRoute, nowMs);
-    this.#record.failed(whole, nowMs);
-    if (!this.#record.isMuchWorse(whole, this.#limitFor(call), nowMs)) return;
+    const ratios = others.map((other) => (sizes.get(other) ?? 1) / (sizes.get(this) ?? 1));
+    this.recordOf(route).failed(ofRoute, nowMs, ratios);
+    this.#record.failed(whole, nowMs, ratios);
+    if (!this.#record.isMuchWorse(whole, this.#limitFor(call), nowMs, ratios)) return;
     // A caller who fails elsewhere too would fail every trial that it gets.
     if (others.some((other) => failedCallers.hasFailed(caller, other, nowMs))) return;
     failedCallers.forget(this);
@@ -271,6 +340,7 @@ export class InstanceHealth implements Disposable {
   #open(cause: 'ejected' | 'broken'): void {
     this.#cause = cause;
     this.#trial = undefined;
+    this.#requestsUntilTrial = cause === 'ejected' && this.#ejectionsInARow > 1 ? requestsPerTrial : 0;
     this.breaker.open();
   }
 
@@ -279,4 +349,4 @@ export class InstanceHealth implements Disposable {
   }
 }
 
-const newRecord = (): TrackRecord => new TrackRecord();
+const newRecord = (): TrackRecord => new TrackRecord('long');

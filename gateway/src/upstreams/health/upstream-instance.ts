@@ -10,6 +10,7 @@ import { HttpClient } from '@grapevine/shared/http-client/http-client.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Release } from '@grapevine/shared/process/release.ts';
 import type { Breaker, BreakerState } from '@grapevine/shared/resilience/breaker.ts';
+import type { Logger } from 'pino';
 import type { RequestContext } from '../../request/request-context.ts';
 import type { Attempt, AttemptedRequest, AttemptOwner } from '../engines/attempt.ts';
 import { agentFor } from '../engines/connecting-agent.ts';
@@ -30,10 +31,11 @@ import {
   type HealthState,
   InstanceHealth,
   type JudgedRequest,
-  type Peers,
+  stateReasons,
 } from './instance-health.ts';
 import { OpenStreams } from './open-streams.ts';
 import { hasFailedInside, isPartialFailure } from './partial-failure.ts';
+import type { Peers } from './peers.ts';
 
 export interface InstanceOptions extends HealthOptions {
   /** Longest time to open a connection, in milliseconds. */
@@ -53,7 +55,14 @@ export interface InstancePorts {
   readonly tls: MutualTls | undefined;
   /** Returns the gateway's own identity. Only for BFFs. */
   readonly signIdentity?: (() => string) | undefined;
+  /** Whether another instance of the same upstream has passed a check and is in use. */
+  readonly hasReadyPeer: () => boolean;
+  /** Names the upstream in its lines. */
+  readonly logger: Logger;
 }
+
+/** Where errors are common, single requests turn an instance suspect and sound. The log follows that only so often. */
+const suspectLogMs = 10_000;
 
 /** What is open at one process, under all configurations together. */
 export interface InstanceLoad {
@@ -94,7 +103,8 @@ export class UpstreamInstance implements AttemptOwner {
   readonly life = new SignsOfLife();
   readonly health: InstanceHealth;
   readonly streams = new OpenStreams();
-  /** Its health check replaces these two functions. */
+  /** Its health check replaces these three functions. */
+  onBack = (): void => {};
   onStalled = (): void => {};
   isBroken = async (): Promise<boolean> => false;
   readonly idleTimeouts: IdleTimeouts;
@@ -106,8 +116,11 @@ export class UpstreamInstance implements AttemptOwner {
   distrust: string | undefined = undefined;
   /** The code that it runs, according to the last health check that it passed. */
   release: Release | undefined = undefined;
+  hasHadRequests = false;
   readonly #options: InstanceOptions;
   readonly #clock: Clock;
+  readonly #ports: InstancePorts;
+  #logged: { readonly state: HealthState; readonly atMs: number } = { state: 'sound', atMs: 0 };
   readonly #engines: Readonly<Record<Engine, Upstream>>;
   readonly #load: InstanceLoad;
   /** The part of the load that was sent through this object. */
@@ -115,16 +128,13 @@ export class UpstreamInstance implements AttemptOwner {
   /** Undefined until it is retired. */
   #onUnused: (() => void) | undefined;
 
-  constructor(
-    url: string,
-    options: InstanceOptions,
-    { clock, idleTimeouts, tls, signIdentity }: InstancePorts,
-    load: InstanceLoad,
-  ) {
+  constructor(url: string, options: InstanceOptions, ports: InstancePorts, load: InstanceLoad) {
+    const { clock, idleTimeouts, tls, signIdentity } = ports;
+    this.#ports = ports;
     this.#load = load;
     this.url = url;
     this.id = hash('sha256', new URL(url).origin).slice(0, 16);
-    this.host = new HostWatch(url, { lookup: guardedLookup, onBack: () => this.health.restarted() });
+    this.host = new HostWatch(url, { lookup: guardedLookup, onBack: () => this.#restarted() });
     this.#options = options;
     this.#clock = clock;
     this.idleTimeouts = idleTimeouts;
@@ -146,7 +156,24 @@ export class UpstreamInstance implements AttemptOwner {
 
   /** Whether it passed its last health checks and accepts connections. */
   get healthy(): boolean {
-    return this.health.passesChecks && !this.host.away;
+    return this.health.passesChecks && !this.host.away && this.#state !== 'starting';
+  }
+
+  get #state(): HealthState {
+    return this.health.stateAt(this.#clock.monotonicMs(), this.#ports.hasReadyPeer);
+  }
+
+  /** Writes a line if its state has changed. Call it after telling its health anything. */
+  logState(): void {
+    const state = this.#state;
+    const { state: before, atMs } = this.#logged;
+    if (state === before) return;
+    const nowMs = this.#clock.monotonicMs();
+    if (before === 'suspect' && state === 'sound' && nowMs - atMs < suspectLogMs) return;
+    this.#logged = { state, atMs: nowMs };
+    const level = state === 'sound' || state === 'suspect' || state === 'starting' ? 'info' : 'warn';
+    const reason = (state === 'unhealthy' ? this.distrust : undefined) ?? stateReasons[state];
+    this.#ports.logger[level]({ target: this.url, state, before, reason }, 'the state of an instance changed');
   }
 
   /** Whether it may get another request, regardless of its health. */
@@ -175,10 +202,14 @@ export class UpstreamInstance implements AttemptOwner {
   send(exchange: Exchange, peers: Peers): Promise<UpstreamResponse> {
     const { options } = exchange;
     const nowMs = this.#clock.monotonicMs();
+    this.hasHadRequests = true;
     this.#inFlight++;
     this.#load.open++;
     const call = this.health.begin(options, peers, nowMs);
-    const attempt = exchange.startAttempt(this, nowMs, () => this.health.waiting(call, this.#clock.monotonicMs()));
+    const attempt = exchange.startAttempt(this, nowMs, () => {
+      this.health.waiting(call, this.#clock.monotonicMs());
+      this.logState();
+    });
     attempt.response.then(
       (response) => {
         // Some servers of gRPC report even an immediate failure in trailers.
@@ -225,7 +256,7 @@ export class UpstreamInstance implements AttemptOwner {
 
   status(): InstanceStatus {
     const { url, healthy, distrust, release, health } = this;
-    const state = health.stateAt(this.#clock.monotonicMs());
+    const state = this.#state;
     return {
       url,
       state,
@@ -258,6 +289,12 @@ export class UpstreamInstance implements AttemptOwner {
     for (const engine of Object.values(this.#engines)) engine.destroy();
   }
 
+  #restarted(): void {
+    this.health.restarted();
+    this.onBack();
+    this.logState();
+  }
+
   #closeWhenUnused(): void {
     if (this.#onUnused === undefined || this.#inFlight > 0) return;
     this.#onUnused();
@@ -273,12 +310,14 @@ export class UpstreamInstance implements AttemptOwner {
     else if (status < 500 || isPartialFailure(response)) this.health.succeeded(call, nowMs);
     else if (isStatusCausedByClient(status, request, nowMs)) this.health.abandoned(call, nowMs);
     else this.#failed(call, true);
+    this.logState();
   }
 
   #onError(error: Error, request: ExchangeOptions, call: Call): void {
     if (error instanceof RequestNotSent) this.host.refused();
     if (isErrorCausedByClient(error, request)) this.health.abandoned(call, this.#clock.monotonicMs());
     else this.#failed(call, true);
+    this.logState();
   }
 
   /**
@@ -288,7 +327,12 @@ export class UpstreamInstance implements AttemptOwner {
   #failed(call: Call, mayBreak: boolean): void {
     if (!this.health.failed(call, this.#clock.monotonicMs())) return;
     if (this.host.away || !mayBreak) this.health.confirm(mayBreak);
-    else void this.isBroken().then((isBroken) => this.health.confirm(isBroken));
+    else void this.#confirmByCheck();
+  }
+
+  async #confirmByCheck(): Promise<void> {
+    this.health.confirm(await this.isBroken());
+    this.logState();
   }
 }
 

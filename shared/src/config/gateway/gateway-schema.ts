@@ -7,11 +7,12 @@ import { cellProblems } from './cell-problems.ts';
 import { cellOptions } from './cells-schema.ts';
 import { cors } from './cors-schema.ts';
 import { edgeTls } from './edge-tls-schema.ts';
+import { ejection, healthCheck } from './health-schema.ts';
 import { rateLimit } from './rate-limit-schema.ts';
 import { revocations } from './revocations-schema.ts';
 import { routeProblems } from './route-problems.ts';
 import { routeList } from './route-schema.ts';
-import { healthCheckPath, upstream, upstreamTls } from './upstream-schema.ts';
+import { upstream, upstreamTls } from './upstream-schema.ts';
 
 export const gateway = z
   .strictObject({
@@ -155,56 +156,8 @@ export const gateway = z
       })
       .prefault({})
       .describe('Circuit breaker of each upstream instance.'),
-    ejection: z
-      .strictObject({
-        failures: z
-          .int()
-          .min(1)
-          .max(1_000)
-          .default(3)
-          .describe(
-            'Failed or late requests, beyond what another instance would have had, after which an instance gets only trial requests. Higher: more requests go to a failing instance.',
-          ),
-        baseMs: z
-          .int()
-          .min(100)
-          .max(300_000)
-          .default(10_000)
-          .describe(
-            'Time until the first trial request. After each failed trial, it is longer by this time, up to 30 s unless this is more.',
-          ),
-      })
-      .prefault({})
-      .describe('Takes an instance that is much worse than another out of the balancing.'),
-    healthCheck: z
-      .strictObject({
-        path: healthCheckPath
-          .default('/readyz')
-          .describe('Path for health checks of upstreams without their own; any status below 400 means healthy.'),
-        intervalMs: z
-          .int()
-          .min(100)
-          .max(3_600_000)
-          .default(5_000)
-          .describe(
-            'Time between two checks of an instance, ±20 %. Lower: failures are detected sooner, with more idle traffic.',
-          ),
-        timeoutMs: z.int().min(10).max(60_000).default(1_000).describe('Timeout of a check.'),
-        unhealthyAfter: z
-          .int()
-          .min(1)
-          .max(100)
-          .default(3)
-          .describe('Consecutive failed checks after which an instance is unhealthy.'),
-        healthyAfter: z
-          .int()
-          .min(1)
-          .max(100)
-          .default(1)
-          .describe('Consecutive successful checks after which an instance is healthy again.'),
-      })
-      .prefault({})
-      .describe('Active health checks of upstream instances.'),
+    ejection: ejection.prefault({}).describe('Takes an instance that is much worse than another out of the balancing.'),
+    healthCheck: healthCheck.prefault({}).describe('Active health checks of upstream instances.'),
     retry: z
       .strictObject({
         attempts: z
@@ -295,7 +248,7 @@ export const gateway = z
       .max(600_000)
       .default(30_000)
       .describe(
-        'Time in which a complete request must arrive; slower ones get 408. Higher: slow clients occupy connections for longer.',
+        'Time in which a request must arrive; slower ones get 408. An upload gets this time again while it brings 1,000 bytes a second. Higher: slow clients occupy connections for longer.',
       ),
     idleConnectionMs: z
       .int()

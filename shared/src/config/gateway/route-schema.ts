@@ -136,9 +136,11 @@ const routeSchema = z
     maxBodyBytes: z
       .int()
       .min(0)
-      .max(64 * 1024 * 1024)
+      .max(1024 ** 4)
       .optional()
-      .describe('Largest request body in bytes. Default: gateway.maxBodyBytes.'),
+      .describe(
+        'Largest request body in bytes. Long ones are streamed, in constant memory. Default: gateway.maxBodyBytes.',
+      ),
     timeoutMs: z
       .int()
       .min(10)

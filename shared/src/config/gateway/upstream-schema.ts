@@ -1,7 +1,9 @@
 import { z } from 'zod';
 import { forbiddenTarget } from '../../http/forbidden-target.ts';
+import { maxWeight } from '../../registry/peer-address.ts';
 import { baseUrl, file, port, tlsFiles } from '../fields.ts';
 import { dnsName, dnsQuestion } from '../registry-schema.ts';
+import { ejection, healthCheck, overridesOf } from './health-schema.ts';
 
 /** URLs of upstreams have no path; routes configure paths. */
 const upstreamUrl = baseUrl
@@ -13,17 +15,34 @@ const upstreamUrl = baseUrl
 
 const scheme = z.enum(['http', 'https']).default('http').describe('Protocol for requests to the discovered instances.');
 
+const weightedUrl = z.strictObject({
+  url: upstreamUrl.describe('URL of the instance.'),
+  weight: z
+    .int()
+    .min(0)
+    .max(maxWeight)
+    .default(1)
+    .describe('Its share of the requests, relative to the others. With 0, it only gets those that no other can serve.'),
+});
+
 /** The instances of an upstream: a fixed list, or a source for service discovery. */
 const instances = z.union([
-  z.array(upstreamUrl).min(1).max(64),
+  z
+    .array(z.union([upstreamUrl, weightedUrl], { error: 'expected a URL, or {url, weight}' }))
+    .min(1)
+    .max(64),
   z.discriminatedUnion('kind', [
     z.strictObject({
       kind: z.literal('file'),
-      path: file.describe('A file with one `host:port` per line; reloaded when it changes.'),
+      path: file.describe('A file with one `host:port` or `host:port weight=N` per line; reloaded when it changes.'),
       scheme,
     }),
     z.strictObject({
       ...dnsQuestion,
+      intervalMs: dnsQuestion.intervalMs
+        .unwrap()
+        .default(5_000)
+        .describe(dnsQuestion.intervalMs.description ?? ''),
       name: dnsName.describe('A DNS name with SRV records, or with A or AAAA records if `port` is set.'),
       port: port.min(1).optional().describe('Port of the instances at the addresses of `name`.'),
       family: z
@@ -36,28 +55,38 @@ const instances = z.union([
 ]);
 export type InstancesConfig = z.output<typeof instances>;
 
-export const healthCheckPath = z
-  .string()
-  .regex(/^\/[\x21-\x7e]*$/)
-  .max(512);
-
-const healthCheck = z.union([
+const ownHealthCheck = z.union([
   z.literal('none'),
-  z.strictObject({ path: healthCheckPath.describe('Path to GET; any status below 400 means healthy.') }),
+  z.strictObject(overridesOf(healthCheck, 'gateway.healthCheck')),
   z.strictObject({
     grpc: z
       .string()
       // A longer name would need a second byte for its length in the request.
       .regex(/^[\w./-]{0,127}$/, "expected the name of a service, or '' for the whole server")
       .describe("Service to ask grpc.health.v1.Health about; '' for the whole server."),
+    ...overridesOf(healthCheck.omit({ path: true }), 'gateway.healthCheck'),
   }),
 ]);
 
+export const defaultSlowStartMs = 30_000;
+
 const upstreamWithOptions = z.strictObject({
   instances: instances.describe('A list of URLs, or a source for service discovery.'),
-  healthCheck: healthCheck
+  healthCheck: ownHealthCheck
     .optional()
-    .describe('How instances are checked: {path: …}, {grpc: SERVICE} or none. Default: gateway.healthCheck.path.'),
+    .describe('How instances are checked: {path: …}, {grpc: SERVICE} or none. Default: as gateway.healthCheck says.'),
+  ejection: z
+    .strictObject(overridesOf(ejection, 'gateway.ejection'))
+    .optional()
+    .describe('When instances are ejected. Default: as gateway.ejection says.'),
+  slowStartMs: z
+    .int()
+    .min(0)
+    .max(3_600_000)
+    .optional()
+    .describe(
+      'Time in which the share of a new or restarted instance grows from a tenth to all of it; 0 for none. Higher: new capacity arrives later. Default: 30000, and 0 for web, mobile and service.',
+    ),
   sticky: z
     .enum(['cookie', 'principal'])
     .optional()
@@ -76,7 +105,7 @@ export type UpstreamOptions = z.output<typeof upstreamWithOptions>;
 /** An upstream: its instances alone, or with options. */
 export const upstream = z.union([...instances.options, upstreamWithOptions], {
   error:
-    'expected a list of URLs, {kind: dns or file, …}, or {instances: one of these, healthCheck: none, {path} or {grpc}, sticky: cookie or principal, actsForCaller: true or false}',
+    'expected a list of URLs, {kind: dns or file, …}, or {instances: one of these, healthCheck: none, {path} or {grpc}, sticky: cookie or principal, actsForCaller: true or false, ejection, slowStartMs}',
 });
 export type UpstreamConfig = z.output<typeof upstream>;
 
