@@ -6,6 +6,7 @@ import { type Call, Callers } from './bad-instance/callers.ts';
 import { type Case, faults, twiceAsSlow } from './bad-instance/cases.ts';
 import { Service } from './bad-instance/service.ts';
 import type { Benchmark, Figure, Setting } from './harness.ts';
+import { simultaneous } from './proxies/simultaneous.ts';
 
 const settings = {
   seconds: { text: 'how long the fault lasts', usual: 40, min: 1, max: 600 },
@@ -47,18 +48,7 @@ function benchmarkWith(given: Readonly<Record<string, number>>): Benchmark {
     quickRounds: 1,
     settings,
     withSettings: benchmarkWith,
-    prepare: async () => {
-      // The calls mostly wait, so all proxies run at once. The first one whose turn it is starts the round.
-      const round = new Map<Balancer, Promise<number[]>>();
-      const run = async (balancer: Balancer): Promise<number[]> => {
-        if (!round.has(balancer)) for (const one of balancers) round.set(one, figuresOf(one, value));
-        await Promise.allSettled(round.values());
-        const figures = await round.get(balancer);
-        round.delete(balancer);
-        return figures ?? [];
-      };
-      return { contenders: balancers.map((balancer) => ({ name: balancer.name, run: () => run(balancer) })) };
-    },
+    prepare: async () => ({ contenders: simultaneous(balancers, (balancer) => figuresOf(balancer, value)) }),
   };
 }
 

@@ -8,6 +8,7 @@ import { append } from './append.ts';
 import { badInstance } from './bad-instance.ts';
 import { conditional } from './conditional.ts';
 import { costlyCaller } from './costly-caller.ts';
+import { deploy } from './deploy.ts';
 import { fanOut } from './fan-out.ts';
 import { type Benchmark, measure, meetsTargets, printed, type Report } from './harness.ts';
 import { jobs } from './jobs.ts';
@@ -26,6 +27,7 @@ const benchmarks: readonly Benchmark[] = [
   badInstance,
   conditional,
   costlyCaller,
+  deploy,
   fanOut,
   jobs,
   live,

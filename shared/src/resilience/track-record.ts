@@ -11,21 +11,21 @@ const flawlessShare = 0.002;
 const shareMemory = { calls: 200, ms: 10_000 };
 /** What a long memory needs besides time: successes in a row to forget failures, and calls for the share. */
 const longMemory = { successes: 5, calls: 50 };
-/** A peer is small beside one that is meant to get over so many times its calls. */
-const sizeGap = 2;
+/** A peer is small, or tiny, beside one that is meant to get over so many times its calls. */
+const sizeGaps = { small: 2, tiny: 16 };
 /** Successes in a row with which a small peer shows that it is better. */
 const proofCalls = 8;
 /**
- * What a failure weighs at a small peer, which has few calls to judge by and is cheap to leave out, and what a single
+ * What a failure weighs at a tiny peer, which has few calls to judge by and is cheap to leave out, and what a single
  * one weighs at a large peer, which a small one can hardly replace.
  */
-const factors = { small: 1.75, large: 0.5 };
+const factors = { tiny: 1.75, large: 0.5 };
 /** Weight of the newest call in the expected wait. */
 const waitWeight = 0.2;
 /** Added to every wait, in milliseconds: between 1 and 3 ms lies more noise than difference. */
 const waitFloorMs = 10;
 
-const isSmall = (size = 1): boolean => size * sizeGap < 1;
+const isSmall = (size = 1): boolean => size * sizeGaps.small < 1;
 
 /** How much a failure suggests a bad peer, if the best one fails `share` of its calls: a log-likelihood ratio. */
 const evidenceOf = (share: number): number => Math.log(1 + (badShare * (1 - share)) / share);
@@ -114,15 +114,18 @@ export class TrackRecord {
       return other.#share + unknown * Math.max(0, this.#usualShare - other.#share);
     };
     const evidence = evidenceOf(Math.max(flawlessShare, Math.min(1, ...others.map(shareOf)))) / fullEvidence;
-    const larger = others.filter((_, index) => isSmall(1 / (sizes[index] ?? 1)));
     const factor = isSingle && sizes.some(isSmall) ? factors.large : 1;
-    this.#suspicion += Math.min(1, evidence * (larger.length > 0 ? factors.small : factor));
+    this.#suspicion += Math.min(1, evidence * (sizes.some((size) => size > sizeGaps.tiny) ? factors.tiny : factor));
     if (others.length === 0) return;
     // Suspicion that all peers have is taken from all: their shares take a while to show failures that are everywhere.
     const common = Math.min(this.#suspicion, ...others.map((other) => other.#suspicion));
-    // The many failures of a large peer must not clear a small one, and one of a small peer stands for many.
-    for (const record of [this, ...others.filter((_, index) => !isSmall(sizes[index]))]) record.#suspicion -= common;
-    for (const record of larger) record.#suspicion /= 2;
+    this.#suspicion -= common;
+    for (const [index, other] of others.entries()) {
+      // The many failures of a large peer must not clear a small one, and one of a small peer stands for many.
+      const size = sizes[index] ?? 1;
+      other.#suspicion -= isSmall(size) ? common * size : common;
+      if (isSmall(1 / size)) other.#suspicion /= 2;
+    }
   }
 
   /**

@@ -69,7 +69,8 @@ export function chooseInstance<Instance extends Candidate>(
     const suspicion = health.suspicionOf(request.route, nowMs);
     // A canary's share is small enough to begin with.
     const ramped = Math.min(weight, largest * health.rampAt(peers, nowMs));
-    return suspicion > overrules.suspicion ? ramped / penaltyFor(suspicion) : ramped;
+    // The others get too few requests to show whether they are better, unless the largest yields before its limit.
+    return suspicion >= (weight === largest ? overrules.suspicion : 1) ? ramped / penaltyFor(suspicion) : ramped;
   });
   if (byWeight !== undefined) return byWeight;
   // Two different ones: the second lies 1 to n - 1 places before the first, in a circle.
