@@ -182,6 +182,7 @@ async function openFile(t: TestContext, peers: readonly string[]): Promise<Regis
       reason: /peers:2: found \\"127.0.0.2\\", expected host:port/,
       make: () => writeFile(path, '127.0.0.2:1\n127.0.0.2\n'),
     },
+    { reason: /peers:1: expected weight=0 to/, make: () => writeFile(path, '127.0.0.2:1 weight=65536\n') },
     { reason: /found no peers/, make: () => writeFile(path, '') },
     { reason: /more than 1048576 bytes/, make: () => writeFile(path, '#'.repeat(1024 * 1024 + 1)) },
     { reason: /ENOENT/, make: () => rm(path) },

@@ -10,10 +10,12 @@ export interface ConnectorOptions {
   readonly tls?: { connector(timeoutMs: number, lookup?: LookupFunction): buildConnector.connector } | undefined;
   /** Resolves names. Default: that of the system. */
   readonly lookup?: LookupFunction;
+  /** Called when the server closes a connection. */
+  readonly onEnd?: (() => void) | undefined;
 }
 
 /** Returns a function that opens connections for HTTP/1.1. Those with TLS share their sessions. */
-export function connector({ timeoutMs, tls, lookup }: ConnectorOptions): buildConnector.connector {
+export function connector({ timeoutMs, tls, lookup, onEnd }: ConnectorOptions): buildConnector.connector {
   // The type also requires a port, which is taken from the URL.
   const options = { timeout: timeoutMs, lookup, allowH2: false } as buildConnector.BuildOptions;
   const connect = tls?.connector(timeoutMs, lookup) ?? buildConnector(options);
@@ -21,6 +23,7 @@ export function connector({ timeoutMs, tls, lookup }: ConnectorOptions): buildCo
     connect(address, (...result) => {
       const [error, socket] = result;
       if (error === null) delayWriteErrors(socket);
+      if (onEnd !== undefined) socket?.once('end', onEnd);
       done(...result);
     });
 }

@@ -69,7 +69,7 @@ export class HostWatch {
    */
   suspect(): void {
     this.#isSuspect = true;
-    if (this.#timer === undefined && !this.#trying) void this.#test();
+    if (this.#timer === undefined && !this.#trying && !this.#stopped) void this.#test();
   }
 
   /** Reports that a connection for a request failed. */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { rankByWeight } from './ranked-choice.ts';
 import { simulateUpstream } from './simulated-upstream.fixture.ts';
 
 const failure = { ms: 0, fails: true };
@@ -10,11 +11,11 @@ const load = { seconds: 40, perSecond: 12 };
 const seeds = [1, 2, 3];
 
 /** Calls `check` for several seeds, with instances that were sound until now. */
-function afterChange(t, behaviours, check) {
+function afterChange(t, behaviours, check, isSticky = false) {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   for (const seed of seeds) {
     const sound = behaviours.map(() => good);
-    using upstream = simulateUpstream(t, sound, seed);
+    using upstream = simulateUpstream(t, sound, seed, isSticky);
     upstream.run({ ...load, seconds: 5 });
     upstream.behaviours.splice(0, Infinity, ...behaviours);
     check(upstream);
@@ -216,3 +217,111 @@ describe('an instance that sticky callers have ejected', () => {
       assert.equal(upstream.ejections(), 1);
     }));
 });
+
+const byWeight = (...weights) => weights.map((weight) => rankByWeight(weight));
+
+for (const perSecond of [0.1, 2, 50]) {
+  describe(`at ${perSecond} requests a second`, () => {
+    const requests = (count) => ({ seconds: count / perSecond, perSecond });
+
+    test('an instance that fails every call spoils few', (t) =>
+      afterChange(t, [good, fails(1)], (upstream) => assertAtMost(upstream.run(requests(200)).bad, 5)));
+
+    for (const [weights, least, most] of [
+      [[98, 2], 1, 4],
+      [[49, 49, 2], 1, 4],
+      [[3, 1], 20, 30],
+      [[1, 0], 0, 0.5],
+    ]) {
+      test(`the weights ${weights} hold if all instances fail alike`, (t) =>
+        afterChange(t, Array(weights.length).fill(fails(0.05)), (upstream) => {
+          upstream.rank(...byWeight(...weights));
+          const share = upstream.run(requests(1_000)).shares.at(-1);
+          assertAtMost(least, share);
+          assertAtMost(share, most);
+        }));
+    }
+
+    test('a canary that fails half of its calls is ejected within 30 of them', (t) =>
+      afterChange(t, [fails(0.05), fails(0.5)], (upstream) => {
+        upstream.rank(...byWeight(98, 2));
+        for (let calls = 0; upstream.ejections() === 0; assertAtMost(calls, 30)) {
+          calls += upstream.run(requests(10)).shares[1] / 10;
+        }
+        assert.notEqual(upstream.states()[0], 'ejected');
+      }));
+
+    test('a canary takes over from an instance that fails every call', (t) =>
+      afterChange(t, [fails(1), good], (upstream) => {
+        upstream.rank(...byWeight(98, 2));
+        assertAtMost(upstream.run(requests(300)).bad, 8);
+      }));
+
+    test('a new instance gets nothing until it has passed a check, or the other is gone', (t) =>
+      afterChange(t, [good], (upstream) => {
+        const health = upstream.add(good);
+        health.readiness = 'unknown';
+        assert.deepEqual(upstream.run(requests(50)).shares, [100, 0]);
+        assert.deepEqual(upstream.states(), ['sound', 'starting']);
+        upstream.instances[0].host.away = true;
+        assert.deepEqual(upstream.run(requests(10)).shares, [0, 100]);
+        upstream.instances[0].host.away = false;
+        health.checked(true, false);
+        assertAtMost(0.1, upstream.run(requests(200)).shares[1]);
+      }));
+
+    test('a cold instance is not ejected, and reaches its share', (t) =>
+      afterChange(t, [good], (upstream) => {
+        let calls = 0;
+        upstream.add(() => (++calls <= 20 ? { ms: 2_500 } : good()));
+        upstream.run(requests(Math.max(80, 80 * perSecond)));
+        assertAtMost(40, upstream.run(requests(200)).shares[1]);
+        assert.equal(upstream.ejections(), 0);
+      }));
+
+    for (const [name, outcome] of Object.entries({ slow: { ms: 3_000 }, hangs: { ms: Infinity }, fails: failure })) {
+      test(`a page that ${name === 'slow' ? 'is slow' : name} everywhere ejects no sticky instance`, (t) => {
+        const report = { at: 0, path: '/reports/7', outcome };
+        const shape = (index) => (index % 2 === 0 ? report : { at: 1 });
+        const check = (upstream) => {
+          upstream.run({ ...requests(100), shape });
+          assert.equal(upstream.ejections(), 0);
+        };
+        afterChange(t, [good, good], check, true);
+      });
+    }
+
+    for (const name of ['fails every call', 'hangs']) {
+      test(`a sticky instance that ${name} is ejected`, (t) => {
+        const shape = (index) => ({ at: index % 2, path: `/orders/${index}` });
+        const check = (upstream) => {
+          upstream.run({ ...requests(Math.max(20, 10 * perSecond)), shape });
+          assertAtMost(1, upstream.ejections());
+        };
+        afterChange(t, [good, ...badInstances[name]], check, true);
+      });
+    }
+  });
+}
+
+test('the share of a new instance grows from a small one, also with weights', (t) => {
+  for (const weights of [[], [2, 3]]) {
+    afterChange(t, [good], (upstream) => {
+      upstream.add(good);
+      upstream.rank(...byWeight(...weights));
+      assertAtMost(upstream.run({ seconds: 4, perSecond: 50 }).shares[1], 22);
+      upstream.run({ seconds: 26, perSecond: 2 });
+      assertAtMost(42, upstream.run({ seconds: 4, perSecond: 50 }).shares[1]);
+    });
+    t.mock.timers.reset();
+  }
+});
+
+for (const name of ['fails every call', 'hangs', 'takes 1.5 s']) {
+  test(`a new instance that ${name} for good is ejected`, (t) =>
+    afterChange(t, [good], (upstream) => {
+      upstream.add(badInstances[name][0]);
+      upstream.run({ ...load, seconds: name === 'takes 1.5 s' ? 150 : 20 });
+      assertAtMost(1, upstream.ejections());
+    }));
+}

@@ -23,8 +23,8 @@ const maxSuspicion = 2;
 const maxSlowness = 16;
 /** An instance that is warming up needs requests to become quick. Its open ones lower its share enough. */
 const maxColdSlowness = 1.5;
-/** Stated weights and priorities hold below this suspicion, and below this many failures in a row. */
-const overrules = { suspicion: 2 / 3, failuresInARow: 3 };
+/** The suspicion from which the instance with the largest weight gets fewer requests. */
+const yieldsAt = 2 / 3;
 /** A standby is meant to get next to nothing. */
 const standbySize = 1e-9;
 
@@ -60,7 +60,7 @@ export function chooseInstance<Instance extends Candidate>(
   const untried = lowest(preferred, ({ health }) => {
     if (!peers.failedCallers.hasFailed(request.caller, health, nowMs)) return 0;
     const isEven = preferred.every((other) => peers.sizes.get(other.health) === peers.sizes.get(health));
-    return Number(isEven || health.failuresInARow >= overrules.failuresInARow);
+    return Number(isEven || health.keepsFailingAt(nowMs));
   });
   const candidates = lowest(untried, (instance) => rankOf(instance).priority);
   const onTrial = request.isTimed ? candidates.find(({ health }) => health.awaitsTrial) : undefined;
@@ -70,7 +70,7 @@ export function chooseInstance<Instance extends Candidate>(
     // A canary's share is small enough to begin with.
     const ramped = Math.min(weight, largest * health.rampAt(peers, nowMs));
     // The others get too few requests to show whether they are better, unless the largest yields before its limit.
-    return suspicion >= (weight === largest ? overrules.suspicion : 1) ? ramped / penaltyFor(suspicion) : ramped;
+    return suspicion >= (weight === largest ? yieldsAt : 1) ? ramped / penaltyFor(suspicion) : ramped;
   });
   if (byWeight !== undefined) return byWeight;
   // Two different ones: the second lies 1 to n - 1 places before the first, in a circle.
@@ -78,8 +78,7 @@ export function chooseInstance<Instance extends Candidate>(
   const [first, second] = [candidates[at], candidates.at(at - 1 - random.below(candidates.length - 1))];
   if (first === undefined || second === undefined) return undefined;
   // By chance, so that an instance that is only a little worse keeps a good share: a third if it is twice as slow.
-  const ramps = second.health.rampAt(peers, nowMs) / first.health.rampAt(peers, nowMs);
-  return random.float() * (1 + ramps * costRatio(first, second, request, nowMs)) < 1 ? first : second;
+  return random.float() * (1 + costRatio(first, second, request, peers, nowMs)) < 1 ? first : second;
 }
 
 /** Returns when an instance is used: only if there is none with a lower number. */
@@ -97,15 +96,16 @@ export function tierOf({ health, host }: Candidate): number {
 }
 
 /** Returns how many times worse `a` is than `b`. Load counts squared, so requests do not pile up where they hang. */
-function costRatio(a: Candidate, b: Candidate, request: JudgedRequest, nowMs: number): number {
+function costRatio(a: Candidate, b: Candidate, request: JudgedRequest, peers: Peers, nowMs: number): number {
   const { route } = request;
+  const loadCost = (one: Candidate): number => {
+    // A small share has few open requests, which must not attract more.
+    const ramp = one.health.rampAt(peers, nowMs);
+    return (one.loadFor(request) / ramp + 1) ** 2 / ramp;
+  };
   const slowness = a.health.recordOf(route).slownessAgainst(b.health.recordOf(route));
   const suspicion = a.health.suspicionOf(route, nowMs) - b.health.suspicionOf(route, nowMs);
-  return (
-    ((a.loadFor(request) + 1) / (b.loadFor(request) + 1)) ** 2 *
-    clamp(slowness, 1 / slownessLimit(b), slownessLimit(a)) *
-    penaltyFor(suspicion)
-  );
+  return (loadCost(a) / loadCost(b)) * clamp(slowness, 1 / slownessLimit(b), slownessLimit(a)) * penaltyFor(suspicion);
 }
 
 const slownessLimit = ({ health }: Candidate): number => (health.isWarmingUp ? maxColdSlowness : maxSlowness);

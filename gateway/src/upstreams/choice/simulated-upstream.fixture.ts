@@ -89,6 +89,7 @@ export function simulateUpstream({ mock }: TestContext, behaviours: Behaviour[],
   return {
     run,
     behaviours,
+    instances,
     rank(...ranks: Rank[]) {
       for (const [index, instance] of instances.entries()) instance.rank = ranks[index] ?? unranked;
       setPeers(instances, ports);

@@ -56,6 +56,8 @@ const requestsPerTrial = 30;
 const maxEjectionMs = 30_000;
 /** If callers can aim at an instance, several must fail. One person can be two: with a token and without. */
 const callersToEject = ({ peers }: Call): number => (peers.isPredictable ? 3 : 1);
+/** So many failures in a row overrule stated weights for a while, which grows with each further one. */
+const failingRow = { failures: 3, ms: 500, growth: 8 };
 /** Reloads can rename routes without end. */
 const maxRoutes = 1_024;
 
@@ -69,8 +71,6 @@ export class InstanceHealth implements Disposable {
   passesChecks = true;
   /** Whether this process has passed a check, or has only failed them. `ready` if it is not checked. */
   readiness: 'unknown' | 'unready' | 'ready' = 'ready';
-  /** Whoever their callers were. */
-  failuresInARow = 0;
   ejections = 0;
   /** Called when it has failed a trial after an ejection, which makes a mistake unlikely. */
   onEjectedAgain = (): void => {};
@@ -87,6 +87,8 @@ export class InstanceHealth implements Disposable {
   #lateStartMs = -Infinity;
   #contraryChecks = 0;
   #failuresSinceCheck = 0;
+  #failuresInARow = 0;
+  #failedMs = -Infinity;
   #requestsUntilTrial = 0;
   /** Undefined once it is warm. The time begins when it can first get a request. */
   #warmUp: { sinceMs?: number; calls: number } | undefined;
@@ -160,6 +162,12 @@ export class InstanceHealth implements Disposable {
     return this.#cause === 'broken' && this.breaker.state !== 'closed' && !this.awaitsTrial;
   }
 
+  /** Whether all its latest calls have failed, whoever their callers were. */
+  keepsFailingAt(nowMs: number): boolean {
+    const further = this.#failuresInARow - failingRow.failures;
+    return further >= 0 && nowMs - this.#failedMs < failingRow.ms * failingRow.growth ** further;
+  }
+
   /** The expected wait of all requests. */
   get waitMs(): number {
     return Math.max(0, this.#record.waitMs ?? 0);
@@ -199,7 +207,7 @@ export class InstanceHealth implements Disposable {
     this.#end(call, nowMs, 0);
     if (this.#warmUp !== undefined) this.#warmUp.calls++;
     if (call.isLate) return;
-    this.failuresInARow = 0;
+    this.#failuresInARow = 0;
     if (nowMs - call.startedMs < hangsMs && !this.#isOverdue(call, nowMs)) call.peers.served(call.request);
     // A caller who can aim could otherwise alternate between good and bad requests, and count as several.
     if (!call.peers.isPredictable) call.peers.failedCallers.succeeded(caller);
@@ -299,7 +307,8 @@ export class InstanceHealth implements Disposable {
   #compare(call: Call, nowMs: number): void {
     const { route, caller } = call.request;
     const { failedCallers, sizes } = call.peers;
-    this.failuresInARow++;
+    this.#failuresInARow++;
+    this.#failedMs = nowMs;
     if (!call.peers.isComparable(call.request)) return;
     if (this.breaker.state === 'open' || failedCallers.hasFailed(caller, this, nowMs)) return;
     failedCallers.failed(caller, this, nowMs);

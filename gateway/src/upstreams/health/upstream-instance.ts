@@ -141,7 +141,9 @@ export class UpstreamInstance implements AttemptOwner {
     this.health = new InstanceHealth(options, this.host);
     this.health.onEjectedAgain = () => this.streams.dismiss();
     const certificates = url.startsWith('https:') ? tls : undefined;
-    const connect = connector({ timeoutMs: options.connectMs, tls: certificates, lookup: guardedLookup });
+    // A restart between two requests shows only in closed connections. A BFF announces its stop in its responses.
+    const onEnd = signIdentity === undefined ? () => this.host.suspect() : undefined;
+    const connect = connector({ timeoutMs: options.connectMs, tls: certificates, lookup: guardedLookup, onEnd });
     this.http2 = new Http2Upstream(url, { connectMs: options.connectMs, tls: certificates });
     const { host, life } = this;
     this.links =
