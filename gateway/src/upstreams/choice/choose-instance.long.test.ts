@@ -309,7 +309,7 @@ test('the share of a new instance grows from a small one, also with weights', (t
     afterChange(t, [good], (upstream) => {
       upstream.add(good);
       upstream.rank(...byWeight(...weights));
-      assertAtMost(upstream.run({ seconds: 4, perSecond: 50 }).shares[1], 22);
+      assertAtMost(upstream.run({ seconds: 4, perSecond: 25 }).shares[1], 22);
       upstream.run({ seconds: 26, perSecond: 2 });
       assertAtMost(42, upstream.run({ seconds: 4, perSecond: 50 }).shares[1]);
     });

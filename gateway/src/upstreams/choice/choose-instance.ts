@@ -1,6 +1,7 @@
 import type { Random } from '@grapevine/shared/ports/random.ts';
-import type { InstanceHealth, JudgedRequest } from '../health/instance-health.ts';
-import type { Peers } from '../health/peers.ts';
+import { FailedCallers } from '../health/failed-callers.ts';
+import type { InstanceHealth, JudgedRequest, Peers } from '../health/instance-health.ts';
+import { ServedKinds } from '../health/served-kinds.ts';
 import { chooseByWeight, lowest, type Rank, smallestWeight } from './ranked-choice.ts';
 
 export interface Candidate {
@@ -28,6 +29,12 @@ const yieldsAt = 2 / 3;
 /** A standby is meant to get next to nothing. */
 const standbySize = 1e-9;
 
+export function noPeers(isSticky: boolean, slowStartMs: number): Peers {
+  const servedKinds = isSticky ? new ServedKinds() : undefined;
+  const failedCallers = new FailedCallers<InstanceHealth>();
+  return { all: [], isPredictable: false, sizes: new Map(), failedCallers, servedKinds, slowStartMs };
+}
+
 /** Tells the peers which instances they are, and how their requests are meant to be shared. */
 export function setPeers<Instance extends Candidate>(
   instances: readonly Instance[],
@@ -38,7 +45,7 @@ export function setPeers<Instance extends Candidate>(
     Math.max(smallestWeight, rankOf(one).weight) * (first.has(one) ? 1 : standbySize);
   peers.all = instances.map(({ health }) => health);
   peers.sizes = new Map(instances.map((instance) => [instance.health, sizeOf(instance)]));
-  peers.isPredictable = peers.isSticky || first.size < instances.length;
+  peers.isPredictable = peers.servedKinds !== undefined || first.size < instances.length;
 }
 
 /** Returns the instances that have passed a check, or all if none of these is in use. */

@@ -4,8 +4,7 @@ import { defaultSlowStartMs } from '@grapevine/shared/config/gateway/upstream-sc
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { type Call, InstanceHealth, type JudgedRequest } from '../health/instance-health.ts';
-import { Peers } from '../health/peers.ts';
-import { admitted, chooseInstance, setPeers } from './choose-instance.ts';
+import { admitted, chooseInstance, noPeers, setPeers } from './choose-instance.ts';
 import { type Rank, unranked } from './ranked-choice.ts';
 
 interface Request extends Partial<JudgedRequest> {
@@ -39,7 +38,7 @@ export function simulateUpstream({ mock }: TestContext, behaviours: Behaviour[],
     return { host, open, rank: unranked, health: new InstanceHealth(defaults, host), loadFor: () => open.size };
   };
   const instances = behaviours.map(newInstance);
-  const peers = new Peers(isSticky, defaultSlowStartMs);
+  const peers = noPeers(isSticky, defaultSlowStartMs);
   const ports = { peers, random, rankOf: ({ rank }: ReturnType<typeof newInstance>) => rank };
   setPeers(instances, ports);
   let nowMs = 0;

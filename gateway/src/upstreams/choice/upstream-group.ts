@@ -9,9 +9,8 @@ import { ClientDisconnected, RequestNotSent } from '../engines/failures.ts';
 import { StreamedBody } from '../engines/request-body.ts';
 import type { UpstreamResponse } from '../engines/upstream-response.ts';
 import { isBackpressure } from '../health/partial-failure.ts';
-import { Peers } from '../health/peers.ts';
 import type { UpstreamInstance } from '../health/upstream-instance.ts';
-import { admitted, type ChoicePorts, chooseInstance, setPeers, tierOf } from './choose-instance.ts';
+import { admitted, type ChoicePorts, chooseInstance, noPeers, setPeers, tierOf } from './choose-instance.ts';
 import { lowest, type Rank, unranked } from './ranked-choice.ts';
 import { RetryBudget } from './retry-budget.ts';
 import { isIdempotent, type RetryTarget, retryTargetAfter } from './retry-policy.ts';
@@ -60,7 +59,7 @@ export class UpstreamGroup {
     this.#options = options;
     this.#ports = ports;
     this.#choice = {
-      peers: new Peers(sticky !== undefined, options.slowStartMs ?? 0),
+      peers: noPeers(sticky !== undefined, options.slowStartMs ?? 0),
       rankOf: (instance) => this.#ranks.get(instance) ?? unranked,
       random: ports.random,
     };

@@ -1,7 +1,8 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { Breaker } from '@grapevine/shared/resilience/breaker.ts';
 import { TrackRecord } from '@grapevine/shared/resilience/track-record.ts';
-import type { Peers } from './peers.ts';
+import type { FailedCallers } from './failed-callers.ts';
+import type { ServedKinds } from './served-kinds.ts';
 
 /** The states from the best to the worst, with their reasons. */
 export const stateReasons = {
@@ -17,6 +18,19 @@ export type HealthState = keyof typeof stateReasons;
 export const healthStates = Object.keys(stateReasons) as readonly HealthState[];
 
 export type HealthOptions = Pick<GatewayConfig, 'breaker' | 'ejection' | 'healthCheck'>;
+
+/** The instances that are compared with each other: those of one upstream. */
+export interface Peers {
+  all: readonly InstanceHealth[];
+  /** Whether a caller can tell which instance gets its next request: by stickiness, or by priorities. */
+  isPredictable: boolean;
+  /** How many requests each instance is meant to get, in any unit. */
+  sizes: ReadonlyMap<InstanceHealth, number>;
+  readonly failedCallers: FailedCallers<InstanceHealth>;
+  /** Only a sticky upstream has them. */
+  readonly servedKinds: ServedKinds | undefined;
+  readonly slowStartMs: number;
+}
 
 /** What the health of an instance needs to know about a request. */
 export interface JudgedRequest {
@@ -57,7 +71,7 @@ const maxEjectionMs = 30_000;
 /** If callers can aim at an instance, several must fail. One person can be two: with a token and without. */
 const callersToEject = ({ peers }: Call): number => (peers.isPredictable ? 3 : 1);
 /** So many failures in a row overrule stated weights for a while, which grows with each further one. */
-const failingRow = { failures: 3, ms: 500, growth: 8 };
+const failingRow = { failures: 4, ms: 500, growth: 8 };
 /** Reloads can rename routes without end. */
 const maxRoutes = 1_024;
 
@@ -198,7 +212,7 @@ export class InstanceHealth implements Disposable {
    * quick, or whose users would lose their sessions.
    */
   waiting(call: Call, nowMs: number): void {
-    const isExcused = this.isWarmingUp || call.peers.isSticky;
+    const isExcused = this.isWarmingUp || call.peers.servedKinds !== undefined;
     if (!isExcused || nowMs - call.startedMs >= hangsMs) this.#countIfLate(call, nowMs);
   }
 
@@ -208,7 +222,7 @@ export class InstanceHealth implements Disposable {
     if (this.#warmUp !== undefined) this.#warmUp.calls++;
     if (call.isLate) return;
     this.#failuresInARow = 0;
-    if (nowMs - call.startedMs < hangsMs && !this.#isOverdue(call, nowMs)) call.peers.served(call.request);
+    if (nowMs - call.startedMs < hangsMs && !this.#isOverdue(call, nowMs)) call.peers.servedKinds?.add(call.request);
     // A caller who can aim could otherwise alternate between good and bad requests, and count as several.
     if (!call.peers.isPredictable) call.peers.failedCallers.succeeded(caller);
     this.#beginProbation(call, nowMs);
@@ -309,7 +323,7 @@ export class InstanceHealth implements Disposable {
     const { failedCallers, sizes } = call.peers;
     this.#failuresInARow++;
     this.#failedMs = nowMs;
-    if (!call.peers.isComparable(call.request)) return;
+    if (call.peers.servedKinds?.has(call.request) === false) return;
     if (this.breaker.state === 'open' || failedCallers.hasFailed(caller, this, nowMs)) return;
     failedCallers.failed(caller, this, nowMs);
     if (!this.#beginProbation(call, nowMs) && this.#record.isCleanAt(nowMs)) this.#ejectionsInARow = 0;

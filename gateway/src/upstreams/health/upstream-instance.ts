@@ -31,11 +31,11 @@ import {
   type HealthState,
   InstanceHealth,
   type JudgedRequest,
+  type Peers,
   stateReasons,
 } from './instance-health.ts';
 import { OpenStreams } from './open-streams.ts';
 import { hasFailedInside, isPartialFailure } from './partial-failure.ts';
-import type { Peers } from './peers.ts';
 
 export interface InstanceOptions extends HealthOptions {
   /** Longest time to open a connection, in milliseconds. */
