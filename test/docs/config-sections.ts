@@ -46,10 +46,10 @@ export function formsOf(schema: Schema): readonly Schema[] {
   return (schema.anyOf ?? schema.oneOf)?.flatMap(formsOf) ?? [schema];
 }
 
-/** Names an object in a union by its fixed option, or else by the first one that it requires. */
+/** Names an object in a union by its fixed option, or else by the first one that it requires or has. */
 export function nameOfForm(schema: Schema): string | undefined {
   const fixed = optionsOf(schema).find(([, option]) => option.const !== undefined);
-  return fixed === undefined ? schema.required?.[0] : `${fixed[0]}: ${fixed[1].const}`;
+  return fixed === undefined ? (schema.required?.[0] ?? optionsOf(schema)[0]?.[0]) : `${fixed[0]}: ${fixed[1].const}`;
 }
 
 export function isSchema(value: unknown): value is Schema {

@@ -49,7 +49,7 @@ export interface HealthCheckPorts {
  * the default interval, that lasts for two minutes at most.
  */
 const quickChecks = { perInterval: 10, most: 240 };
-/** With an interval this long, checks are not wanted soon, and the first one is not sent at once. */
+/** With an interval this long, checks are as good as off, and no instance has to pass one before it is used. */
 const rareChecksMs = 600_000;
 
 /**
@@ -72,6 +72,7 @@ export class HealthCheck {
   readonly #options: GatewayConfig['healthCheck'];
   readonly #ports: HealthCheckPorts;
   readonly #owner: AttemptOwner;
+  readonly #areRare: boolean;
   #timer: NodeJS.Timeout | undefined;
   #attempt: Attempt | undefined;
   #probing: Promise<ProbeResult> | undefined;
@@ -98,6 +99,8 @@ export class HealthCheck {
     instance.isBroken = () => this.#isBroken();
     instance.onStalled = () => this.#onStalled();
     instance.onBack = () => this.#awaitReadiness('unready');
+    this.#areRare = options.intervalMs >= rareChecksMs;
+    this.#schedule(1 / quickChecks.perInterval);
     this.#awaitReadiness('unknown');
   }
 
@@ -108,10 +111,10 @@ export class HealthCheck {
   }
 
   #awaitReadiness(readiness: 'unknown' | 'unready'): void {
-    const areRare = this.#options.intervalMs >= rareChecksMs;
-    this.#instance.health.readiness = areRare ? 'unknown' : readiness;
+    if (this.#areRare) return;
+    this.#instance.health.readiness = readiness;
     this.#quickChecks = 0;
-    if (!this.#isChecking) this.#schedule(areRare ? 1 / quickChecks.perInterval : 0);
+    if (!this.#isChecking) this.#schedule(0);
   }
 
   #schedule(share = 1): void {
@@ -204,7 +207,7 @@ export class HealthCheck {
       if (response.status >= 500) return 'failed';
       return response.status < 400 ? 'passed' : 'rejected';
     } catch (error) {
-      if (error instanceof RequestNotSent) this.#instance.health.stopped();
+      if (error instanceof RequestNotSent && !this.#areRare) this.#instance.health.stopped();
       // The gateway does not accept the certificate of the instance.
       const isDistrust = error instanceof GrapevineError && error.code === 'INTERNAL_AUTH_FAILED';
       this.#instance.distrust = isDistrust ? error.message : undefined;

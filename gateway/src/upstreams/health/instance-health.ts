@@ -83,7 +83,7 @@ export class InstanceHealth implements Disposable {
   readonly breaker: Breaker;
   /** Result of the last health checks; true without any. */
   passesChecks = true;
-  /** Whether this process has passed a check, or has only failed them. `ready` if it is not checked. */
+  /** Whether this process has passed a check, or has only failed them. `ready` if it need not pass one. */
   readiness: 'unknown' | 'unready' | 'ready' = 'ready';
   ejections = 0;
   /** Called when it has failed a trial after an ejection, which makes a mistake unlikely. */
