@@ -106,7 +106,7 @@ test('canary: it gets few requests, and is ejected with a warning if they fail',
   await shop.reaches('sound', 'sound');
   assert.ok((await shop.namesOf(100)).filter((name) => name === 'canary').length < 20);
   next.status = 500;
-  for (let failures = 0; failures < 3; ) if ((await shop.post()) === 'canary') failures++;
+  for (let count = 0; count < 3_000 && shop.changesOf(next).length < 2; count++) await shop.post();
   await shop.reaches('sound', 'ejected');
   const changes = shop.changesOf(next).map(({ level, state }) => `${level} ${state}`);
   assert.deepEqual(changes, ['info suspect', 'warn ejected']);
@@ -117,6 +117,7 @@ test('an instance that has restarted at its address must pass a check again', as
   const instances = [other.url, { url: restarted.url, weight: 1_000 }];
   const shop = await start(t, { shop: { instances, healthCheck: { intervalMs: 500_000 } } });
   await shop.reaches('sound', 'sound');
+  await until('it has an open connection', async () => (await shop.post()) === 'restarted');
   await restarted.stop();
   await shop.reaches('sound', 'unreachable');
   restarted.isReady = false;

@@ -44,8 +44,9 @@ export function handleProtocolErrors(server: EdgeServer, pipelining: Pipelining,
     // Node reports the timeout of a request only once.
     const check = (): void => {
       if (request.complete || socket.destroyed) return;
-      if (keepsUploading(request, server.requestTimeout)) timer = setTimeout(check, server.requestTimeout);
-      else refuse(error, socket);
+      if (!keepsUploading(request, server.requestTimeout)) return void refuse(error, socket);
+      // A process that is late first reads what has arrived.
+      timer = setTimeout(() => setImmediate(check), server.requestTimeout);
     };
     let timer: NodeJS.Timeout | undefined;
     const stop = (): void => clearTimeout(timer);

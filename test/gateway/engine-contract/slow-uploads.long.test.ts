@@ -5,7 +5,7 @@ import { connect } from 'node:http2';
 import { test } from 'node:test';
 import { engines, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 
-const requestTimeoutMs = 1_000;
+const requestTimeoutMs = 2_000;
 
 /** Starts an upload, and returns it with the promise of its status. */
 async function upload(t, engine, protocol, timeoutMs = requestTimeoutMs) {
