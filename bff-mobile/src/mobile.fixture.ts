@@ -1,4 +1,4 @@
-/** Starts the service for tests, with a cluster of in-memory nodes. */
+/** Starts the service for tests, with a cluster of real nodes in memory. */
 
 import type { Feeds } from '@grapevine/shared/bff/cluster-client/feeds/feeds.ts';
 import { Quotas } from '@grapevine/shared/bff/quotas/quotas.ts';
@@ -8,13 +8,13 @@ import { LimitedPrincipals } from '@grapevine/shared/end-users/limited-principal
 import { listen } from '@grapevine/shared/http/listen.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { startBffParts } from '@grapevine/test/fixtures/bff-parts.ts';
-import type { FakeCluster } from '@grapevine/test/fixtures/nodes/fake-node.ts';
+import type { FrontedCluster } from '@grapevine/test/fixtures/nodes/fronted-cluster.ts';
 import { createMobileServer } from './server.ts';
 
 export const maxRequestBytes = 512 * 1024;
 
 export interface MobileUnderTest {
-  readonly cluster: FakeCluster;
+  readonly cluster: FrontedCluster;
   readonly feeds: Feeds;
   readonly port: number;
   /** Lines that the service logged, parsed. */

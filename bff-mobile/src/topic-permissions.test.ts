@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { setSchemaRequestSchema } from '@grapevine/shared/contracts/messages/message-schema.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { endpoints as allEndpoints } from './endpoints.ts';
 import { type MobileUnderTest, post, startMobile } from './mobile.fixture.ts';
@@ -26,14 +27,14 @@ let id: string;
 let node: string;
 before(async () => {
   mobile = await startMobile(2);
-  const { topic, ...message } = secret;
-  const published = await mobile.publish(topic, message.body, message);
-  id = published.id;
-  const { items: nodes } = await (await mobile.call('/audit/nodes')).json();
-  node = nodes.find(({ origin }) => origin === published.origin).name;
-  const schema = post({ title: secret.headers.code });
+  const { topic } = secret;
+  // As the only entry of its log, the message shows in that log's head.
+  const [voter, other] = mobile.cluster.nodes;
+  [{ id }] = (await other.publish('ada', { messages: [secret] })).results;
+  node = other.name;
+  const schema = setSchemaRequestSchema.parse({ pattern: topic, schema: { title: secret.headers.code } });
+  await voter.service.schemas.set('ada', schema);
   const segment = encodeURIComponent(topic);
-  assert.equal((await mobile.call(`/schemas/${segment}`, { ...schema, method: 'PUT' })).status, 200);
   const group = { ...post({ topics: [topic] }), method: 'PATCH' };
   assert.equal((await mobile.call('/queues/planners', group)).status, 200);
   const member = { ...post({ state: secret.body }), method: 'PUT' };

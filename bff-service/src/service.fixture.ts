@@ -1,4 +1,4 @@
-/** Starts the service for tests, with a cluster of in-memory nodes. */
+/** Starts the service for tests, with a cluster of real nodes in memory. */
 import { type Client, createClient, type Interceptor, type Transport } from '@connectrpc/connect';
 import { createConnectTransport, createGrpcTransport, createGrpcWebTransport } from '@connectrpc/connect-node';
 import { Quotas } from '@grapevine/shared/bff/quotas/quotas.ts';

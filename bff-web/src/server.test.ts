@@ -47,7 +47,7 @@ test('requests without an identity from the gateway get no data', async () => {
 });
 
 test('an operation without the required scope is rejected before anything is executed', async () => {
-  const count = (): number => web.cluster.nodes.reduce((sum, { replica }) => sum + replica.count(), 0);
+  const count = (): number => web.cluster.nodes.reduce((sum, { service }) => sum + service.views.count(), 0);
   const before = count();
   const documents: readonly (readonly [string, string])[] = [
     ['mutation { publish(input: { topic: "t", body: "x" }) { heldBy } }', 'messages:write'],

@@ -1,4 +1,4 @@
-/** Starts the service for tests, with a cluster of in-memory nodes. */
+/** Starts the service for tests, with a cluster of real nodes in memory. */
 
 import { timeCalls } from '@grapevine/shared/bff/cluster-client/nodes/call-metrics.ts';
 import type { TopicChanges } from '@grapevine/shared/bff/cluster-client/streams/topic-changes.ts';
@@ -15,7 +15,7 @@ import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
 import { presenceOf } from '@grapevine/test/fixtures/bff-parts.ts';
-import { type FakeCluster, startFakeCluster } from '@grapevine/test/fixtures/nodes/fake-node.ts';
+import { type FrontedCluster, startFrontedCluster } from '@grapevine/test/fixtures/nodes/fronted-cluster.ts';
 import { graphqlPath } from './graphql/yoga.ts';
 import { FigureRing } from './metric-history/figures.ts';
 import { GatewayMetrics } from './metric-history/gateway-metrics.ts';
@@ -38,7 +38,7 @@ export interface GraphErrorJson {
 }
 
 export interface WebUnderTest {
-  readonly cluster: FakeCluster;
+  readonly cluster: FrontedCluster;
   /** Changes of topics that the client has received. */
   readonly changes: TopicChanges;
   /** Returns the number of open subscriptions to messages and erasures. */
@@ -62,7 +62,7 @@ export async function startWeb(
   config: Partial<Config['bffWeb']> & { readonly seeds?: string[] } = {},
   endUsers: Partial<Config['endUsers']> = {},
 ): Promise<WebUnderTest> {
-  const cluster = await startFakeCluster(nodes, nodeKeys);
+  const cluster = await startFrontedCluster(nodes, nodeKeys);
   const logged: Record<string, unknown>[] = [];
   const registry = createMetrics('bff-web', 'test');
   const limited = new LimitedPrincipals(registry, systemClock);

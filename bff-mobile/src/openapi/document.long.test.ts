@@ -22,10 +22,11 @@ before(async () => {
   mobile = await startMobile();
   ({ id, origin } = await mobile.publish('described', 'first'));
   ({ id: erasedId } = await mobile.publish('described', 'to be erased'));
+  await mobile.call('/queues/removed', { ...post({ paused: true }), method: 'PATCH' });
 });
 after(() => mobile.stop());
 
-const nodeWithLog = () => mobile.cluster.nodes.find((node) => node.origin === origin).name;
+const nodeWithLog = () => mobile.cluster.nodes.find((node) => node.service.origin === origin).name;
 
 /** Returns a valid request for the operation. */
 function requestFor(
@@ -36,7 +37,7 @@ function requestFor(
   const address = path
     .replace('{topic}', topic)
     .replace('{pattern}', 'sketched')
-    .replace('{group}', 'described')
+    .replace('{group}', method === 'delete' && path === '/queues/{group}' ? 'removed' : 'described')
     .replace('{node}', nodeWithLog())
     .replace('{origin}', origin)
     .replace('{session}', 'phone')
@@ -144,13 +145,15 @@ test('every name in a path can be in the query instead, and a missing one is an 
     const [placeholder, name] = /\{(topic|group|pattern)\}/.exec(operation.path);
     const form = allEndpoints.find(({ id }) => id === `${operation.id}ByQuery`);
     const [address, init] = requestFor({ ...operation, path: operation.path.replace(placeholder, '~') });
-    const send = (value) => mobile.call(`${address}${address.includes('?') ? '&' : '?'}${name}=${value}`, init);
+    // The idempotency key of the example has been used for another topic.
+    const asOther = { ...init, headers: { ...init.headers, ...mobile.identity({ subject: 'bob' }) } };
+    const send = (value) => mobile.call(`${address}${address.includes('?') ? '&' : '?'}${name}=${value}`, asOther);
     assert.equal((await mobile.call(address, init)).status, 400, form.id);
     const [inPath] = requestFor({ ...operation, path: operation.path.replace(placeholder, 'a%20b') });
     const [invalid, expected] = [await (await send('a%20b')).json(), await (await mobile.call(inPath, init)).json()];
     assert.deepEqual([invalid.code, invalid.detail], [expected.code, expected.detail], form.id);
     const response = await send('in/query');
-    assert.notEqual(response.status, 400, form.id);
+    assert.notEqual(response.status, 400, `${form.id}: ${await response.clone().text()}`);
     await checkResponse(form, response);
   }
 });

@@ -25,9 +25,10 @@ describe('queues', () => {
   async function reject(group: string, reason: string): Promise<void> {
     const [node] = mobile.cluster.nodes;
     assert.ok(node !== undefined);
-    const { jobs } = await node.queues.lease(group, { count: 1, waitMs: 0, signal: new AbortController().signal });
+    const wait = { count: 1, waitMs: 0, signal: new AbortController().signal };
+    const { jobs } = await node.real.queues.lease(group, wait, 'worker');
     const settlements = jobs.map(({ receipt }) => ({ outcome: 'reject', receipt, reason }) as const);
-    assert.deepEqual(await node.queues.settle(group, { settlements }), { results: ['settled'] });
+    assert.deepEqual(await node.real.queues.settle(group, { settlements }, 'worker'), { results: ['settled'] });
   }
 
   test('a group is listed with its settings and what it has to do', async () => {
@@ -116,7 +117,9 @@ describe('queues', () => {
   test('a group is removed', async () => {
     await json('/queues/old', patch({ paused: true }));
     assert.equal((await mobile.call('/queues/old', { method: 'DELETE' })).status, 204);
-    assert.equal((await mobile.call('/queues/old', { method: 'DELETE' })).status, 410);
+    assert.equal((await mobile.call('/queues/old')).status, 410);
+    assert.equal((await mobile.call('/queues/old', { method: 'DELETE' })).status, 204, 'a retry succeeds');
+    assert.equal((await mobile.call('/queues/never', { method: 'DELETE' })).status, 410);
   });
 
   test('invalid requests name what is wrong', async () => {
@@ -236,13 +239,9 @@ describe('consistency', () => {
     const [first, second, third] = mobile.cluster.nodes;
     assert.ok(first !== undefined && second !== undefined && third !== undefined);
     third.connected = false;
-    first.replica.publish('ada', { topic: 't', body: 'x', contentType: 'text/plain', headers: {} });
-    first.replicate();
+    await first.publish('ada', { messages: [{ topic: 't', body: 'x' }] });
     assert.equal((await report()).verdict, 'behind');
-    const { origin } =
-      mobile.cluster.nodes.find(({ replica }) => replica.log(replica.origin.id).length > 0)?.replica ?? {};
-    assert.ok(origin !== undefined);
-    second.replica.forge(origin.id, 0, 'not what was published');
+    await second.fork();
     assert.equal((await report()).verdict, 'forked');
   });
 

@@ -282,7 +282,7 @@ describe('outbox', () => {
     const refused = await mobile.call('/outbox', post({ items }));
     assert.deepEqual([refused.status, refused.headers.get('retry-after')], [503, '1']);
     for (const node of mobile.cluster.nodes) node.failure = undefined;
-    assert.deepEqual(gist(await deliver(items, '?acks=2&timeoutMs=1000')), ['new', 'new']);
+    assert.deepEqual(gist(await deliver(items, '?acks=2&timeoutMs=30000')), ['new', 'new']);
     assert.deepEqual(await bodiesIn('later'), ['b1', 'b2']);
   });
 });
@@ -312,7 +312,8 @@ test('an outbox learns all refusals from one request to a node, each with its ow
 test('invalid items of a short outbox use up the quota for parsing', async (t) => {
   const mobile = await startMobile(1);
   t.after(() => mobile.stop());
-  t.mock.method(Date, 'now', () => 1_800_000_000_000);
+  const nowMs = Date.now();
+  t.mock.method(Date, 'now', () => nowMs);
   const request = post({ items: Array(100).fill({}) }, mobile.identity({ scopes: ['messages:post:a'] }));
   const statuses = [];
   for (let i = 0; i < 9; i++) statuses.push((await mobile.call('/outbox', request)).status);

@@ -50,7 +50,7 @@ test('a message that arrives during the request is left to the sync', async (t) 
     await mobile.publish('busy', 'meanwhile');
     return entries;
   };
-  t.mock.method(mobile.cluster.nodes[0].bodies, 'complete', publishMeanwhile, { times: 1 });
+  t.mock.method(mobile.cluster.nodes[0].service.bodies, 'complete', publishMeanwhile, { times: 1 });
   const screen = await overview({ topics: ['busy'] });
   const { items } = await json(`/sync?topics=busy&since=${screen.token}`);
   assert.deepEqual([brief(screen), items.map(({ body }) => body)], [['busy first 1'], ['meanwhile']]);

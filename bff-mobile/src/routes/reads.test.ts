@@ -27,7 +27,7 @@ describe('the list of topics', () => {
       ],
     );
     assert.equal(page.next, 'b');
-    assert.equal(first.headers.get('grapevine-consistency'), mobile.cluster.nodes[0]?.replica.token());
+    assert.equal(first.headers.get('grapevine-consistency'), mobile.cluster.nodes[0]?.service.root().token);
     assert.equal(first.headers.get('link'), '</mobile/v1/topics?limit=2&after=b>; rel="next"');
     const second = await mobile.call('/topics?limit=2&after=b');
     const rest = topicPageSchema.strict().parse(await second.json());
@@ -113,7 +113,7 @@ describe('one message', () => {
 
   test('reports that a message has been erased, and still returns its proof', async () => {
     const { id, seq } = await mobile.publish('t', 'gone soon');
-    for (const node of mobile.cluster.nodes) node.replica.erased.add(id);
+    await mobile.call(`/messages/${id}`, { method: 'DELETE' });
     const response = await mobile.call(`/messages/${id}`);
     assert.equal(response.status, 410);
     assert.equal(((await response.json()) as { code: string }).code, 'ERASED');
@@ -126,12 +126,12 @@ describe('one message', () => {
     const [, lonely] = mobile.cluster.nodes;
     assert.ok(lonely !== undefined);
     lonely.connected = false;
-    const { held } = lonely.replica.publish('ada', { topic: 't', body: 'x', contentType: 'text/plain', headers: {} });
-    for (const path of [`/messages/${held.message.id}`, `/messages/${held.message.id}/proof`]) {
+    const [{ id }] = (await lonely.publish('ada', { messages: [{ topic: 't', body: 'x' }] })).results;
+    for (const path of [`/messages/${id}`, `/messages/${id}/proof`]) {
       assert.equal((await mobile.call(path)).status, 200, path);
     }
     lonely.connected = true;
-    lonely.replicate();
+    await lonely.real.replicated();
   });
 
   test('returns 404 for unknown and malformed ids', async () => {

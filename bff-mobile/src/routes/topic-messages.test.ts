@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { covers, decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
 import type { z } from 'zod';
 import { type MobileUnderTest, maxRequestBytes, type Published, post, startMobile } from '../mobile.fixture.ts';
 import { publishedSchema } from './publish.ts';
@@ -29,7 +30,7 @@ async function refusal(path: string, init?: RequestInit): Promise<[status: numbe
 }
 
 test('publishes a message and returns its location', async () => {
-  const response = await mobile.call(messagesOf('news/local', '?acks=3&timeoutMs=100'), post({ body: 'rain' }));
+  const response = await mobile.call(messagesOf('news/local', '?acks=3&timeoutMs=30000'), post({ body: 'rain' }));
   assert.equal(response.status, 201);
   const published = publishedSchema.strict().parse(await response.json());
   assert.equal(published.heldBy, 3);
@@ -66,9 +67,14 @@ test('returns exactly what was published, without default values', async () => {
 });
 
 test('returns 202 if too few nodes have the message in time', async () => {
-  const response = await mobile.call(messagesOf('acks', '?acks=5&timeoutMs=0'), post({ body: 'x' }));
-  assert.equal(response.status, 202);
-  assert.equal(publishedSchema.strict().parse(await response.json()).heldBy, 3);
+  const request = post({ body: 'x' }, { 'idempotency-key': 'for all nodes' });
+  const heldBy = await until('a retry counts all nodes', async () => {
+    const response = await mobile.call(messagesOf('acks', '?acks=5&timeoutMs=0'), request);
+    assert.equal(response.status, 202);
+    const { heldBy } = publishedSchema.strict().parse(await response.json());
+    return heldBy >= 3 && heldBy;
+  });
+  assert.equal(heldBy, 3);
 });
 
 test('an idempotency key is the same in a header in UTF-8 or ISO 8859-1 and in a body', async () => {
@@ -156,7 +162,7 @@ test('lets the gateway cache a page for all readers, unless the request has a co
 test('returns the same ETag at every node, 304 while the topic is unchanged, and a new ETag after a change', async () => {
   await mobile.publish('etag', 'a');
   const etag = (await mobile.call(messagesOf('etag'))).headers.get('etag');
-  for (const { replica } of mobile.cluster.nodes) assert.equal(etag, `W/"${replica.topic('etag').digest}"`);
+  for (const { service } of mobile.cluster.nodes) assert.equal(etag, `W/"${service.views.topic('etag').digest}"`);
   const conditional = { headers: { 'if-none-match': etag ?? '' } };
   const unchanged = await mobile.call(messagesOf('etag'), conditional);
   assert.deepEqual([unchanged.status, await unchanged.text()], [304, '']);
@@ -180,13 +186,13 @@ test('reads its own write from any node that has it, and returns NOT_YET if none
   assert.ok(first !== undefined && second !== undefined && third !== undefined);
   second.connected = false;
   third.connected = false;
-  first.replica.publish('ada', { topic: 'own', body: 'x', contentType: 'text/plain', headers: {} });
-  const headers = { 'grapevine-consistency': first.replica.token() };
+  await first.publish('ada', { messages: [{ topic: 'own', body: 'x' }] });
+  const headers = { 'grapevine-consistency': first.service.root().token };
   for (let i = 0; i < 8; i++) {
     const response = await mobile.call(messagesOf('own'), { headers });
     assert.equal(messagePageSchema.parse(await response.json()).items.length, 1);
   }
-  const future = encodeToken(new Map([[first.replica.origin.id, 1_000]]));
+  const future = encodeToken(new Map([[first.service.origin, 1_000]]));
   const nowhere = `/messages/${'0'.repeat(64)}`;
   for (const path of [messagesOf('own'), '/topics', '/sync', '/sync?wait=1', nowhere, `${nowhere}/proof`]) {
     const refused = await refusal(path, { headers: { 'grapevine-consistency': future } });
@@ -194,7 +200,7 @@ test('reads its own write from any node that has it, and returns NOT_YET if none
   }
   second.connected = true;
   third.connected = true;
-  first.replicate();
+  await first.real.replicated();
 });
 
 test('rejects malformed JSON, and bytes that are not UTF-8', async () => {

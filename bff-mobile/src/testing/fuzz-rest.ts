@@ -41,8 +41,9 @@ export async function fuzzRest(mobile: MobileUnderTest, { seed, runs }: FuzzOpti
     since: [token],
     'Grapevine-Consistency': [token],
     'If-None-Match': ['*', '"x"', 'W/"x"', ','],
-    // Long polls would only delay the test.
+    // Long polls and waits for nodes that do not exist would only delay the test.
     wait: ['0'],
+    acks: ['1', '3'],
   };
   const document: unknown = JSON.parse(JSON.stringify(openApiDocument()));
   for (const operation of endpoints) {

@@ -1,4 +1,4 @@
-/** Sends random requests to a BFF with in-memory nodes. `--runs 10000 --seed 7` sends 10,000 to each operation. */
+/** Sends random requests to a BFF with real nodes in memory. `--runs 10000 --seed 7` sends 10,000 to each operation. */
 import { parseArgs } from 'node:util';
 import { startMobile } from '../mobile.fixture.ts';
 import { fuzzRest, patienceMs } from './fuzz-rest.ts';

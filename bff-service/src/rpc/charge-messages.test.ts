@@ -58,7 +58,8 @@ for (const [way, request] of Object.entries(ways)) {
 }
 
 test('refused messages use up the quota for parsing, but only of their sender', async (t) => {
-  t.mock.method(Date, 'now', () => 1_800_000_000_000);
+  const nowMs = Date.now();
+  t.mock.method(Date, 'now', () => nowMs);
   const [path, headers] = ways.binary;
   const user = newUser();
   const statusOf = async (sender) => (await send(path, headers, unknownFields(16_000), sender)).slice(0, 3);

@@ -1,4 +1,4 @@
-/** Sends random GraphQL documents to a BFF with in-memory nodes: `--runs 100000 --seed 7`. */
+/** Sends random GraphQL documents to a BFF with real nodes in memory: `--runs 100000 --seed 7`. */
 import { parseArgs } from 'node:util';
 import { startWeb } from '../web.fixture.ts';
 import { fuzzGraphQL, nodeTimeoutMs } from './fuzz-graphql.ts';

@@ -1,15 +1,34 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { codeOf, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { DataDamage } from '../storage/store/damage.ts';
 
 const damage = new DataDamage('Entry x/3: expected other bytes.', { origin: 'a'.repeat(32), seq: 3 });
 
-test('a read of damaged data returns an error for a retry at another node, and reports the damage', async () => {
+/** Lets reads of messages meet `damage`. */
+function damageReads(t, { service }) {
+  for (const read of ['message', 'page', 'since']) {
+    t.mock.method(service.views, read, () => {
+      throw damage;
+    });
+  }
+}
+
+/** Returns what the node suspects from now on. It repairs none of it. */
+function suspectedBy(t, { service }) {
+  const suspected = [];
+  t.mock.method(service, 'suspect', (one) => void suspected.push(one));
+  return suspected;
+}
+
+test('a read of damaged data returns an error for a retry at another node, and reports the damage', async (t) => {
   await using node = await TestNode.start();
+  node.hasTimers = false;
+  const suspected = suspectedBy(t, node);
   const { results } = await node.publish({ messages: [{ topic: 'news', body: 'x' }] });
   const id = results[0]?.id;
-  node.service.damage = damage;
+  damageReads(t, node);
   const paths = [
     `/v1/messages/${id}`,
     `/v1/messages/${id}/proof`,
@@ -22,12 +41,14 @@ test('a read of damaged data returns an error for a retry at another node, and r
     assert.deepEqual([answer.status, codeOf(answer)], [503, 'QUARANTINED'], path);
     assert.ok(answer.headers.has('retry-after'), path);
   }
-  assert.deepEqual(node.service.suspected, Array(paths.length).fill(damage));
+  assert.deepEqual(suspected, Array(paths.length).fill(damage));
   assert.deepEqual(node.logged, [], 'damage is not logged as an internal error');
 });
 
-test('returns no proof and no root from a damaged tree', async () => {
+test('returns no proof and no root from a damaged tree', async (t) => {
   await using node = await TestNode.start();
+  node.hasTimers = false;
+  const suspected = suspectedBy(t, node);
   const { results } = await node.publish({
     messages: Array.from({ length: 11 }, () => ({ topic: 'news', body: 'x' })),
   });
@@ -41,22 +62,26 @@ test('returns no proof and no root from a damaged tree', async () => {
     `/v1/origins/${origin}/subtree?level=2&index=1&depth=1`,
   ];
   for (const path of paths) assert.equal((await node.get(path)).status, 200, path);
-  node.service.damagedNode = { level: 1, index: 2 };
+  const tree = node.service.log.tree(origin);
+  const nodeAt = (level, index) => (level === 1 && index === 2 ? new Uint8Array(32) : tree.node(level, index));
+  t.mock.method(node.service.log, 'tree', () => ({ node: nodeAt }));
   for (const path of paths) {
     const answer = await node.get(path);
     assert.deepEqual([answer.status, codeOf(answer)], [503, 'QUARANTINED'], path);
   }
   assert.deepEqual(
-    node.service.suspected.map(({ place }) => place),
+    suspected.map(({ place }) => place),
     Array(paths.length).fill({ origin }),
   );
 });
 
-test('a stream ends when it reaches damaged data', async () => {
+test('a stream ends when it reaches damaged data', async (t) => {
   await using node = await TestNode.start();
+  node.hasTimers = false;
+  const suspected = suspectedBy(t, node);
   const stream = await fetch(`${node.url}/v1/stream`, { headers: vouched() });
-  node.service.damage = damage;
+  damageReads(t, node);
   await node.publish({ messages: [{ topic: 'news', body: 'first' }] });
   assert.doesNotMatch(await stream.text(), /first/);
-  assert.deepEqual(node.service.suspected, [damage]);
+  assert.deepEqual(suspected, [damage]);
 });

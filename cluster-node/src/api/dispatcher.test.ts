@@ -3,13 +3,11 @@ import { test } from 'node:test';
 import { encodeRequest } from '@grapevine/shared/contracts/encode-request.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { scopes } from '@grapevine/shared/contracts/scopes.ts';
-import { FakeNode } from '@grapevine/test/fixtures/nodes/fake-node.ts';
-import { clusterKeys, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 
-test('every operation requires an identity and its scope, before anything else is checked', async (t) => {
-  const node = new FakeNode('node-1', clusterKeys, [], new Map());
-  await node.start();
-  t.after(() => node.stop());
+test('every operation requires an identity and its scope, before anything else is checked', async () => {
+  await using node = await TestNode.start();
   for (const [name, { method, path, scope }] of Object.entries(operations)) {
     const statusWith = async (headers) => (await fetch(`${node.url}${path}?odd=1`, { method, headers })).status;
     const others = scopes.filter((one) => ![scope].flat().includes(one));

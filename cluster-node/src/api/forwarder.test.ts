@@ -7,10 +7,9 @@ import { forwardHeader, identityHeader } from '@grapevine/shared/contracts/heade
 import { leaseCallHeader } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
-import { nobleHeadVerifier } from '@grapevine/shared/log/head.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
-import { MemoryNode } from '@grapevine/test/fixtures/nodes/memory-node.ts';
-import { clusterKeys, codeOf, peerAccess, serveNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { codeOf, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 
 const notOwner = (owner) => new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner } });
 
@@ -18,15 +17,11 @@ const notOwner = (owner) => new GrapevineError('NOT_OWNER', 'Another node.', { e
 async function startPair(t, handle) {
   const owner = await startScriptedNode(handle);
   const member = { name: 'node-2', http: owner.url, state: 'alive' };
-  const service = new MemoryNode('node-1');
-  service.members = () => [member];
-  service.queues = { topicsOf: async () => ['jobs'], lease: () => Promise.reject(notOwner('node-2')), endWaits() {} };
-  const node = await serveNode(service, {
-    keys: clusterKeys,
-    access: peerAccess,
-    headVerifier: nobleHeadVerifier,
-    logged: [],
-  });
+  const node = await TestNode.start();
+  // Otherwise it would ask that member for its root.
+  t.mock.method(node.service.integrity.forks, 'step', async () => {});
+  t.mock.method(node.service, 'members', () => [member]);
+  t.mock.method(node.queues, 'lease', () => Promise.reject(notOwner('node-2')));
   t.after(() => Promise.all([node.stop(), owner[Symbol.asyncDispose]()]));
   const lease = async (more = { [forwardHeader]: 'node-2' }, signal = null) => {
     const headers = { ...vouched(), 'content-type': 'application/json', ...more };

@@ -5,11 +5,11 @@ import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
 import { MutualTls, type TlsFiles } from '@grapevine/shared/http/mutual-tls.ts';
-import { nobleHeadVerifier } from '@grapevine/shared/log/head.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { CertificateAuthority } from '@grapevine/test/fixtures/certificates.ts';
-import { nodeSigner, peerAccess, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { nodeSigner, peerAccess, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { PeerClient } from '../replication/peers/peer-client.ts';
@@ -30,7 +30,7 @@ before(async () => {
   const { path } = resources.use(await temporaryFolder());
   ours = new CertificateAuthority(path, 'ours');
   foreign = new CertificateAuthority(path, 'foreign');
-  node = resources.use(await TestNode.start('node-1', nobleHeadVerifier, await tlsOf(ours.issue('node-1'))));
+  node = resources.use(await TestNode.start({ tls: await tlsOf(ours.issue('node-1')) }));
 });
 
 interface Caller {

@@ -6,8 +6,8 @@ import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
 import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { release } from '@grapevine/shared/process/release.ts';
-import { FakeNode } from '@grapevine/test/fixtures/nodes/fake-node.ts';
-import { clusterKeys, codeOf, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { clusterKeys, codeOf, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 
 const routes = [
   ['GET', '/v1/messages'],
@@ -92,12 +92,12 @@ test('an unknown path returns 404, an invalid encoding 400', async () => {
   assert.equal(codeOf(broken), 'BAD_REQUEST');
 });
 
-test('health, readiness and metrics need no identity', async () => {
+test('health, readiness and metrics need no identity', async (t) => {
   await using node = await TestNode.start();
   const health = await node.send('/healthz', {});
   assert.deepEqual([health.status, health.body], [200, { status: 'ok', ...release() }]);
   assert.equal((await node.send('/readyz', {})).status, 200);
-  node.service.reason = 'the log is being read';
+  t.mock.method(node.service, 'unready', () => 'the log is being read');
   const unready = await node.send('/readyz', {});
   assert.equal(unready.status, 503);
   assert.equal(unready.headers.get('retry-after'), '1');
@@ -111,10 +111,8 @@ test('health, readiness and metrics need no identity', async () => {
 });
 
 test('a voter is not ready before it votes, so that a rolling restart keeps a majority', async (t) => {
-  const node = new FakeNode('node-1', clusterKeys, [], new Map());
-  await node.start();
-  t.after(() => node.stop());
-  node.queues.isAboutToVote = true;
+  await using node = await TestNode.start();
+  t.mock.getter(node.queues, 'isAboutToVote', () => true);
   const response = await fetch(`${node.url}/readyz`);
   assert.equal(response.status, 503);
   assert.match((await response.json()).detail, /reading the records of the work queues/);
@@ -129,9 +127,9 @@ test('unknown paths do not create metric series', async () => {
   assert.deepEqual(routesSeen, new Set(['/v1/topics/:topic', 'none']));
 });
 
-test('an internal error returns 500 without details, and the log has its cause with the request id', async () => {
+test('an internal error returns 500 without details, and the log has its cause with the request id', async (t) => {
   await using node = await TestNode.start();
-  node.service.refusal = new Error('the disk is on fire');
+  t.mock.method(node.service, 'publish', () => Promise.reject(new Error('the disk is on fire')));
   const answer = await node.post(
     '/v1/messages',
     { messages: [{ topic: 'a', body: 'b' }] },

@@ -1,17 +1,10 @@
 /** Nodes enforce permissions for topics themselves, on every route. */
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { MemoryNode } from '@grapevine/test/fixtures/nodes/memory-node.ts';
-import { MemoryQueues } from '@grapevine/test/fixtures/nodes/memory-queues.ts';
-import {
-  clusterKeys,
-  codeOf,
-  peerAccess,
-  serveNode,
-  TestNode,
-  vouched,
-} from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { codeOf, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 
 const secret = { topic: 'team-a/plans', body: 'launch at dawn', key: 'apollo' };
 const outsider = vouched(['messages:read:team-b/*', 'messages:write:team-b/*', 'cluster:read'], 'eve');
@@ -82,13 +75,7 @@ test('an overview has only the topics that the caller may read', async () => {
   }
 });
 
-test('why jobs fail is only for callers that may read the topics of their group', async (t) => {
-  const service = new MemoryNode('with-queues');
-  service.queues = new MemoryQueues(service, new Map());
-  const options = { keys: clusterKeys, access: peerAccess, logged: [] };
-  const { url, stop } = await serveNode(service, options);
-  t.after(stop);
-  const node = new TestNode(service, url, [], stop);
+test('why jobs fail is only for callers that may read the topics of their group', async () => {
   const inspector = vouched(['cluster:inspect', 'messages:read:team-b/*'], 'eve');
   const path = `/v1/queues/${encodeURIComponent(secret.topic)}`;
   for (const response of [

@@ -5,122 +5,44 @@ import { setSchemaRequestSchema } from '@grapevine/shared/contracts/messages/mes
 import { type PublishRequestInput, publishRequestSchema } from '@grapevine/shared/contracts/messages/publish.ts';
 import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { eraseHandler } from '../api/messages/erase-handler.ts';
-import { running } from '../background/scheduler.fixture.ts';
-import { createRepairs, createScrubber } from '../integrity/damage/scrubber.fixture.ts';
-import { idleForkWatch } from '../integrity/forks/fork-watch.fixture.ts';
 import type { PublishOutcome } from '../publishing/publisher.ts';
-import { AheadVerifier } from '../replication/crypto/ahead-verifier.ts';
-import { signerFromKey } from '../replication/crypto/ed25519.ts';
-import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
-import type { SegmentSource } from '../replication/peers/catch-up-stream.ts';
-import { MemoryNetwork } from '../replication/transport/memory-transport.fixture.ts';
-import { SealedTransport } from '../replication/transport/sealed-transport.ts';
-import { CleartextOpener, CleartextSealer } from '../replication/wire/cleartext.ts';
-import type { Address } from '../replication/wire/messages.ts';
-import { spokenVersions } from '../replication/wire/version.ts';
-import { localBodies } from '../storage/archive/bodies.ts';
-import { versionEraser } from '../storage/lifecycle/retention/version-eraser.ts';
-import { MemoryLogStore } from '../storage/views/memory-log-store.fixture.ts';
 import { schemaRecord } from '../storage/views/records/schema-record.ts';
-import { ClusterNode } from './cluster-node.ts';
+import type { ClusterNode } from './cluster-node.ts';
 
-const maxDatagramBytes = 1_400;
 /** Time limit for waits, in milliseconds. */
 const patienceMs = 10_000;
-const log = createLogger({ name: 'test', level: 'silent' });
-const started: ClusterNode[] = [];
-const stores = new Map<number, MemoryLogStore>();
+const started: TestNode[] = [];
 
-interface TestNode {
+interface Started {
+  readonly real: TestNode;
   readonly node: ClusterNode;
-  readonly store: MemoryLogStore;
   publish(request: PublishRequestInput): Promise<PublishOutcome>;
 }
 
-/** Streams the segments in the store of `peer`. */
-const segments: SegmentSource = async function* (peer, { origins, since }) {
-  const log = stores.get(peer.http.port)?.log;
-  for (const origin of origins) yield log?.segmentsFrom(origin, since.get(origin) ?? 0, Number.POSITIVE_INFINITY) ?? [];
-};
-
-/** Nodes with in-memory stores and an in-memory network, in real time. */
-async function startNodes(count: number): Promise<TestNode[]> {
-  const network = new MemoryNetwork();
-  const addresses = Array.from({ length: count }, (_, i): Address => ({ host: '127.0.0.1', port: i + 1 }));
-  return Promise.all(addresses.map((address, i) => startNode(network, address, addresses.toSpliced(i, 1))));
+async function startNodes(count: number): Promise<Started[]> {
+  const nodes: Started[] = [];
+  while (nodes.length < count) nodes.push(await startNode(nodes[0]));
+  return nodes;
 }
 
-async function startNode(network: MemoryNetwork, address: Address, seeds: readonly Address[]): Promise<TestNode> {
-  const random = new SeededRandom(address.port);
-  const signer = signerFromKey(random.bytes(32));
-  const store = await MemoryLogStore.open(nodeTreeHash);
-  stores.set(address.port, store);
-  const { origin } = signer;
-  const node = new ClusterNode({
-    options: {
-      self: {
-        name: `node-${address.port}`,
-        origin,
-        bootEpoch: 1,
-        incarnation: 0,
-        heartbeat: 0,
-        state: 'alive',
-        versions: spokenVersions,
-        udp: address,
-        http: address,
-        tls: false,
-        catchingUp: false,
-      },
-      seeds,
-      intervalMs: 20,
-      fanout: 2,
-      pushes: true,
-      maxDatagramBytes,
-      seedsOnly: false,
-      expectsPeers: false,
-      suspectAfterMs: 2_000,
-      deadAfterMs: 10_000,
-      forgetAfterMs: 3_600_000,
-      queueBytes: 1024 * 1024,
-      catchUpBytes: 16 * 1024,
-      smallestRetentionMs: Number.POSITIVE_INFINITY,
-    },
-    ports: { hash: nodeTreeHash, signer, random },
-    verifier: new AheadVerifier(),
-    segments,
-    store: store.log,
-    views: store.log.views,
-    schemas: store.log.schemas,
-    revocations: store.log.revocations,
-    bodies: localBodies,
-    integrity: () => ({
-      scrubber: createScrubber(store.log),
-      repairs: createRepairs(store.log),
-      forks: idleForkWatch(store.log),
-    }),
-    transport: new SealedTransport({
-      transport: network.open(address),
-      sealer: new CleartextSealer(origin),
-      opener: new CleartextOpener(origin),
-      maxDatagramBytes,
-    }),
-    clock: systemClock,
-    logger: log,
-    raiseBootEpoch: () => {},
-    maxBodyBytes: 1_000,
-    voters: [],
-  });
-  started.push(node);
-  const publish = (request: PublishRequestInput) => node.publish('ada', publishRequestSchema.parse(request));
-  return { node, store, publish };
+/** Without `joins`, it is alone. */
+async function startNode(joins?: Started): Promise<Started> {
+  const settings = { queueBytes: 1024 * 1024, maxBodyBytes: 1_000, queues: { voters: [] } };
+  const real = await TestNode.start({ name: `node-${started.length + 1}`, joins: joins?.real, settings });
+  started.push(real);
+  const node = real.service;
+  return { real, node, publish: (request) => node.publish('ada', publishRequestSchema.parse(request)) };
 }
 
-function sole(nodes: readonly TestNode[]): TestNode {
+function introduce({ node }: Started, other: Started): void {
+  node.driver.applySeeds([other.node.replica.membership.self.udp]);
+}
+
+function sole(nodes: readonly Started[]): Started {
   const [first] = nodes;
   assert.ok(first !== undefined);
   return first;
@@ -188,17 +110,13 @@ describe('a node', () => {
   });
 
   it('acknowledges a repeated message only if enough nodes have it, at any node', async () => {
-    const network = new MemoryNetwork();
-    const [a, b] = [1, 2].map((port): Address => ({ host: '127.0.0.1', port }));
-    assert.ok(a !== undefined && b !== undefined);
-    const first = await startNode(network, a, []);
+    const first = await startNode();
     const request = { messages: [{ topic: 'a', body: 'x', idempotencyKey: 'k' }], acks: 2, timeoutMs: 20 };
     for (const repeated of [false, true]) {
       const { acknowledged, results } = await first.publish(request);
       assert.deepEqual([acknowledged, results[0]?.heldBy, results[0]?.duplicate], [false, 1, repeated]);
     }
-    const second = await startNode(network, b, [a]);
-    await untilReady(second.node);
+    const second = await startNode(first);
     const patient = { ...request, timeoutMs: patienceMs };
     const once = await first.publish(patient);
     assert.deepEqual([once.acknowledged, once.results[0]?.heldBy], [true, 2]);
@@ -217,7 +135,6 @@ describe('a node', () => {
 
   it('counts only holders that reported the message as flushed', async () => {
     const nodes = await startNodes(3);
-    await Promise.all(nodes.map(({ node }) => untilReady(node)));
     const { acknowledged, results } = await sole(nodes).publish({ messages: [{ topic: 'a', body: 'x' }], acks: 3 });
     assert.deepEqual([acknowledged, results[0]?.heldBy], [true, 3]);
     for (const { node } of nodes) assert.equal(node.views.count(), 1);
@@ -225,7 +142,6 @@ describe('a node', () => {
 
   it('also counts the third node if a message is repeated that another node wrote', async () => {
     const nodes = await startNodes(3);
-    await Promise.all(nodes.map(({ node }) => untilReady(node)));
     const [first, second] = nodes;
     assert.ok(first !== undefined && second !== undefined);
     const request = { messages: [{ topic: 'a', body: 'x', idempotencyKey: 'k' }], acks: 3, timeoutMs: patienceMs };
@@ -239,7 +155,6 @@ describe('a node', () => {
 
   it('applies a schema that another node has set, but not to retries of earlier messages', async () => {
     const nodes = await startNodes(2);
-    await Promise.all(nodes.map(({ node }) => untilReady(node)));
     const [first, second] = nodes;
     assert.ok(first !== undefined && second !== undefined);
     const early = { topic: 'orders/eu', body: '4 crates', idempotencyKey: 'k' };
@@ -272,18 +187,15 @@ describe('a node', () => {
   });
 
   it('contacts peers that its registry adds later', async () => {
-    const network = new MemoryNetwork();
-    const [a, b] = [1, 2].map((port): Address => ({ host: '127.0.0.1', port }));
-    assert.ok(a !== undefined && b !== undefined);
-    const alone = await startNode(network, a, []);
-    const other = await startNode(network, b, []);
-    alone.node.driver.applySeeds([b]);
+    const alone = await startNode();
+    const other = await startNode();
+    introduce(alone, other);
     await until(() => other.node.members().length === 2 && alone.node.members().length === 2);
   });
 
   it('returns 503 if its queue is full, and loses no accepted message', async () => {
-    const { node, store, publish } = sole(await startNodes(1));
-    store.disk.hold();
+    const { node, real, publish } = sole(await startNodes(1));
+    real.database.hold();
     // The next publishes exceed the queue of 1 MiB.
     const first = publish({ messages: [{ topic: 'a', body: 'first' }] });
     await until(() => node.replica.queueBytes === 0 && !node.replica.idle);
@@ -294,7 +206,7 @@ describe('a node', () => {
       bodies.map((body) => publish({ messages: [{ topic: 'a', body }] }).finally(answered)),
     );
     await until(() => answers > 0);
-    store.disk.release();
+    real.database.release();
     await first;
     const refused = (await outcomes).filter((outcome) => outcome.status === 'rejected');
     assert.ok(refused.length > 0 && refused.length < bodies.length);
@@ -328,16 +240,14 @@ describe('a node', () => {
   });
 
   it('continues reads and gossip while its disk hangs, and completes waiting publishes afterwards', async () => {
-    const network = new MemoryNetwork();
-    const [a, b] = [1, 2].map((port): Address => ({ host: '127.0.0.1', port }));
-    assert.ok(a !== undefined && b !== undefined);
-    const hung = await startNode(network, a, []);
+    const hung = await startNode();
     await hung.publish({ messages: [{ topic: 'a', body: 'before' }] });
-    hung.store.disk.hold();
+    hung.real.database.hold();
     const waiting = hung.publish({ messages: [{ topic: 'a', body: 'meanwhile' }] });
-    await until(() => hung.store.disk.waiting);
+    await until(() => hung.real.database.waiting);
     // It responds to a new member, tracks the membership, and shows only what is flushed.
-    const other = await startNode(network, b, [a]);
+    const other = await startNode();
+    introduce(other, hung);
     await until(() => other.node.views.count() === 1 && hung.node.members().length === 2);
     const page = hung.node.views.page({ topic: 'a', limit: 10, direction: 'forward' });
     assert.deepEqual(
@@ -348,22 +258,22 @@ describe('a node', () => {
       other.node.members().map(({ state }) => state),
       ['alive', 'alive'],
     );
-    hung.store.disk.release();
+    hung.real.database.release();
     await waiting;
     await until(() => other.node.views.count() === 2);
   });
 
   it('rejects publishes while its disk fails, and accepts them afterwards', async () => {
-    const { node, store, publish } = sole(await startNodes(1));
-    store.disk.hold();
+    const { node, real, publish } = sole(await startNodes(1));
+    real.database.hold();
     const lost = publish({ messages: [{ topic: 'a', body: 'x' }] });
     const failed = assert.rejects(lost, { code: 'OUTCOME_UNKNOWN' });
     await until(() => node.replica.queueBytes === 0 && !node.replica.idle);
-    store.disk.fail(new Error('the disk is full'));
+    real.database.fail(new Error('the disk is full'));
     await failed;
     assert.match(node.unready() ?? '', /the disk is full/);
     assert.equal(node.views.count(), 0);
-    store.disk.release();
+    real.database.release();
     const isTaken = () =>
       publish({ messages: [{ topic: 'a', body: 'again' }] }).then(
         () => true,
@@ -384,10 +294,6 @@ describe('a node', () => {
   });
 });
 
-async function untilReady(node: ClusterNode): Promise<void> {
-  await until(() => node.unready() === undefined);
-}
-
 describe('jobs', () => {
   it('cannot name another author', async () => {
     const [{ node, publish }] = await startNodes(1);
@@ -398,7 +304,6 @@ describe('jobs', () => {
 
   it('stay ended at every node when the message that ended them is erased', async () => {
     const [{ node, publish }, other] = await startNodes(2);
-    await until('the node accepts writes', () => node.unready() === undefined);
     const job = { topic: 'jobs', key: 'report', body: 'run', headers: { 'grapevine-cron': '* * * * *' } };
     const { results } = await publish({ messages: [job, { ...job, body: '', headers: {} }] });
     await node.erase('ann', [results[1].id], { acks: 1, timeoutMs: 0 });
@@ -409,7 +314,6 @@ describe('jobs', () => {
 describe('erased messages', () => {
   it('count once, for the first requester, at every node', async () => {
     const [{ node, publish }, other] = await startNodes(2);
-    await until('the node accepts writes', () => node.unready() === undefined);
     const { results } = await publish({ messages: ['a', 'b', 'c'].map((body) => ({ topic: 'news', body })) });
     const ids = results.map(({ id }) => id);
     await node.erase('ann', ids.slice(0, 2), { acks: 1, timeoutMs: 0 });
@@ -421,7 +325,6 @@ describe('erased messages', () => {
 
   it('have one record, however often and at whichever node they are erased', async () => {
     const [{ node, publish }, other] = await startNodes(2);
-    await Promise.all([node, other.node].map(untilReady));
     const [{ id }] = (await publish({ messages: [{ topic: 'news', body: 'a' }] })).results;
     const erase = (at, acks) => at.erase('ann', [id], { acks, timeoutMs: acks > 2 ? 1 : patienceMs });
     const atOnce = await Promise.all([1, 1, 2].map((acks) => erase(node, acks)));
@@ -443,7 +346,9 @@ describe('erased messages', () => {
 describe("an end user's erasure", () => {
   const ada = { identity: { subject: 'ada', scopes: ['messages:post'] }, response: {} };
   const version = (body: string, key = '~ada~k') => ({ messages: [{ topic: 'a', key, body }] });
-  const bodiesAt = ({ node }: TestNode) =>
+  /** Keeps a node from erasing versions in the background, which leaves them to the other one. */
+  const spare = ({ node }) => Object.assign(node.log.erasedVersions, { onDue() {} });
+  const bodiesAt = ({ node }: Started) =>
     node.views
       .page({ topic: 'a', direction: 'forward', limit: 200 })
       .items.map(({ entry }) => Buffer.from(entry.body).toString());
@@ -452,13 +357,10 @@ describe("an end user's erasure", () => {
     ['the node that accepted it', 0],
     ['the node that accepted the versions', 1],
   ]) {
-    it(`reaches versions that were on another node only, by ${name}`, async (context) => {
-      const network = new MemoryNetwork();
-      const addresses = [1, 2].map((port): Address => ({ host: '127.0.0.1', port }));
-      const nodes = await Promise.all(addresses.map((address) => startNode(network, address, [])));
+    it(`reaches versions that were on another node only, by ${name}`, async () => {
+      const nodes = [await startNode(), await startNode()];
       const [near, far] = nodes;
-      const eraser = running(versionEraser(nodes[erasing].node, nodes[erasing].store.log.erasedVersions));
-      context.after(() => eraser.stop());
+      spare(nodes[1 - erasing]);
       const nextMillisecond = (sinceMs = Date.now()) => until('the clock moves on', () => Date.now() > sinceMs);
 
       await far.publish(version('another key', '~ada~other'));
@@ -471,19 +373,16 @@ describe("an end user's erasure", () => {
       await far.publish(version('later'));
       await eraseHandler(near.node).erase({ ids: [results[0].id], acks: 1, timeoutMs: 0 }, ada);
 
-      near.node.driver.applySeeds([addresses[1]]);
+      introduce(near, far);
       const left = ['another key', 'moderated', 'later'];
       await until('the versions are gone', () => nodes.every((one) => `${bodiesAt(one)}` === `${left}`));
     });
   }
 
-  it("differs from a moderator's erasure of all versions, which reaches those of every author", async (context) => {
-    const network = new MemoryNetwork();
-    const addresses = [1, 2].map((port): Address => ({ host: '127.0.0.1', port }));
-    const nodes = await Promise.all(addresses.map((address) => startNode(network, address, [])));
+  it("differs from a moderator's erasure of all versions, which reaches those of every author", async () => {
+    const nodes = [await startNode(), await startNode()];
     const [near, far] = nodes;
-    const eraser = running(versionEraser(near.node, near.store.log.erasedVersions));
-    context.after(() => eraser.stop());
+    spare(far);
     await far.publish(version('another key', '~ada~other'));
     await far.node.publish('service', publishRequestSchema.parse(version('of a service')));
     await far.publish(version('earlier'));
@@ -493,19 +392,18 @@ describe("an end user's erasure", () => {
     const moderator = { identity: { subject: 'mod', scopes: ['messages:erase'] }, response: {} };
     await eraseHandler(near.node).erase({ ids: [results[0].id], allVersions: true, acks: 1, timeoutMs: 0 }, moderator);
 
-    near.node.driver.applySeeds([addresses[1]]);
+    introduce(near, far);
     await until('the versions are gone', () => nodes.every((one) => `${bodiesAt(one)}` === 'another key'));
   });
 });
 
 it('checks a message against the first schema if that arrives while the publish waits', async () => {
   for (const write of ['publish', 'admit']) {
-    const [{ node, store }] = await startNodes(1);
-    await until(() => node.unready() === undefined);
+    const [{ node }] = await startNodes(1);
     const record = schemaRecord('operator', { pattern: 'a', version: 1, schema: { type: 'number' } });
     const { entries } = new OriginLog('other').segment([record]);
     node.admission = {
-      prepare: () => eventLoopRound().then(() => store.log.schemas.load(entries)),
+      prepare: () => eventLoopRound().then(() => node.log.schemas.load(entries)),
       admit: () => undefined,
     };
     const request = publishRequestSchema.parse({ messages: [{ topic: 'a', body: '"text"' }] });

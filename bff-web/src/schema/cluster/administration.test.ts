@@ -48,9 +48,9 @@ describe('cluster', () => {
     const [, second] = web.cluster.nodes;
     assert.ok(second !== undefined);
     const catchUp = { from: 'node-1', entries: 5, of: 9, bytesPerSecond: 2 ** 40 };
-    second.catchUp = catchUp;
+    second.reported = { catchUp };
     const { nodes } = await lookAt('{ cluster { nodes { name catchUp { from entries of bytesPerSecond } } } }');
-    second.catchUp = null;
+    second.reported = {};
     assert.deepEqual(nodes.slice(0, 2), [
       { name: 'node-1', catchUp: null },
       { name: 'node-2', catchUp },
@@ -73,8 +73,7 @@ describe('cluster', () => {
     const withoutComparison = look.replace(/compare.*\n/, '');
     await third.stop();
     assert.equal((await lookAt(withoutComparison)).consistency.verdict, 'unreachable');
-    const [origin] = first.replica.vector().keys();
-    first.replica.forge(String(origin), 0, 'forged');
+    await first.fork();
     const forked = await lookAt(withoutComparison);
     assert.equal(forked.consistency.verdict, 'forked');
     assert.deepEqual(
@@ -134,9 +133,10 @@ describe('queues', () => {
   async function reject(group: string, reason: string): Promise<void> {
     const [node] = web.cluster.nodes;
     assert.ok(node !== undefined);
-    const { jobs } = await node.queues.lease(group, { count: 1, waitMs: 0, signal: new AbortController().signal });
+    const wait = { count: 1, waitMs: 0, signal: new AbortController().signal };
+    const { jobs } = await node.real.queues.lease(group, wait, 'worker');
     const settlements = jobs.map(({ receipt }) => ({ outcome: 'reject', receipt, reason }) as const);
-    assert.deepEqual(await node.queues.settle(group, { settlements }), { results: ['settled'] });
+    assert.deepEqual(await node.real.queues.settle(group, { settlements }, 'worker'), { results: ['settled'] });
   }
 
   test('a group is defined, paused and inspected, with the reason why each message waits', async () => {
@@ -173,7 +173,8 @@ describe('queues', () => {
     await run('mutation { defineQueueGroup(name: "old", paused: true) { paused } }');
     const remove = 'mutation { removeQueueGroup(name: "old") }';
     assert.deepEqual(await run(remove), { removeQueueGroup: 'old' });
-    assert.equal(await codeOf(remove), 'NO_GROUP');
+    assert.deepEqual(await run(remove), { removeQueueGroup: 'old' }, 'a retry succeeds');
+    assert.equal(await codeOf(remove.replace('old', 'never')), 'NO_GROUP');
   });
 
   test('dead letters show why they failed, and return to their topic', async () => {
@@ -249,12 +250,16 @@ describe('repair', () => {
 }`;
 
   test('the given node repairs itself, and its report is returned', async () => {
-    const [, second] = web.cluster.nodes;
-    assert.ok(second !== undefined);
+    const [first, second] = web.cluster.nodes;
     // Nodes repair only logs that they store.
-    second.replica.publish('ann', { topic: 'news', body: 'x', contentType: 'text/plain', headers: {} });
-    const { origin } = second;
-    second.repaired = [{ ...damaged, origin }, adopted];
+    await second.publish('ada', { messages: [{ topic: 'news', body: 'x' }] });
+    const { origin } = second.service;
+    // With a second log, the report shows whether the node was asked for only one.
+    await first.publish('ada', { messages: [{ topic: 'news', body: 'y' }] });
+    second.rewrites['/v1/repair'] = (report) => ({
+      ...report,
+      origins: [{ ...damaged, origin }, adopted].slice(0, report.origins.length),
+    });
     const all = await web.graph(document, { node: 'node-2' });
     assert.deepEqual(all.errors, []);
     assert.deepEqual(all.data?.['repair'], {

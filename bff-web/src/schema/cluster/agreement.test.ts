@@ -12,7 +12,8 @@ test('agreement is as a node reports it, and null for a node that does not', asy
     leftovers: { messages: 5_000_000_000, erasedAt: ['node-4'], waitsFor: ['node-5'], needsDecision: true },
     holes: { messages: 7, pruned: 2, keptAt: ['node-6'], waitsFor: ['node-7'] },
   };
-  web.cluster.nodes[0].space = { agreement };
+  web.cluster.nodes[0].reported = { agreement };
+  web.cluster.nodes[1].reported = { agreement: undefined };
   const { data, errors } = await web.graph(`{ cluster { nodes { ${agreementFields} } } }`);
   assert.deepEqual(errors, []);
   assert.deepEqual(data.cluster.nodes, [{ agreement }, { agreement: null }]);

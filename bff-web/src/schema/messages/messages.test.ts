@@ -98,10 +98,15 @@ test('a filter by author, key and time works over pages that end early, in both 
   const input = Array.from({ length: 50 }, (_, i) => ({ topic: 'searched', body: `m${i}`, key: keyOf(i) }));
   const batch = 'mutation ($input: [PublishInput!]!) { publishBatch(input: $input) { heldBy } }';
   assert.deepEqual((await web.graph(batch, { input })).errors, []);
+  // Keys have an index, but authors have none.
+  for (const author of ['ada', ...Array(6).fill('bob'), 'ada']) {
+    const messages = Array(author === 'ada' ? 1 : 100).fill({ topic: 'crowded', body: author });
+    await web.cluster.nodes[0].publish(author, { messages });
+  }
   const read = async (filter: object, page: object) => {
     const { data, errors } = await web.graph(
-      `query ($filter: MessageFilter, $first: Int, $after: String, $last: Int, $before: String) {
-        messages(topic: "searched", filter: $filter, first: $first, after: $after, last: $last, before: $before) {
+      `query ($topic: String = "searched", $filter: MessageFilter, $first: Int, $after: String, $last: Int, $before: String) {
+        messages(topic: $topic, filter: $filter, first: $first, after: $after, last: $last, before: $before) {
           edges { node { body createdAt } } pageInfo { hasNextPage hasPreviousPage startCursor endCursor } } }`,
       { filter, ...page },
     );
@@ -111,10 +116,13 @@ test('a filter by author, key and time works over pages that end early, in both 
       pageInfo: { hasNextPage: boolean; hasPreviousPage: boolean; startCursor: string; endCursor: string };
     };
   };
-  const all = async (filter: object, forward: boolean) => {
+  const all = async (filter: object, forward: boolean, topic = 'searched') => {
     const found: string[] = [];
     for (let place: string | undefined, pages = 1; ; pages++) {
-      const page = await read(filter, forward ? { first: 30, after: place } : { last: 30, before: place });
+      const page = await read(filter, {
+        topic,
+        ...(forward ? { first: 30, after: place } : { last: 30, before: place }),
+      });
       const { hasNextPage, hasPreviousPage, startCursor, endCursor } = page.pageInfo;
       const bodies = page.edges.map(({ node }) => node.body);
       if (forward) found.push(...bodies);
@@ -124,8 +132,9 @@ test('a filter by author, key and time works over pages that end early, in both 
     }
   };
   for (const forward of [true, false]) {
-    const { found, pages } = await all({ key: 'rare' }, forward);
-    assert.deepEqual(found, ['m0', 'm25']);
+    assert.deepEqual((await all({ key: 'rare' }, forward)).found, ['m0', 'm25']);
+    const { found, pages } = await all({ author: 'ada' }, forward, 'crowded');
+    assert.deepEqual(found, ['ada', 'ada']);
     assert.ok(pages > 1, 'a node looks at few messages at once');
     assert.deepEqual((await all({ key: 'rare', author: 'nobody' }, forward)).found, []);
     assert.equal((await all({ author: 'ada' }, forward)).found.length, 50);
@@ -240,7 +249,7 @@ test('a message has a proof also while most nodes lack it', async (t) => {
 
 test('an erased message has its own error, and its proof is still valid', async () => {
   const { message } = await publish({ topic: 'brief', body: 'gone soon' });
-  for (const node of web.cluster.nodes) node.replica.erased.add(message.id);
+  await web.cluster.nodes[0].erase(message.id);
   const { data, errors } = await web.graph(
     `query ($id: ID!) { message(id: $id) { body } inclusionProof(id: $id) {
       id origin seq treeSize path entry head { origin size root hlc publicKey signature }

@@ -269,12 +269,11 @@ test('an idempotency key does not return a message of another topic that the cal
       who,
     );
   const first = await publish(secret.topic, insider);
-  // Unlike real nodes, these return the id of the first message to every credential of its author.
   const scopes = ['messages:write:team-b/*', 'queues:work', 'messages:erase', 'messages:share'];
   const limited = { subject: insider.subject, scopes };
   const other = await publish('team-b/lobby', limited);
   assert.deepEqual(tracesIn(other), [], JSON.stringify(other));
-  assert.equal(other.errors[0]?.extensions.code, 'NOT_YET');
+  assert.equal(other.errors[0]?.extensions.code, 'FORBIDDEN');
   // A retry needs no permission to read.
   const writer = { subject: insider.subject, scopes: ['messages:write:team-a/*'] };
   assert.deepEqual((await publish(secret.topic, writer)).data, first.data);

@@ -4,19 +4,28 @@ import test from 'node:test';
 import { type Comparison, comparisonSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
-import { codeOf, TestNode } from '@grapevine/test/fixtures/nodes/node-http.ts';
-import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
+import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
+import { codeOf } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
+import { record } from '../../replication/core/members/member.fixture.ts';
 import { maxOrigins } from '../../storage/store/indexes/ordinals.ts';
 
 async function startPair(): Promise<{ a: TestNode; b: TestNode; stop: () => Promise<void> }> {
-  const a = await TestNode.start('node-a', nodeHeadVerifier);
-  const b = await TestNode.start('node-b', nodeHeadVerifier);
-  a.service.others = [b.service.member()];
-  b.service.others = [a.service.member()];
+  const a = await TestNode.start({ name: 'node-a' });
+  const b = await TestNode.start({ name: 'node-b', joins: a });
   const stop = async (): Promise<void> => {
     await Promise.all([a.stop(), b.stop()]);
   };
   return { a, b, stop };
+}
+
+/** Starts a node that has heard of `node-b` at `url`, and calls it only on request. */
+async function startWithPeerAt(url: string): Promise<TestNode> {
+  const node = await TestNode.start();
+  node.hasTimers = false;
+  node.hearOf(record(2, { name: 'node-b', http: { host: '127.0.0.1', port: Number(new URL(url).port) } }));
+  return node;
 }
 
 async function compare(node: TestNode, peer: string): Promise<Comparison> {
@@ -32,8 +41,8 @@ test('distinguishes equal, ahead, behind and diverged', async (t) => {
   t.after(stop);
   assert.equal((await compare(a, 'node-b')).verdict, 'equal', 'both empty');
   await a.publish({ messages: [draft('1'), draft('2')] });
-  a.service.replicateTo(b.service);
   assert.equal((await compare(a, 'node-b')).verdict, 'equal');
+  b.connected = false;
   await a.publish({ messages: [draft('3'), draft('4'), draft('5')] });
   const ahead = await compare(a, 'node-b');
   assert.deepEqual([ahead.a, ahead.b, ahead.verdict, ahead.aheadBy], ['node-a', 'node-b', 'ahead', 3]);
@@ -48,14 +57,14 @@ test('distinguishes equal, ahead, behind and diverged', async (t) => {
 test('finds a fork at the same size and below the end of a longer log', async (t) => {
   const { a, b, stop } = await startPair();
   t.after(stop);
-  await a.publish({ messages: [draft('1'), draft('2')] });
-  a.service.replicateTo(b.service);
-  b.service.replica.forge(a.service.origin, 0, 'another story');
+  const log = new OriginLog('forked');
+  const branches = [log.segment([{}, {}]), new OriginLog('forked').segment([{ body: 'another story' }, {}])];
+  await Promise.all([a.take(branches[0]), b.take(branches[1])]);
   const sameSize = await compare(a, 'node-b');
   assert.equal(sameSize.verdict, 'forked');
-  const idOf = (node: TestNode) => node.service.replica.log(a.service.origin)[0]?.message.id;
-  assert.deepEqual(sameSize.origins[0]?.fork, { seq: 0, a: idOf(a), b: idOf(b) });
-  await a.publish({ messages: [draft('3')] });
+  const [idAtA, idAtB] = branches.map(({ leafHashes }) => leafHashes.subarray(0, 32).toHex());
+  assert.deepEqual(sameSize.origins[0]?.fork, { seq: 0, a: idAtA, b: idAtB });
+  await a.take(log.segment([{}]));
   const forked = await compare(b, 'node-a');
   assert.deepEqual(
     forked.origins.map(({ state, sizeA, sizeB }) => [state, sizeA, sizeB]),
@@ -71,18 +80,14 @@ test('an unknown peer returns 404, an invalid name 400', async (t) => {
   for (const query of ['', '?peer=', '?peer=A%20B']) assert.equal((await a.get(`/v1/compare${query}`)).status, 400);
 });
 
-test('the error names a peer that does not respond', async (t) => {
-  const { a, b } = await startPair();
-  t.after(() => a.stop());
-  await b.stop();
+test('the error names a peer that does not respond', async () => {
+  await using a = await startWithPeerAt(`http://127.0.0.1:${await lastingPort()}`);
   const answer = await a.get('/v1/compare?peer=node-b');
   assert.deepEqual([answer.status, codeOf(answer)], [503, 'UNAVAILABLE']);
   assert.match(problemSchema.parse(answer.body).detail, /node-b.*ECONNREFUSED/);
 });
 
 test('a redirect of a peer is not followed, because the request carries the identity of this node', async (t) => {
-  const { a, b, stop } = await startPair();
-  t.after(stop);
   const paths = [];
   const server = createServer(({ url }, response) => {
     paths.push(url);
@@ -90,35 +95,32 @@ test('a redirect of a peer is not followed, because the request carries the iden
   });
   const peer = await listen(server, { name: 'peer', host: '127.0.0.1', port: 0, portFlag: '-', drainMs: 0 });
   t.after(() => peer.stop());
-  a.service.others = [{ ...b.service.member(), http: peer.url }];
+  await using a = await startWithPeerAt(peer.url);
   const response = await a.get('/v1/compare?peer=node-b');
   assert.deepEqual([response.status, paths], [503, ['/v1/heads']]);
 });
 
-test('heads without a valid signature are rejected', async (t) => {
-  const { a, b, stop } = await startPair();
-  t.after(stop);
+test('heads without a valid signature are rejected', async () => {
+  await using b = await TestNode.start({ name: 'node-b' });
   await b.publish({ messages: [draft('1')] });
   const honest = b.service.heads();
   const forged = { ...honest, heads: honest.heads.map((head) => ({ ...head, size: 9 })) };
   await answeringWith(JSON.stringify(forged), async (http) => {
-    a.service.others = [{ ...b.service.member(), http }];
+    await using a = await startWithPeerAt(http);
     const answer = await a.get('/v1/compare?peer=node-b');
     assert.deepEqual([answer.status, codeOf(answer)], [502, 'UPSTREAM_FAILED']);
     assert.match(problemSchema.parse(answer.body).detail, /without a valid signature/);
   });
 });
 
-test('an invalid or endless response is rejected', async (t) => {
-  const { a, b, stop } = await startPair();
-  t.after(stop);
+test('an invalid or endless response is rejected', async () => {
   for (const [body, status] of [
     ['<html>', 502],
     ['{}', 502],
     [' '.repeat(maxOrigins * 512 + 1), 503],
   ] as const) {
     await answeringWith(body, async (http) => {
-      a.service.others = [{ ...b.service.member(), http }];
+      await using a = await startWithPeerAt(http);
       assert.equal((await a.get('/v1/compare?peer=node-b')).status, status);
     });
   }

@@ -2,20 +2,25 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { MemberState } from '@grapevine/shared/contracts/node-api.ts';
 import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
-import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { codeOf, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
+import { record } from '../../replication/core/members/member.fixture.ts';
 
 async function nodeWith(states: readonly MemberState[]): Promise<TestNode> {
   const node = await TestNode.start();
-  const member = node.service.member();
-  node.service.others = states.map((state, i) => {
-    return { ...member, name: `node-${i + 2}`, origin: `${i + 2}`.repeat(32), state };
-  });
+  node.hasTimers = false;
+  for (const [i, state] of states.entries()) {
+    const member = record(i + 2, { origin: `${i + 2}`.repeat(32) });
+    node.hearOf(member);
+    node.hearOf({ ...member, state });
+  }
   return node;
 }
 
-test('forgets a member that is dead or has left, and reports what only it had', async () => {
+test('forgets a member that is dead or has left, and reports what only it had', async (t) => {
   await using node = await nodeWith(['dead', 'left', 'alive']);
-  node.service.missing = [{ origin: '2'.repeat(32), reported: 7, held: 5 }];
+  const missing = [{ origin: '2'.repeat(32), reported: 7, held: 5 }];
+  t.mock.method(node.service, 'missingFrom', () => missing);
   for (const [name, state] of [
     ['node-2', 'dead'],
     ['node-3', 'left'],
@@ -23,7 +28,6 @@ test('forgets a member that is dead or has left, and reports what only it had', 
     for (const dryRun of [true, false]) {
       assert.ok(node.service.members().some((member) => member.name === name));
       const { status, body } = await node.post('/v1/forget', { node: name, dryRun });
-      const { missing } = node.service;
       const member = { name, origin: name.slice(-1).repeat(32), state };
       assert.deepEqual([status, body], [200, { node: 'node-1', member, missing }]);
     }

@@ -9,16 +9,26 @@ import {
   rootResponseSchema,
   subtreeResponseSchema,
 } from '@grapevine/shared/contracts/node-api.ts';
+import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import { nobleTreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { verifyConsistency } from '@grapevine/shared/merkle/verify.ts';
-import { codeOf, TestNode } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { codeOf } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 
 const size = 11;
 
-async function startWithEntries(): Promise<{ node: TestNode; origin: string }> {
+async function startWithEntries(): Promise<{ node: TestNode; origin: string; ids: string[] }> {
   const node = await TestNode.start();
-  await node.publish({ messages: Array.from({ length: size }, (_, i) => ({ topic: 't', body: `m${i}` })) });
-  return { node, origin: node.service.origin };
+  const { results } = await node.publish({
+    messages: Array.from({ length: size }, (_, i) => ({ topic: 't', body: `m${i}` })),
+  });
+  return { node, origin: node.service.origin, ids: results.map(({ id }) => id) };
+}
+
+function rootOf(ids: readonly string[]): string {
+  const tree = new Frontier(nobleTreeHash);
+  for (const id of ids) tree.append(Uint8Array.fromHex(id));
+  return tree.root().toHex();
 }
 
 async function rootAt(node: TestNode, at: number): Promise<Uint8Array> {
@@ -26,13 +36,24 @@ async function rootAt(node: TestNode, at: number): Promise<Uint8Array> {
   return Uint8Array.fromHex(originRootResponseSchema.parse(answer.body).root);
 }
 
-test('returns heads, root and members', async () => {
+test('returns heads, root and members', async (t) => {
   const { node } = await startWithEntries();
   await using _ = node;
   assert.deepEqual(headsResponseSchema.parse((await node.get('/v1/heads')).body), node.service.heads());
   assert.deepEqual(rootResponseSchema.parse((await node.get('/v1/root')).body), node.service.root());
+  const reports = t.mock.method(node.service, 'membership').mock;
   const members = membersResponseSchema.parse((await node.get('/v1/members')).body);
-  assert.deepEqual(members, { self: 'node-1', members: [node.service.member()], incompatible: [], forgotten: [] });
+  const own = reports.calls[0].result.members;
+  assert.deepEqual(
+    own.map(({ name, origin, http }) => [name, origin, http]),
+    [['node-1', node.service.origin, node.url]],
+  );
+  assert.deepEqual(members, {
+    self: 'node-1',
+    members: JSON.parse(JSON.stringify(own)),
+    incompatible: [],
+    forgotten: [],
+  });
 });
 
 test('its own log has a checkpoint before its first entry', async () => {
@@ -44,10 +65,10 @@ test('its own log has a checkpoint before its first entry', async () => {
 });
 
 test('returns the root at every size up to the current one, which is the default', async () => {
-  const { node, origin } = await startWithEntries();
+  const { node, origin, ids } = await startWithEntries();
   await using _ = node;
   for (let at = 0; at <= size; at++) {
-    assert.equal((await rootAt(node, at)).toHex(), node.service.replica.rootAt(origin, at), `size ${at}`);
+    assert.equal((await rootAt(node, at)).toHex(), rootOf(ids.slice(0, at)), `size ${at}`);
   }
   const newest = originRootResponseSchema.parse((await node.get(`/v1/origins/${origin}/root`)).body);
   assert.equal(newest.size, size);
@@ -74,18 +95,18 @@ test('proves that every size is a prefix of every later one', async () => {
 });
 
 test('returns complete subtrees, for finding a difference from the top down', async () => {
-  const { node, origin } = await startWithEntries();
+  const { node, origin, ids } = await startWithEntries();
   await using _ = node;
   const leaf = subtreeResponseSchema.parse((await node.get(`/v1/origins/${origin}/subtree?level=0&index=10`)).body);
-  assert.equal(leaf.hash, node.service.replica.log(origin)[10]?.message.id);
+  assert.equal(leaf.hash, ids[10]);
   const eight = subtreeResponseSchema.parse((await node.get(`/v1/origins/${origin}/subtree?level=3&index=0`)).body);
-  assert.equal(eight.hash, node.service.replica.rootAt(origin, 8));
+  assert.equal(eight.hash, rootOf(ids.slice(0, 8)));
   const incomplete = await node.get(`/v1/origins/${origin}/subtree?level=3&index=1`);
   assert.deepEqual([incomplete.status, codeOf(incomplete)], [404, 'NOT_FOUND']);
 });
 
 test('returns several levels at once, and the peaks of a size', async () => {
-  const { node, origin } = await startWithEntries();
+  const { node, origin, ids } = await startWithEntries();
   await using _ = node;
   const answer = await node.get(`/v1/origins/${origin}/subtree?level=3&index=0&depth=2`);
   const below = Buffer.from(belowResponseSchema.parse(answer.body).below, 'base64url');
@@ -94,7 +115,7 @@ test('returns several levels at once, and the peaks of a size', async () => {
   const root = originRootResponseSchema.parse((await node.get(`/v1/origins/${origin}/root?size=7&peaks=true`)).body);
   const peaks = Buffer.from(root.peaks ?? '', 'base64url');
   assert.deepEqual(peaks, Buffer.concat([tree.node(2, 0), tree.node(1, 2), tree.node(0, 6)]));
-  assert.equal(root.root, node.service.replica.rootAt(origin, 7));
+  assert.equal(root.root, rootOf(ids.slice(0, 7)));
 });
 
 test('rejects invalid sizes, levels and origins', async () => {

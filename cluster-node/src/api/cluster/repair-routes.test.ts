@@ -2,21 +2,20 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { repairReportSchema } from '@grapevine/shared/contracts/cluster/repair.ts';
 import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
-import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { codeOf, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
-import { createRepairs, segmentsOf } from '../../integrity/damage/scrubber.fixture.ts';
-import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { seqKey } from '../../storage/store/keys.ts';
-import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 
 test('repairs what a store has lost, and reports it', async () => {
   await using node = await TestNode.start();
-  const alice = new OriginLog('alice');
-  const segment = alice.segment([{}, {}]);
-  const [store, peer] = [await MemoryLogStore.open(nodeTreeHash), await MemoryLogStore.open(nodeTreeHash)];
-  for (const { log } of [store, peer]) await log.commit([segment]);
-  await store.disk.write([{ table: 'segments', key: seqKey(alice.id, 0), value: undefined }]);
-  node.service.repairs = createRepairs(store.log, segmentsOf(peer.log));
+  // With timers, it could find the damage by itself.
+  node.hasTimers = false;
+  await using peer = await TestNode.start({ name: 'node-2' });
+  const segment = new OriginLog('alice').segment([{}, {}]);
+  await Promise.all([node.take(segment), peer.take(segment)]);
+  node.hearOf(peer.service.replica.membership.self);
+  await node.database.write([{ table: 'segments', key: seqKey(segment.segment.origin, 0), value: undefined }]);
   const states: unknown[] = [];
   for (const dryRun of [true, false, false]) {
     const answer = await node.post('/v1/repair', { dryRun });

@@ -7,7 +7,9 @@ import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-t
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
-import { codeOf, peerAccess, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { codeOf, peerAccess, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { PeerClient, type SegmentsRequest } from '../../replication/peers/peer-client.ts';
@@ -44,11 +46,10 @@ async function segmentsOf(http: string, request: SegmentsRequest): Promise<Segme
 /** Starts a node with three entries of its own and two of another origin, each in its own segment. */
 async function nodeWithTwoOrigins(): Promise<{ node: TestNode; own: string; other: string }> {
   const node = await TestNode.start();
-  await using second = await TestNode.start('node-2');
-  await node.publish({ messages: [draft('1'), draft('2'), draft('3')] });
-  await second.publish({ messages: [draft('4'), draft('5')] });
-  second.service.replicateTo(node.service);
-  return { node, own: node.service.origin, other: second.service.origin };
+  const other = new OriginLog('other');
+  for (const body of ['1', '2', '3']) await node.publish({ messages: [draft(body)] });
+  for (const body of ['4', '5']) await node.take(other.segment([{ body }]));
+  return { node, own: node.service.origin, other: other.id };
 }
 
 const placesOf = (segments: readonly Segment[]): string[] => segments.map((s) => `${s.origin}:${s.firstSeq}`);
@@ -138,26 +139,19 @@ async function idleReader(node: TestNode): Promise<{ response: IncomingMessage; 
   return { response, close: () => request.destroy() };
 }
 
-test('reads only as much as the requester accepts, and then continues', async () => {
+test('reads only as much as the requester accepts, and then continues', async (t) => {
   await using node = await bigNode();
-  let reads = 0;
-  const { segmentsFrom } = node.service.log;
-  Object.assign(node.service.log, {
-    segmentsFrom: (...args: Parameters<typeof segmentsFrom>) => {
-      reads++;
-      return segmentsFrom(...args);
-    },
-  });
+  const reads = t.mock.method(node.service.log, 'segmentsFrom').mock;
   const reader = await idleReader(node);
   let turns = 0;
-  for (let last = -1; turns < 50; turns = reads === last ? turns + 1 : 0) {
-    last = reads;
+  for (let last = -1; turns < 50; turns = reads.callCount() === last ? turns + 1 : 0) {
+    last = reads.callCount();
     await nextTurn();
   }
-  assert.ok(reads < 80, `read ${reads} of 80 chunks for a client that reads none`);
+  assert.ok(reads.callCount() < 80, `read ${reads.callCount()} of 80 chunks for a client that reads none`);
   let bytes = 0;
   for await (const chunk of reader.response) bytes += (chunk as Uint8Array).length;
-  assert.equal(reads, 80);
+  assert.equal(reads.callCount(), 80);
   assert.ok(bytes > 80 * 256 * 1024);
 });
 

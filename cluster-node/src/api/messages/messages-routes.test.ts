@@ -14,7 +14,8 @@ import { nobleHeadVerifier } from '@grapevine/shared/log/head.ts';
 import { nobleTreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { verifyInclusion } from '@grapevine/shared/merkle/verify.ts';
 import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
-import { type Answer, codeOf, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { type Answer, codeOf, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 
 const draft = (body: string) => ({ topic: 'news', body });
@@ -30,11 +31,14 @@ test("publishes a batch in order, under the caller's name", async () => {
     [2],
   );
   assert.deepEqual([...decodeToken(token)], [[node.service.origin, 3]]);
-  const [, second] = node.service.replica.log(node.service.origin);
-  const read = await node.get(`/v1/messages/${second?.message.id}`);
+  const { id, origin, seq, hlc } = answer.body.results[1];
+  const read = await node.get(`/v1/messages/${id}`);
   assert.equal(read.status, 200);
   assert.deepEqual(messageSchema.parse(read.body), {
-    ...second?.message,
+    id,
+    origin,
+    seq,
+    hlc,
     topic: 'news',
     author: 'ann',
     contentType: 'text/plain; charset=utf-8',
@@ -102,7 +106,7 @@ test('rejects invalid publishes with an explanation, and stores nothing of them'
     assert.deepEqual([answer.status, codeOf(answer)], [status, code], about);
     assert.ok(problemSchema.parse(answer.body).detail.length < 2_000, about);
   }
-  assert.equal(node.service.replica.count(), 0);
+  assert.equal(node.service.views.count(), 0);
 });
 
 test('rejects bytes that are not UTF-8, instead of storing other characters', async () => {
@@ -112,7 +116,7 @@ test('rejects bytes that are not UTF-8, instead of storing other characters', as
   const headers = { 'content-type': 'application/json', ...vouched() };
   const { status, text } = await node.send('/v1/messages', { method: 'POST', body: bytes, headers });
   assert.deepEqual([status, problemSchema.parse(JSON.parse(text)).code], [400, 'INVALID_JSON']);
-  assert.equal(node.service.replica.count(), 0);
+  assert.equal(node.service.views.count(), 0);
 });
 
 test('accepts only uncompressed JSON', async () => {
@@ -132,9 +136,11 @@ test('accepts a body of maximum size with all bytes escaped', async () => {
   assert.equal(messageSchema.parse(read.body).body, body);
 });
 
-test('a full queue returns 503 with Retry-After', async () => {
+test('a full queue returns 503 with Retry-After', async (t) => {
   await using node = await TestNode.start();
-  node.service.refusal = new GrapevineError('OVERLOADED', 'The queue is full.', { retryAfterSeconds: 2 });
+  t.mock.method(node.service, 'publish', () =>
+    Promise.reject(new GrapevineError('OVERLOADED', 'The queue is full.', { retryAfterSeconds: 2 })),
+  );
   const answer = await node.post('/v1/messages', { messages: [draft('x')] });
   assert.deepEqual([answer.status, codeOf(answer), answer.headers.get('retry-after')], [503, 'OVERLOADED', '2']);
 });
@@ -188,7 +194,7 @@ test('returns 404 for an unknown message, 400 for an invalid id, and a separate 
     const impossible = await node.get(`/v1/messages/${id.toUpperCase()}${path}`);
     assert.deepEqual([impossible.status, codeOf(impossible)], [400, 'INVALID_ARGUMENT']);
   }
-  node.service.replica.erased.add(id);
+  await node.post(operations.erase.path, { ids: [id] });
   const erased = await node.get(`/v1/messages/${id}`);
   assert.deepEqual([erased.status, codeOf(erased)], [410, 'ERASED']);
   const batch = await node.get(`/v1/messages?ids=${id},${'0'.repeat(64)}`);
@@ -268,15 +274,16 @@ test('a proof leads from the entry to a head that its origin signed', async () =
   }
 });
 
-test('a read waits for the entries that its token covers', async () => {
-  await using a = await TestNode.start('node-a');
-  await using b = await TestNode.start('node-b');
+test('a read waits for the entries that its token covers', async (t) => {
+  await using a = await TestNode.start();
+  await using b = await TestNode.start({ joins: a });
+  b.connected = false;
+  const waits = t.mock.method(b.service, 'waitFor').mock;
   const { results, token } = await a.publish({ messages: [draft('x')] });
   const path = `/v1/messages/${results[0]?.id}?consistency=${token}`;
   const reading = b.get(`${path}&waitMs=10000`);
-  // The wait has started once the node listens for commits. Its stream hub is the first listener.
-  await until(() => b.service.listeners === 2);
-  a.service.replicateTo(b.service);
+  await until(() => waits.callCount() === 1);
+  b.connected = true;
   assert.equal((await reading).status, 200);
 });
 
@@ -296,7 +303,7 @@ test('a read that times out returns how far the node is', async () => {
   ]) {
     const answer = await node.get(`${path}consistency=${missing}&waitMs=1`);
     assert.deepEqual([answer.status, codeOf(answer)], [409, 'NOT_YET'], path);
-    assert.equal((answer.body as { have?: unknown }).have, node.service.replica.token());
+    assert.equal((answer.body as { have?: unknown }).have, node.service.root().token);
     const broken = await node.get(`${path}consistency=AAAA&waitMs=1`);
     assert.deepEqual([broken.status, codeOf(broken)], [400, 'INVALID_CURSOR'], path);
     const tooLong = await node.get(`${path}waitMs=${limits.waitMs + 1}`);
@@ -307,6 +314,5 @@ test('a read that times out returns how far the node is', async () => {
 test('the author is always the caller, whatever the request contains', async () => {
   await using node = await TestNode.start();
   await node.post('/v1/messages', { messages: [draft('x')] }, vouched(['messages:write'], 'bob'));
-  const [held] = node.service.replica.log(node.service.origin);
-  assert.equal(held?.entry.author, 'bob');
+  assert.equal(node.service.views.entry(node.service.origin, 0)?.entry.author, 'bob');
 });

@@ -6,7 +6,8 @@ import { publishBatchResponseSchema } from '@grapevine/shared/contracts/messages
 import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
 import type { GrantedScope } from '@grapevine/shared/contracts/scopes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { codeOf, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 
 function publishOf(
   subject: string,
@@ -41,9 +42,8 @@ test('each publish in a batch is accepted or rejected by itself, under the name 
   assert.equal(publishResponseSchema.parse(responses[0]?.body).results.length, 2);
   const problem = problemSchema.parse(responses[1]?.body);
   assert.deepEqual([problem.code, problem.requestId], ['INVALID_TOPIC', 'of-bob']);
-  const log = node.service.replica.log(node.service.origin);
   assert.deepEqual(
-    log.map(({ message }) => message.author),
+    (await node.get('/v1/sync')).body.items.map(({ author }) => author),
     ['ann', 'ann', 'dan'],
   );
 });
@@ -67,14 +67,16 @@ test('a message that the store rejects fails only its own publish, which learns 
     [2, 'SCHEMA_MISMATCH /a 1', 1, 'SCHEMA_MISMATCH /a 0'],
   );
   assert.deepEqual(
-    node.service.replica.log(node.service.origin).map(({ message }) => message.body),
+    (await node.get('/v1/sync')).body.items.map(({ body }) => body),
     ['a', 'b', 'd'],
   );
 });
 
-test('a publish in a batch gets the same error as a single one', async () => {
+test('a publish in a batch gets the same error as a single one', async (t) => {
   await using node = await TestNode.start();
-  node.service.refusal = new GrapevineError('OVERLOADED', 'The queue is full.', { retryAfterSeconds: 3 });
+  t.mock.method(node.service, 'publish', () =>
+    Promise.reject(new GrapevineError('OVERLOADED', 'The queue is full.', { retryAfterSeconds: 3 })),
+  );
   const request = { messages: [{ topic: 'news', body: 'x' }] };
   const alone = await node.post('/v1/messages', request);
   const [batched] = await publishAll(node, [publishOf('ann', request.messages)]);
@@ -84,7 +86,7 @@ test('a publish in a batch gets the same error as a single one', async () => {
   );
   assert.deepEqual([batched?.status, batched?.retryAfter], [alone.status, alone.headers.get('retry-after')]);
 
-  node.service.refusal = new TypeError('a secret');
+  t.mock.method(node.service, 'publish', () => Promise.reject(new TypeError('a secret')));
   const [unexpected] = await publishAll(node, [publishOf('ann', request.messages)]);
   assert.equal(unexpected?.status, 500);
   assert.doesNotMatch(JSON.stringify(unexpected), /secret/);

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
-import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { codeOf, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 
 const path = (pattern, rest = '') => `/v1/schemas/${encodeURIComponent(pattern)}${rest}`;
 const order = { type: 'object', required: ['crates'] };
@@ -65,7 +66,7 @@ test('checks a message without publishing it', async () => {
   assert.equal((await check('{"crates": 4}')).body.version, 1);
   assert.partialDeepStrictEqual((await check('{}')).body, { code: 'SCHEMA_MISMATCH', pointer: '' });
   assert.match((await check('\ufeff{"crates": 4}')).body.detail, /byte-order mark/);
-  assert.equal(node.service.views.count(), 0);
+  assert.equal(node.service.views.count(), 1, 'only the record of the schema');
 });
 
 test('a message that does not match is rejected alone, among those of several callers', async () => {

@@ -3,7 +3,8 @@ import test from 'node:test';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { type SyncResponse, syncResponseSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { codeOf, TestNode } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { codeOf } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 
 async function sync(node: TestNode, query: string): Promise<SyncResponse> {
   const answer = await node.get(`/v1/sync?${query}`);
@@ -28,15 +29,14 @@ test('returns what a reader lacks, page by page, and then only new messages', as
 });
 
 test('a token works at another node, and covers skipped messages of other topics', async () => {
-  await using a = await TestNode.start('node-a');
-  await using b = await TestNode.start('node-b');
+  await using a = await TestNode.start();
+  await using b = await TestNode.start({ joins: a });
   await a.publish({ messages: ['x', 'y', 'x'].map((topic, i) => ({ topic, body: `a${i}` })) });
   const { items, token } = await sync(a, 'topics=y,z');
   assert.deepEqual(
     items.map(({ body }) => body),
     ['a1'],
   );
-  a.service.replicateTo(b.service);
   await b.publish({ messages: [{ topic: 'z', body: 'b0' }] });
   assert.deepEqual(
     (await sync(b, `topics=y,z&since=${token}`)).items.map(({ body }) => body),
@@ -78,8 +78,9 @@ test('accepts a forged token full of unknown origins, and returns a valid one', 
 });
 
 test('a reader that follows a state gets only the newest message of each key, from a node that has what it has', async () => {
-  await using a = await TestNode.start('node-a');
-  await using b = await TestNode.start('node-b');
+  await using a = await TestNode.start();
+  await using b = await TestNode.start({ joins: a });
+  b.connected = false;
   const publish = (node: TestNode, ...messages: string[]) =>
     node.publish({ messages: messages.map(([key = '', body = '']) => ({ topic: 'x', key, body })) });
   await publish(a, 'k1', 'l1');
@@ -91,7 +92,7 @@ test('a reader that follows a state gets only the newest message of each key, fr
   await publish(b, 'k0');
   const following = sync(b, `newestPerKey=true&topics=x&since=${token}`);
   await publish(b, 'k2', 'k3', 'l');
-  a.service.replicateTo(b.service);
+  b.connected = true;
   assert.deepEqual(
     (await following).items.map(({ key, body }) => [key, body]),
     [

@@ -12,7 +12,8 @@ import { closingPrefix, encodeToken } from '@grapevine/shared/contracts/position
 import { encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { hlcFromHex, hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import { codeOf, TestNode } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { codeOf } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { overviewHandler } from './overview-handler.ts';
 
 const bodies = (count: number) => Array.from({ length: count }, (_, i) => ({ topic: 'a/b', body: `m${i}` }));
@@ -59,9 +60,11 @@ test('the entity tag of the topic list changes only after a publish', async () =
 
 test('returns a topic, and 404 if it has no messages', async () => {
   await using node = await TestNode.start();
-  await node.publish({ messages: bodies(2) });
+  const { results } = await node.publish({ messages: bodies(2) });
+  const sum = results.reduce((total, { id }) => total + BigInt(`0x${id}`), 0n);
+  const digest = BigInt.asUintN(256, sum).toString(16).padStart(64, '0');
   const answer = await node.get('/v1/topics/a%2Fb');
-  assert.deepEqual(topicSchema.parse(answer.body), node.service.replica.topic('a/b'));
+  assert.deepEqual(topicSchema.parse(answer.body), { name: 'a/b', count: 2, digest, lastHlc: results[1].hlc });
   const etag = answer.headers.get('etag') ?? '';
   assert.equal((await node.get('/v1/topics/a%2Fb', { 'if-none-match': etag })).status, 304);
   assert.equal((await node.get('/v1/topics/unheard-of')).status, 404);
@@ -83,7 +86,7 @@ test('returns all pages of a topic in both directions, without gaps or repetitio
   assert.ok(first !== undefined);
   const before = await page(node, `limit=9&direction=backward&before=${encodeCursor(first)}`);
   assert.deepEqual(textsOf(before.items), ['m0', 'm1', 'm2', 'm3']);
-  assert.equal(before.token, node.service.replica.token());
+  assert.equal(before.token, node.service.root().token);
 });
 
 test('a topic without messages is an empty page', async () => {
@@ -93,12 +96,11 @@ test('a topic without messages is an empty page', async () => {
 });
 
 test('replicas with the same messages return the same entity tag, which differs for other pages and later states', async () => {
-  await using a = await TestNode.start('node-a');
-  await using b = await TestNode.start('node-b');
+  await using a = await TestNode.start();
+  await using b = await TestNode.start({ joins: a });
   const tagOf = async (node: TestNode, query = ''): Promise<string> =>
     (await node.get(`/v1/topics/a%2Fb/messages?${query}`)).headers.get('etag') ?? '';
   await a.publish({ messages: bodies(3) });
-  a.service.replicateTo(b.service);
   const tag = await tagOf(a);
   assert.match(tag, /^W\/"/);
   assert.equal(await tagOf(b), tag);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FakeNode } from '@grapevine/test/fixtures/nodes/fake-node.ts';
-import { clusterKeys, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 
 const receipt = `${'0'.repeat(32)}.0.1.1.1`;
 const requests = [
@@ -12,11 +12,9 @@ const requests = [
 
 for (const { method, path, body, status } of requests) {
   test(`/v1/queues/GROUP${path} shows nothing of a topic that the group gets while the request waits`, async (t) => {
-    const node = new FakeNode('node-1', clusterKeys, [], new Map());
-    await node.start();
-    t.after(() => node.stop());
-    const messages = [{ topic: 'salaries', body: 'secret', key: 'secret', contentType: 'text/plain', headers: {} }];
-    await node.publish('ada', { messages, acks: 1, timeoutMs: 0 });
+    await using node = await TestNode.start();
+    const messages = [{ topic: 'salaries', body: 'secret', key: 'secret' }];
+    await node.publish({ messages });
     const { queues } = node;
     const original = queues[method].bind(queues);
     t.mock.method(queues, method, async (...args) => {

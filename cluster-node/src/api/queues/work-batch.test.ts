@@ -13,16 +13,13 @@ import { leaseCallsHeader } from '@grapevine/shared/contracts/queues/work-batch.
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
-import { FakeNode } from '@grapevine/test/fixtures/nodes/fake-node.ts';
-import { MemoryQueues } from '@grapevine/test/fixtures/nodes/memory-queues.ts';
-import { clusterKeys, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { workForEach } from './work-batch.ts';
 
-test('workers that share a request get the results and the next job of their own group', async (t) => {
-  const node = new FakeNode('node-1', clusterKeys, [], new Map());
-  await node.start();
-  t.after(() => node.stop());
+test('workers that share a request get the results and the next job of their own group', async () => {
+  await using node = await TestNode.start();
   const post = async (path, body) => {
     const headers = { 'content-type': 'application/json', ...vouched() };
     return (await fetch(node.url + path, { method: 'POST', headers, body: JSON.stringify(body) })).json();
@@ -77,8 +74,8 @@ test('each worker that gets no response to a shared request abandons the call of
   await using started = await startClient(1);
   const stall = Promise.withResolvers();
   using _resume = { [Symbol.dispose]: () => stall.resolve({ jobs: [] }) };
-  const lease = t.mock.method(MemoryQueues.prototype, 'lease', () => stall.promise);
-  const abandon = t.mock.method(MemoryQueues.prototype, 'abandon');
+  const lease = t.mock.method(started.cluster.nodes[0].real.queues, 'lease', () => stall.promise);
+  const abandon = t.mock.method(started.cluster.nodes[0].real.queues, 'abandon');
   const settlements = [{ outcome: 'done', receipt: `${'a'.repeat(32)}.1.1.1.1` }];
   const workers = [new AbortController(), new AbortController()].map((stop) => {
     const response = started.client.call({ ...ada, signal: stop.signal }, 'work', { group: 'jobs', settlements });
@@ -96,10 +93,8 @@ test('each worker that gets no response to a shared request abandons the call of
 });
 
 test('a call that can be abandoned never covers the jobs of other workers', async (t) => {
-  const node = new FakeNode('node-1', clusterKeys, [], new Map());
-  await node.start();
-  t.after(() => node.stop());
-  const lease = t.mock.method(MemoryQueues.prototype, 'lease');
+  await using node = await TestNode.start();
+  const lease = t.mock.method(node.queues, 'lease');
   const call = '0123456789abcdef';
   const headers = { 'content-type': 'application/json', ...vouched(), [leaseCallHeader]: call };
   const settlements = [{ outcome: 'done', receipt: `${'a'.repeat(32)}.1.1.1.1` }];
@@ -118,10 +113,8 @@ test('a call that can be abandoned never covers the jobs of other workers', asyn
 });
 
 test('workers whose lease fails get their results, and the call to abandon', async (t) => {
-  const node = new FakeNode('node-1', clusterKeys, [], new Map());
-  await node.start();
-  t.after(() => node.stop());
-  const lease = t.mock.method(MemoryQueues.prototype, 'lease', async () => {
+  await using node = await TestNode.start();
+  const lease = t.mock.method(node.queues, 'lease', async () => {
     throw new GrapevineError('NO_QUORUM', 'The lease is written down, but not confirmed.');
   });
   const headers = { 'content-type': 'application/json', ...vouched(), [leaseCallHeader]: '0123456789abcdef' };

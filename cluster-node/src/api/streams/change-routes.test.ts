@@ -7,9 +7,9 @@ import { parseEventStream } from '@grapevine/shared/bff/cluster-client/streams/e
 import { type ChangesEvent, changesEventSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import { MemoryNode } from '@grapevine/test/fixtures/nodes/memory-node.ts';
-import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
+import { codeOf, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { ChangeHub } from './change-hub.ts';
 
@@ -74,26 +74,21 @@ test('combines quick changes into a few events, the last of which covers all', a
 });
 
 test('reports a change at once, and those that follow closely a moment later', async (t) => {
-  t.mock.timers.enable({ apis: ['setTimeout'] });
-  const node = new MemoryNode('node-1');
-  const hub = new ChangeHub(node.views, systemClock);
+  await using node = await TestNode.start();
+  const clock = new ManualClock();
+  const hub = new ChangeHub(node.service.views, clock);
   t.after(() => hub.close());
   const response = new ServerResponse(new IncomingMessage(new Socket()));
   const events = t.mock.method(response, 'write').mock;
   hub.open(response);
-  const publish = (): Promise<unknown> =>
-    node.publish('ann', {
-      messages: [{ topic: 't', body: '1', contentType: 'text/plain', headers: {} }],
-      acks: 1,
-      timeoutMs: 0,
-    });
+  const publish = (): Promise<unknown> => node.publish({ messages: [{ topic: 't', body: '1' }] });
   assert.equal(events.callCount(), 1, 'the current state');
   await publish();
   assert.equal(events.callCount(), 2);
   await publish();
   await publish();
   assert.equal(events.callCount(), 2);
-  t.mock.timers.tick(5);
+  clock.advance(5);
   assert.equal(events.callCount(), 3);
 });
 
@@ -115,7 +110,8 @@ test('ends its streams when the node stops, so that followers continue at other 
 });
 
 test('limits the number of followers, and frees the places of disconnected ones', async (t) => {
-  const hub = new ChangeHub(new MemoryNode('node-1').views, systemClock);
+  await using node = await TestNode.start();
+  const hub = new ChangeHub(node.service.views, systemClock);
   t.after(() => hub.close());
   const unconnected = (): ServerResponse => new ServerResponse(new IncomingMessage(new Socket()));
   const responses = Array.from({ length: 256 }, unconnected);
@@ -130,31 +126,26 @@ test('limits the number of followers, and frees the places of disconnected ones'
 });
 
 test('disconnects a follower that does not read, instead of buffering', async (t) => {
-  const node = new MemoryNode('node-1');
-  const hub = new ChangeHub(node.views, systemClock);
+  await using node = await TestNode.start();
+  const hub = new ChangeHub(node.service.views, systemClock);
   t.after(() => hub.close());
   const stuck = new ServerResponse(new IncomingMessage(new Socket()));
   hub.open(stuck);
   stuck.write('x'.repeat(2 * 1024 * 1024));
   const closed = once(stuck, 'close');
-  await node.publish('ann', {
-    messages: [{ topic: 't', body: '1', contentType: 'text/plain', headers: {} }],
-    acks: 1,
-    timeoutMs: 0,
-  });
+  await node.publish({ messages: [{ topic: 't', body: '1' }] });
   await closed;
   assert.equal(hub.size, 0);
 });
 
 test('writes nothing to a follower whose response has ended but is not sent yet', async (t) => {
-  const node = new MemoryNode('node-1');
-  const hub = new ChangeHub(node.views, systemClock);
+  await using node = await TestNode.start();
+  const hub = new ChangeHub(node.service.views, systemClock);
   t.after(() => hub.close());
   const response = new ServerResponse(new IncomingMessage(new Socket()));
   hub.open(response);
   response.end();
   const writes = t.mock.method(response, 'write', () => true).mock;
-  const message = { topic: 't', body: '1', contentType: 'text/plain', headers: {} };
-  await node.publish('ann', { messages: [message], acks: 1, timeoutMs: 0 });
+  await node.publish({ messages: [{ topic: 't', body: '1' }] });
   assert.equal(writes.callCount(), 0);
 });

@@ -14,18 +14,26 @@ import { listen } from '@grapevine/shared/http/listen.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { fillWithClosedLogs } from '@grapevine/test/fixtures/nodes/closed-logs.ts';
-import { MemoryNode } from '@grapevine/test/fixtures/nodes/memory-node.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import type { ClusterNode } from '../../node/cluster-node.ts';
 import { openNodeStore } from '../../storage/open-node-store.ts';
+import { commitListeners } from './commit-listeners.fixture.ts';
 import { StreamHub } from './stream-hub.ts';
+
+async function startNode(t: TestContext): Promise<ClusterNode> {
+  const node = await TestNode.start();
+  t.after(() => node.stop());
+  return node.service;
+}
 
 async function startHub(
   t: TestContext,
-): Promise<{ hub: StreamHub; node: MemoryNode; open: (since?: string) => Promise<IncomingMessage> }> {
+): Promise<{ hub: StreamHub; node: ClusterNode; open: (since?: string) => Promise<IncomingMessage> }> {
   // Only the tests send heartbeats: on a busy machine, others could come in between.
   t.mock.timers.enable({ apis: ['setInterval'] });
-  const node = new MemoryNode('node-1');
+  const node = await startNode(t);
   const hub = new StreamHub(node, systemClock);
   const server = createServer((incoming, response) => {
     try {
@@ -90,11 +98,12 @@ test('a disconnected client can read the reason, and resumes from its last token
   const request = publishRequestSchema.parse({ messages: Array.from({ length: 64 }, () => big) });
   const { results } = await node.publish('ann', request);
   const response = await open();
+  const since = t.mock.method(node.views, 'since').mock;
   // The stream's buffer is full at three heartbeats, and the store is not read in between.
   for (let [beats, reads] = [0, -1]; beats < 3; hub.beat()) {
     for (let turn = 0; turn < 200; turn++) await nextTurn();
-    beats = node.sinceReads === reads ? beats + 1 : 1;
-    reads = node.sinceReads;
+    beats = since.callCount() === reads ? beats + 1 : 1;
+    reads = since.callCount();
   }
   const seen: string[] = [];
   let last = { event: '', data: '', id: '' };
@@ -115,7 +124,7 @@ test('a disconnected client can read the reason, and resumes from its last token
 });
 
 test('limits the number of streams of a node', async (t) => {
-  const node = new MemoryNode('node-1');
+  const node = await startNode(t);
   const hub = new StreamHub(node, systemClock, 1_000);
   t.after(() => hub.close());
   const responses = Array.from({ length: 1_000 }, unconnected);
@@ -132,12 +141,13 @@ test('limits the number of streams of a node', async (t) => {
   assert.equal(hub.size, 1_000);
 });
 
-test('a closed hub no longer listens for commits', async () => {
-  const node = new MemoryNode('node-1');
+test('a closed hub no longer listens for commits', async (t) => {
+  const node = await startNode(t);
+  const listeners = commitListeners(t);
   const hub = new StreamHub(node, systemClock);
-  assert.equal(node.listeners, 1);
+  assert.equal(listeners.size, 1);
   hub.close();
-  assert.equal(node.listeners, 0);
+  assert.equal(listeners.size, 0);
 });
 
 /** Returns a response whose socket is not connected. This saves a thousand connections. */
@@ -147,14 +157,15 @@ function unconnected(): ServerResponse {
 
 test('a publish makes no reads for the streams of other topics', async (t) => {
   t.mock.timers.enable({ apis: ['setInterval'] });
-  const node = new MemoryNode('node-1');
+  const node = await startNode(t);
   const hub = new StreamHub(node, systemClock);
   t.after(() => hub.close());
+  const since = t.mock.method(node.views, 'since').mock;
   for (let i = 0; i < 50; i++) hub.open(unconnected(), { topic: `t${i}` }, new Map());
-  await until(() => node.sinceReads === 50);
+  await until(() => since.callCount() === 50);
   await node.publish('ann', publishRequestSchema.parse({ messages: [{ topic: 't7', body: 'x' }] }));
-  await until(() => node.sinceReads > 50);
-  assert.equal(node.sinceReads, 51);
+  await until(() => since.callCount() > 50);
+  assert.equal(since.callCount(), 51);
 });
 
 test('a stream ends if its next message is in an archive that the configuration no longer names', async (t) => {

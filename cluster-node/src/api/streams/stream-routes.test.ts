@@ -7,8 +7,10 @@ import { parseEventStream, type ServerSentEvent } from '@grapevine/shared/bff/cl
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { type Message, messageSchema } from '@grapevine/shared/contracts/messages/message.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { codeOf, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import { commitListeners } from './commit-listeners.fixture.ts';
 
 /** A reader of a node's stream that reads as slowly as the test requires. */
 class Reader {
@@ -83,12 +85,10 @@ test('starts with new messages, and sends each with its headers', async () => {
 });
 
 test('resumes after any event, at any node, without loss or repetition', async () => {
-  await using a = await TestNode.start('node-a');
-  await using b = await TestNode.start('node-b');
+  await using a = await TestNode.start();
+  await using b = await TestNode.start({ joins: a });
   await b.publish({ messages: [draft('b0'), draft('b1')] });
   await a.publish({ messages: Array.from({ length: 100 }, (_, i) => draft(`a${i}`)) });
-  a.service.replicateTo(b.service);
-  b.service.replicateTo(a.service);
   const everything = [...Array.from({ length: 100 }, (_, i) => `a${i}`), 'b0', 'b1'].sort();
   for (const at of [1, 31, 32, 33, 101]) {
     const first = await Reader.open(a, `since=${encodeToken(new Map())}`);
@@ -112,7 +112,7 @@ test('a reader that received no event can also resume', async () => {
   await node.publish({ messages: [draft('before')] });
   const reader = await Reader.open(node);
   const [chunk] = (await once(reader.response, 'data')) as [Buffer];
-  assert.equal(chunk.toString(), `: open\nid: ${node.service.replica.token()}\n\n`);
+  assert.equal(chunk.toString(), `: open\nid: ${node.service.root().token}\n\n`);
   reader.close();
 });
 
@@ -129,7 +129,8 @@ test('sends only the requested topic, with tokens that also cover what was skipp
   reader.close();
 });
 
-test('a disconnected reader leaves nothing behind', async () => {
+test('a disconnected reader leaves nothing behind', async (t) => {
+  const listeners = commitListeners(t);
   await using node = await TestNode.start();
   const readers = await Promise.all(Array.from({ length: 5 }, () => Reader.open(node)));
   assert.equal(await streamsOf(node), 5);
@@ -138,22 +139,22 @@ test('a disconnected reader leaves nothing behind', async () => {
   const head = await node.send('/v1/stream', { method: 'HEAD', headers: vouched() });
   assert.equal(head.status, 200);
   await until(async () => (await streamsOf(node)) === 0);
-  assert.equal(node.service.listeners, 1, 'all streams share one listener');
+  assert.equal(listeners.size, 1, 'all streams share one listener');
 });
 
-test('readers at the same position share one read', async () => {
+test('readers at the same position share one read', async (t) => {
   await using node = await TestNode.start();
   const readers = await Promise.all(Array.from({ length: 20 }, () => Reader.open(node)));
   await node.publish({ messages: [draft('warm')] });
   for (const reader of readers) await reader.next();
-  const before = node.service.sinceReads;
+  const reads = t.mock.method(node.service.views, 'since').mock;
   await node.publish({ messages: [draft('hot')] });
   for (const reader of readers) assert.deepEqual(await reader.bodies(1), ['hot']);
-  assert.equal(node.service.sinceReads - before, 1);
+  assert.equal(reads.callCount(), 1);
   for (const reader of readers) reader.close();
 });
 
-test('a slow reader loses nothing, uses little memory and does not delay others', async () => {
+test('a slow reader loses nothing, uses little memory and does not delay others', async (t) => {
   await using node = await TestNode.start();
   const slow = await Reader.open(node);
   const body = 'x'.repeat(limits.messageBodyBytes);
@@ -162,20 +163,22 @@ test('a slow reader loses nothing, uses little memory and does not delay others'
   const quick = await Reader.open(node);
   await node.publish({ messages: [draft('last')] });
   assert.deepEqual(await quick.bodies(1), ['last'], 'while the slow one has 16 MiB before it');
-  await settled(() => node.service.sinceReads);
+  const reads = t.mock.method(node.service.views, 'since').mock;
+  await settled(() => reads.callCount());
   const bodies = await slow.bodies(total + 1);
   assert.deepEqual([bodies[0] === body, bodies[total - 1] === body, bodies[total]], [true, true, 'last']);
   slow.close();
   quick.close();
 });
 
-test('the server ends its streams when it stops', async () => {
+test('the server ends its streams when it stops', async (t) => {
+  const listeners = commitListeners(t);
   const node = await TestNode.start();
   const reader = await Reader.open(node);
   const stopping = node.stop();
   assert.ok(await reader.end());
   await stopping;
-  assert.equal(node.service.listeners, 0);
+  assert.equal(listeners.size, 0);
 });
 
 test('rejects invalid tokens and topics before a stream starts', async () => {

@@ -13,13 +13,6 @@ import type { LogStore } from '../../storage/store/log-store.ts';
 import { ForkWatch, type PeerHistory } from './fork-watch.ts';
 import { headToJson } from './signed-head.ts';
 
-/** A fork watch that must not be started. */
-export function idleForkWatch(store: LogStore): ForkWatch {
-  return createForkWatch(store, { members: () => [] }, () => {
-    throw new Error('There are no peers.');
-  });
-}
-
 export interface WatchedNode {
   readonly members: () => readonly Member[];
   readonly roster?: { readonly names: readonly string[] };

@@ -1,10 +1,12 @@
 /** Streams over real sockets: from a node's HTTP API, and from misbehaving peers. */
+
 import assert from 'node:assert/strict';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import test, { type TestContext } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { peerAccess, TestNode } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { peerAccess } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import type { ReplicaEvent } from '../core/events.ts';

@@ -9,7 +9,6 @@ import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { headBytes } from '@grapevine/shared/log/head.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { MemoryNode } from '@grapevine/test/fixtures/nodes/memory-node.ts';
 import { peerAccess } from '@grapevine/test/fixtures/nodes/node-http.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { createRepairs } from '../../integrity/damage/scrubber.fixture.ts';
@@ -60,10 +59,9 @@ async function repairFrom(t: TestContext, bytes: Uint8Array) {
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   t.after(() => server.close().closeAllConnections());
-  const peer = new MemoryNode('node-2');
-  peer.http = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const http = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const source = peerSegments({
-    peers: () => [peer.member()],
+    peers: () => [{ name: 'node-2', state: 'alive', http }],
     access: peerAccess,
     random: new SeededRandom(1),
     clock: new ManualClock(),
@@ -99,7 +97,7 @@ async function fetchSlowly(t: TestContext, pieces: Iterable<Uint8Array>) {
     }
   }
   const source = peerSegments({
-    peers: () => [{ ...new MemoryNode('node-2').member(), http: 'http://node-2.invalid' }],
+    peers: () => [{ name: 'node-2', state: 'alive', http: 'http://node-2.invalid' }],
     access: { ...peerAccess, fetch: async (_url, { signal }) => ({ status: 200, body: body(signal) }) },
     random: new SeededRandom(1),
     clock,

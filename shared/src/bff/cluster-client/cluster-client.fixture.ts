@@ -1,7 +1,7 @@
-/** Starts cluster clients with in-memory nodes or with scripted, possibly faulty servers. */
+/** Starts cluster clients with real nodes in memory or with scripted, possibly faulty servers. */
 import { createServer, type RequestListener } from 'node:http';
 import type { TestContext } from 'node:test';
-import { type FakeCluster, startFakeCluster } from '@grapevine/test/fixtures/nodes/fake-node.ts';
+import { type FrontedCluster, startFrontedCluster } from '@grapevine/test/fixtures/nodes/fronted-cluster.ts';
 import type { Logger } from 'pino';
 import type { Member } from '../../contracts/node-api.ts';
 import { problemOf } from '../../contracts/problem.ts';
@@ -24,7 +24,7 @@ const keys = fixedKey(new Uint8Array(32).fill(7));
 export const ada: Caller = { identity: { subject: 'ada', scopes } };
 
 export interface ClientUnderTest extends AsyncDisposable {
-  readonly cluster: FakeCluster;
+  readonly cluster: FrontedCluster;
   readonly client: ClusterClient;
 }
 
@@ -34,7 +34,7 @@ export async function startClient(
   requestTimeoutMs = 10_000,
   clock: Clock = systemClock,
 ): Promise<ClientUnderTest> {
-  const cluster = await startFakeCluster(nodes, keys);
+  const cluster = await startFrontedCluster(nodes, keys);
   const client = clientFor(cluster.seeds, requestTimeoutMs, undefined, clock);
   return {
     cluster,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
-import { startFakeCluster } from '@grapevine/test/fixtures/nodes/fake-node.ts';
+import { startFrontedCluster } from '@grapevine/test/fixtures/nodes/fronted-cluster.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { encodeToken } from '../../contracts/positions/consistency-token.ts';
 import type { ErrorCode } from '../../errors/catalogue.ts';
@@ -140,7 +140,7 @@ test('calls a node at its new address after it has changed', async () => {
   await node.stop();
   await node.start();
   await client.requireReachable();
-  assert.equal((await client.member(ada, node.name)).http, node.http);
+  assert.equal((await client.member(ada, node.name)).http, node.url);
 });
 
 test('retries once if no node could be reached', async () => {
@@ -230,7 +230,7 @@ test('publishes with the same idempotency key go to the same node from every cli
     ids.push(await publish(client, i));
     assert.equal(await publish(other, i), ids[i]);
   }
-  const writers = cluster.nodes.filter(({ replica }) => replica.count() > 0);
+  const writers = cluster.nodes.filter(({ service }) => service.views.count() > 0);
   assert.equal(writers.length, 1);
   await writers[0]?.stop();
   for (const i of keys) assert.equal(await publish(client, i), await publish(other, i));
@@ -255,13 +255,13 @@ test('avoids a node that is catching up, unless there is no other', async () => 
   const last = nodes.at(-1);
   assert.ok(last !== undefined);
   const catchUp = { from: 'node-1', entries: 1, of: 9, bytesPerSecond: 1 };
-  last.catchUp = catchUp;
+  last.reported = { catchUp };
   const client = clientFor(under.cluster.seeds);
   await client.requireReachable();
   const asked = (): number => last.requests.filter(({ url }) => url.startsWith('/v1/topics')).length;
   for (let i = 0; i < 30; i++) await client.call(ada, 'listTopics', { limit: 1 });
   assert.equal(asked(), 0);
-  for (const node of nodes) node.catchUp = catchUp;
+  for (const node of nodes) node.reported = { catchUp };
   await client.requireReachable();
   for (let i = 0; i < 30; i++) await client.call(ada, 'listTopics', { limit: 1 });
   assert.ok(asked() > 0, 'all of them catch up');
@@ -313,11 +313,8 @@ test('a node may wait for a token for only half of a short timeout, so that its 
 
 test('a message that one node does not have yet is found at another', async () => {
   await using under = await startClient();
-  const { results } = await under.client.publish(ada, { messages: [draft] });
-  const { id, origin } = results[0];
-  for (const { replica } of under.cluster.nodes) {
-    if (replica.origin.id !== origin) replica.forge(origin, 0, 'other');
-  }
+  for (const node of under.cluster.nodes) node.connected = false;
+  const [{ id }] = (await under.client.publish(ada, { messages: [draft] })).results;
   const client = clientFor(under.cluster.seeds);
   for (let i = 0; i < 10; i++) {
     const [found, missing] = await client.messagesByIds(ada, [id, 'e'.repeat(64)]);
@@ -335,11 +332,11 @@ test('a message is not reported as missing while the only node that has it canno
   assert.ok(holder !== undefined);
   for (const node of others) node.connected = false;
   // A client that waits long for one node would publish at another.
-  const { held } = holder.replica.publish('ada', { ...draft, contentType: 'text/plain', headers: {} });
+  const [{ id }] = (await holder.publish('ada', { messages: [draft] })).results;
   const client = clientFor(under.cluster.seeds);
   await client.requireReachable();
   await holder.stop();
-  await assert.rejects(client.message(ada, held.message.id), (error) => {
+  await assert.rejects(client.message(ada, id), (error) => {
     assert.ok(error instanceof GrapevineError);
     assert.equal(error.code, 'UNAVAILABLE');
     assert.match(error.message, /^Could not reach the other nodes, and those that responded do not have it\.$/);
@@ -354,16 +351,15 @@ test('a message that a token covers is found at any node, or reported as not yet
   const [holder] = cluster.nodes;
   assert.ok(holder !== undefined);
   holder.connected = false;
-  const published = holder.replica.publish('ada', { ...draft, contentType: 'text/plain', headers: {} });
-  const token = holder.replica.token();
-  const { id } = published.held.message;
+  const [{ id }] = (await holder.publish('ada', { messages: [draft] })).results;
+  const token = holder.service.root().token;
   for (let i = 0; i < 10; i++) {
     assert.equal((await client.message(ada, id, token))?.body, 'hello');
     assert.equal((await client.proof(ada, id, token))?.id, id);
   }
   const none = 'f'.repeat(64);
   assert.equal(await client.message(ada, none, token), undefined, 'says one that holds what the token covers');
-  const future = encodeToken(new Map([[holder.replica.origin.id, 1_000]]));
+  const future = encodeToken(new Map([[holder.service.origin, 1_000]]));
   await assert.rejects(client.message(ada, none, future), withCode('NOT_YET'));
   await assert.rejects(client.proof(ada, none, future), withCode('NOT_YET'));
 });
@@ -373,9 +369,10 @@ test('a message that one node has erased is found at another, until all nodes ha
   const { results } = await under.client.publish(ada, { messages: [draft], acks: 3 });
   const id = String(results[0]?.id);
   const [last, ...others] = under.cluster.nodes;
-  for (const node of others) node.replica.erased.add(id);
+  last.connected = false;
+  await others[0].erase(id);
   for (let i = 0; i < 10; i++) assert.equal((await under.client.message(ada, id))?.body, 'hello');
-  last?.replica.erased.add(id);
+  await last.erase(id);
   await assert.rejects(under.client.message(ada, id), withCode('ERASED'));
   assert.equal((await under.client.proof(ada, id))?.entry, null);
 });
@@ -384,13 +381,11 @@ test('a read with the token of an erasure does not get the message from a node t
   await using under = await startClient();
   const { results } = await under.client.publish(ada, { messages: [draft], acks: 3 });
   const id = String(results[0]?.id);
-  const [{ replica }] = under.cluster.nodes;
+  const [first] = under.cluster.nodes;
   for (const node of under.cluster.nodes) node.connected = false;
-  // The erasure is an entry of the log.
-  replica.publish('ada', { ...draft, contentType: 'text/plain', headers: {} });
-  replica.erased.add(id);
-  await assert.rejects(under.client.message(ada, id, replica.token()), withCode('ERASED'));
-  for (let i = 0; i < 10; i++) assert.equal((await under.client.proof(ada, id, replica.token()))?.entry, null);
+  const { token } = await first.erase(id);
+  await assert.rejects(under.client.message(ada, id, token), withCode('ERASED'));
+  for (let i = 0; i < 10; i++) assert.equal((await under.client.proof(ada, id, token))?.entry, null);
 });
 
 test('an erased message is reported as erased while other nodes do not respond', async () => {
@@ -408,11 +403,11 @@ test('an erasure finds a message that its token covers, although the first nodes
   const [holder] = under.cluster.nodes;
   holder.connected = false;
   // It is then asked last.
-  holder.catchUp = { from: 'node-2', entries: 0, of: 1, bytesPerSecond: 0 };
-  const { id } = holder.replica.publish('ada', { ...draft, contentType: 'text/plain', headers: {} }).held.message;
-  const erase = (id) => under.client.erase(ada, { ids: [id], consistency: holder.replica.token(), waitMs: 0 });
+  holder.reported = { catchUp: { from: 'node-2', entries: 0, of: 1, bytesPerSecond: 0 } };
+  const [{ id }] = (await holder.publish('ada', { messages: [draft] })).results;
+  const erase = (id) => under.client.erase(ada, { ids: [id], consistency: holder.service.root().token, waitMs: 0 });
   await erase(id);
-  assert.ok(holder.replica.erased.has(id));
+  assert.equal(holder.service.views.message(id), undefined);
   await assert.rejects(erase('f'.repeat(64)), withCode('NOT_FOUND'));
 });
 
@@ -477,7 +472,7 @@ test('a call is retried elsewhere if a node rejects it because it is full, publi
   assert.ok(full !== undefined && free !== undefined);
   full.failure = new GrapevineError('OVERLOADED', 'Full.', { retryAfterSeconds: 3 });
   for (let i = 0; i < 10; i++) await under.client.publish(ada, { messages: [draft] }, `affinity ${i}`);
-  assert.equal(free.replica.count(), 10);
+  assert.equal(free.service.views.count(), 10);
   free.failure = full.failure;
   await assert.rejects(under.client.publish(ada, { messages: [draft] }), (error) => {
     assert.ok(error instanceof GrapevineError);
@@ -511,7 +506,7 @@ test('invalid responses count as a failure of the node and are never passed on',
 });
 
 test('if nodes have another key, the error does not blame the client', async () => {
-  const cluster = await startFakeCluster(2, fixedKey(new Uint8Array(32).fill(8)));
+  const cluster = await startFrontedCluster(2, fixedKey(new Uint8Array(32).fill(8)));
   const client = clientFor(cluster.seeds);
   const refused = { code: 'INTERNAL_AUTH_FAILED', message: /secrets\.clusterKeyFile differs/ };
   await assert.rejects(client.call(ada, 'listTopics', { limit: 1 }), refused);

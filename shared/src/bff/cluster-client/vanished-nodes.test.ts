@@ -61,7 +61,7 @@ test('calls to a vanished host are retried at other nodes, and later calls go th
   for (let count = 0; count < 20; count++) {
     await client.publish(ada, { messages: [{ topic: 't', body: 'x' }] }, `affinity ${count}`);
   }
-  assert.equal(under.cluster.nodes[0]?.replica.count(), 20);
+  assert.equal(under.cluster.nodes[0]?.service.views.count(), 20);
 });
 
 test('calls fail while the only node has vanished, and work when it is back', { timeout }, async () => {
@@ -95,7 +95,7 @@ test('a stream from a vanished host continues at another node', { timeout }, asy
   await using stack = new AsyncDisposableStack();
   const client = clientFor([away.host.url], never);
   stack.defer(() => client.stop());
-  const messages = client.stream(ada, { topics: ['*'], since: node.replica.token() });
+  const messages = client.stream(ada, { topics: ['*'], since: node.service.root().token });
   const next = messages.next();
   await until(() => opened === 1);
   // The membership contains the other node only from now on, so the stream was opened at this one.

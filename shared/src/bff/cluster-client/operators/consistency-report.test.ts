@@ -54,38 +54,38 @@ test('a replica that lacks entries is behind, with their number', async () => {
 test('a replica reports its own catch-up and damage', async () => {
   await using under = await startClient();
   const catchUp = { from: 'node-1', entries: 5, of: 9, bytesPerSecond: 100 };
-  node(under, 2).catchUp = catchUp;
+  node(under, 2).reported.catchUp = catchUp;
   const { nodes } = await reportOf(under);
   assert.deepEqual(
     nodes.map((one) => one.catchUp),
     [null, null, catchUp],
   );
-  node(under, 0).quarantined = 2;
+  node(under, 0).reported.quarantined = 2;
   const { nodes: later } = await reportOf(under);
   assert.deepEqual(
     later.map((one) => one.quarantined),
     [2, 0, 0],
   );
-  node(under, 0).mendedViews = 3;
+  node(under, 0).reported.mendedViews = 3;
   const { nodes: mended } = await reportOf(under);
   assert.deepEqual(
     mended.map((one) => one.mendedViews),
     [3, 0, 0],
   );
-  node(under, 2).trouble = 'Its disk is full.';
+  node(under, 2).reported.trouble = 'Its disk is full.';
   const { nodes: full } = await reportOf(under);
   assert.deepEqual(
     full.map((one) => one.trouble),
     [null, null, 'Its disk is full.'],
   );
-  node(under, 1).openForks = 1;
+  node(under, 1).reported.forks = 1;
   assert.equal((await reportOf(under)).verdict, 'forked', 'as long as one of them knows of a fork');
 });
 
 test('a replica with another history is forked, at any size', async () => {
   await using under = await startClient();
-  const { results } = await under.client.publish(ada, { messages: [draft, draft] });
-  node(under, 1).replica.forge(String(results[0]?.origin), 0, 'forged');
+  await under.client.publish(ada, { messages: [draft, draft] });
+  await node(under, 1).fork();
   const cut = node(under, 1);
   cut.connected = false;
   const report = await reportOf(under);
@@ -109,8 +109,8 @@ test('a node that does not respond is unreachable; the others are still compared
 
 test('a fork is shown even when another node cannot be reached', async () => {
   await using under = await startClient();
-  const { results } = await under.client.publish(ada, { messages: [draft] });
-  node(under, 1).replica.forge(String(results[0]?.origin), 0, 'forged');
+  await under.client.publish(ada, { messages: [draft] });
+  await node(under, 1).fork();
   await node(under, 0).stop();
   assert.equal((await reportOf(under)).verdict, 'forked');
 });
@@ -118,8 +118,8 @@ test('a fork is shown even when another node cannot be reached', async () => {
 test('a node that hangs does not use up the time for comparing the others', async (t) => {
   await using under = await startClient();
   const { client } = under;
-  const { results } = await client.publish(ada, { messages: [draft] });
-  node(under, 1).replica.forge(String(results[0]?.origin), 0, 'forged');
+  await client.publish(ada, { messages: [draft] });
+  await node(under, 1).fork();
   node(under, 1).connected = false;
   await client.publish(ada, { messages: [draft] });
   const timeouts = [];

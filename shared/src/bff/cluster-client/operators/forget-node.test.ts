@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { FakeNode } from '@grapevine/test/fixtures/nodes/fake-node.ts';
+import type { FrontedNode } from '@grapevine/test/fixtures/nodes/fronted-cluster.ts';
 import { GrapevineError } from '../../../errors/grapevine-error.ts';
 import { ada, type ClientUnderTest, startClient } from '../cluster-client.fixture.ts';
 import { type ForgetCalls, forgetNode } from './forget-node.ts';
 
-function node({ cluster }: ClientUnderTest, number: number): FakeNode {
+function node({ cluster }: ClientUnderTest, number: number): FrontedNode {
   const found = cluster.nodes[number - 1];
   assert.ok(found !== undefined);
   return found;
@@ -17,8 +17,14 @@ async function startWithLostNode(): Promise<ClientUnderTest> {
   // The client knows all nodes.
   await under.client.call(ada, 'members', {});
   await node(under, 3).stop();
-  node(under, 3).state = 'dead';
+  node(under, 3).declareDead();
   return under;
+}
+
+const forgottenBy = ({ service }: FrontedNode) => service.membership().forgotten.map(({ name }) => name);
+
+function reportMissing({ rewrites }: FrontedNode, missing): void {
+  rewrites['/v1/forget'] = (body) => ({ ...body, missing });
 }
 
 const withCode = (code: string, detail: RegExp) => (error: unknown) =>
@@ -28,11 +34,11 @@ test('every running node forgets the lost one, and the client drops it', async (
   await using under = await startWithLostNode();
   const { client } = under;
   const admin = { identity: { subject: 'ada', scopes: ['cluster:admin' as const] } };
-  const report = { node: 'node-3', origin: node(under, 3).origin, state: 'dead', missing: [], unreached: [] };
+  const report = { node: 'node-3', origin: node(under, 3).service.origin, state: 'dead', missing: [], unreached: [] };
   assert.deepEqual(await forgetNode(client, admin, 'node-3', true), { ...report, dryRun: true });
   assert.equal((await client.call(ada, 'members', {})).members.length, 3);
   assert.deepEqual(await forgetNode(client, admin, 'node-3', false), { ...report, dryRun: false });
-  for (const number of [1, 2]) assert.ok(node(under, number).forgotten.has('node-3'));
+  for (const number of [1, 2]) assert.deepEqual(forgottenBy(node(under, number)), ['node-3']);
   await client.requireReachable();
   assert.deepEqual([...client.nodeNames()].sort(), ['node-1', 'node-2']);
   await assert.rejects(
@@ -44,20 +50,20 @@ test('every running node forgets the lost one, and the client drops it', async (
 test('also forgets a node whose machine accepts connections, but never responds', async () => {
   await using under = await startClient();
   await under.client.call(ada, 'members', {});
-  node(under, 3).state = 'dead';
+  node(under, 3).declareDead();
   node(under, 3).frozen = true;
   assert.deepEqual((await forgetNode(under.client, ada, 'node-3', false)).unreached, []);
-  for (const number of [1, 2]) assert.ok(node(under, number).forgotten.has('node-3'));
+  for (const number of [1, 2]) assert.deepEqual(forgottenBy(node(under, number)), ['node-3']);
 });
 
 test('reports entries that no other node has, from what all of them know', async () => {
   await using under = await startWithLostNode();
   const [a, b] = ['a'.repeat(32), 'b'.repeat(32)];
-  node(under, 1).missing = [{ origin: a, reported: 5, held: 3 }];
-  node(under, 2).missing = [
+  reportMissing(node(under, 1), [{ origin: a, reported: 5, held: 3 }]);
+  reportMissing(node(under, 2), [
     { origin: a, reported: 7, held: 4 },
     { origin: b, reported: 1, held: 0 },
-  ];
+  ]);
   const { missing } = await forgetNode(under.client, ada, 'node-3', true);
   assert.deepEqual(missing, [
     { origin: a, reported: 7, held: 4 },
@@ -68,8 +74,11 @@ test('reports entries that no other node has, from what all of them know', async
 test('does not count what another node has in the meantime', async () => {
   await using under = await startWithLostNode();
   await under.client.publish(ada, { messages: [{ topic: 't', body: 'x' }] });
-  const { heads } = node(under, 1).heads();
-  node(under, 1).missing = heads.map(({ origin, size }) => ({ origin, reported: size, held: 0 }));
+  const { heads } = node(under, 1).service.heads();
+  reportMissing(
+    node(under, 1),
+    heads.map(({ origin, size }) => ({ origin, reported: size, held: 0 })),
+  );
   assert.equal(heads.length, 1);
   assert.deepEqual((await forgetNode(under.client, ada, 'node-3', true)).missing, []);
 });
@@ -79,9 +88,9 @@ test('refuses a node that still responds, whatever the others report', async () 
   const refuses = (detail: RegExp) =>
     assert.rejects(forgetNode(under.client, ada, 'node-3', false), withCode('NODE_ALIVE', detail));
   await refuses(/it responds to node-[12]/);
-  node(under, 3).state = 'dead';
+  node(under, 3).declareDead();
   await refuses(/it responds to requests/);
-  assert.equal(node(under, 1).forgotten.size, 0);
+  assert.deepEqual(forgottenBy(node(under, 1)), []);
 });
 
 test('says so if none of the other nodes can forget it', async () => {

@@ -46,7 +46,7 @@ test('follows the node that accepts the publishes with keys', async () => {
   await using under = await startClient();
   const { cluster } = under;
   const { results } = await under.client.publish(ada, { messages: [{ topic: 't', body: 'x', idempotencyKey: 'k' }] });
-  const accepting = cluster.nodes.find(({ origin }) => origin === results[0]?.origin);
+  const accepting = cluster.nodes.find(({ service }) => service.origin === results[0]?.origin);
   // One client after another, so that chance cannot pass the test.
   for (let calls = 0; calls < 4; calls++) {
     const client = clientFor(cluster.seeds);
