@@ -99,6 +99,10 @@ export class ByteReader {
     return this.#bytes.subarray(at, at + length);
   }
 
+  advance(length: number): void {
+    this.#take(length);
+  }
+
   /** Whether `expected` comes next. If so, skips it. */
   skip(expected: Uint8Array): boolean {
     const at = this.#at;

@@ -30,7 +30,7 @@ export function overviewHandler(service: NodeFacade): Handler<'readOverview'> {
     const lasts = names.map((name) => messages.find(({ topic }) => topic === name) ?? null);
     const items = [];
     for (const [index, topic] of names.slice(0, countThatFits(identity, lasts)).entries()) {
-      // One count can take as long as ten pages. Other requests get their turn in between.
+      // One count can read 1,000 messages. Other requests get their turn in between.
       await nextTurn();
       if (request.socket.destroyed) return responded;
       const unread = countUnreadMessages(views, topic, read.get(topic) ?? new Map(), identity.subject, until);

@@ -23,3 +23,32 @@ test('a key counts unless it has ended, whichever nodes have accepted its versio
     { numRuns: 40 },
   );
 });
+
+test('the count is exact although the messages came in large batches for other topics', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const node = new OriginLog('a');
+  const others = Array(255).fill({ topic: 'others' });
+  for (let i = 0; i < 90; i++) await log.commit([node.segment([{}, ...others], startHlc + BigInt(256 * i))]);
+  assert.deepEqual(countUnreadMessages(log.views, 'news', new Map(), 'bob'), { count: 90, exact: true, examined: 90 });
+});
+
+test('the count is exact after more than 99 messages have been deleted by their keys', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const all = (body) => Array.from({ length: 120 }, (_, i) => ({ key: `k${i}`, body }));
+  await log.commit([new OriginLog('a').segment([...all('text'), ...all(''), {}], startHlc)]);
+  assert.deepEqual(countUnreadMessages(log.views, 'news', new Map(), 'bob'), { count: 1, exact: true, examined: 241 });
+});
+
+test('a count examines at most 1,000 messages', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const node = new OriginLog('a');
+  const edits = Array(250).fill({ key: 'a' });
+  for (let i = 0; i < 4; i++) await log.commit([node.segment(edits, startHlc + BigInt(256 * i))]);
+  assert.deepEqual(countUnreadMessages(log.views, 'news', new Map(), 'bob'), { count: 1, exact: true, examined: 1000 });
+  await log.commit([node.segment([{}], startHlc + 2_000n)]);
+  assert.deepEqual(countUnreadMessages(log.views, 'news', new Map(), 'bob'), {
+    count: 2,
+    exact: false,
+    examined: 1000,
+  });
+});

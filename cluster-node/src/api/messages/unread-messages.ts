@@ -1,13 +1,12 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { ExaminedCount } from '@grapevine/shared/contracts/messages/message-count.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { compareMessages, type TopicPlace } from '../../storage/views/postings.ts';
 import type { Views } from '../../storage/views/views.ts';
 
 /** The header that `useMessages` sets on an edit. */
 const editHeader = 'edit-of';
-/** Pages that one count reads: the work of ten reads, and far more than a room has edits between 99 new messages. */
-const maxPages = 10;
+/** Messages that one count reads: far more than a room has edits between 99 new messages. */
+const maxExamined = 1_000;
 
 /**
  * Counts the messages that others have written in a topic after `since`. Versions of one key count once, and not at
@@ -15,41 +14,27 @@ const maxPages = 10;
  * compares the two. With `until`, which must name every log, messages that it does not cover are left out.
  */
 export function countUnreadMessages(
-  views: Pick<Views, 'since'>,
+  views: Pick<Views, 'newestSince'>,
   topic: string,
   since: Vector,
   reader: string,
   until?: Vector,
 ): ExaminedCount {
-  // Logs are read one after another, so the deletion of a key can come before or after any of its versions.
-  const unread = new Map<string, TopicPlace>();
-  const ended = new Map<string, TopicPlace>();
-  let position = since;
+  // The newest message comes first, so the deletion of a key comes before its versions, and the count never falls.
+  const unread = new Set<string>();
+  const ended = new Set<string>();
   let examined = 0;
-  for (let page = 0; page < maxPages; page++) {
-    const { items, vector, more } = views.since(position, new Set([topic]), limits.pageSize);
-    examined += items.length;
-    for (const { id, entry } of items) {
-      if (until !== undefined && entry.seq >= (until.get(entry.origin) ?? 0)) continue;
-      const name = entry.key === undefined ? `id ${id}` : `key ${entry.key}`;
-      const bodyLength = entry.body === undefined ? entry.bodyLength : entry.body.length;
-      const place = { hlc: entry.hlc, origin: entry.origin, seq: entry.seq };
-      if (!isAfter(place, ended.get(name))) continue;
-      const isNewest = isAfter(place, unread.get(name));
-      if (entry.key !== undefined && bodyLength === 0) {
-        ended.set(name, place);
-        if (isNewest) unread.delete(name);
-      } else if (isNewest && entry.author !== reader && entry.headers[editHeader] === undefined) {
-        unread.set(name, place);
-      }
-      if (unread.size > limits.unreadMessages) return { count: limits.unreadMessages, exact: false, examined };
-    }
-    if (!more) return { count: unread.size, exact: true, examined };
-    position = vector;
+  for (const stored of views.newestSince(topic, since)) {
+    if (stored === 'gave up' || examined === maxExamined) return { count: unread.size, exact: false, examined };
+    examined++;
+    if (stored === undefined) continue;
+    const { id, entry } = stored;
+    if (until !== undefined && entry.seq >= (until.get(entry.origin) ?? 0)) continue;
+    const name = entry.key === undefined ? `id ${id}` : `key ${entry.key}`;
+    const bodyLength = entry.body === undefined ? entry.bodyLength : entry.body.length;
+    if (entry.key !== undefined && bodyLength === 0) ended.add(name);
+    if (!ended.has(name) && entry.author !== reader && entry.headers[editHeader] === undefined) unread.add(name);
+    if (unread.size > limits.unreadMessages) return { count: limits.unreadMessages, exact: false, examined };
   }
-  return { count: unread.size, exact: false, examined };
-}
-
-function isAfter(place: TopicPlace, other: TopicPlace | undefined): boolean {
-  return other === undefined || compareMessages(place, other) > 0;
+  return { count: unread.size, exact: true, examined };
 }

@@ -211,6 +211,14 @@ export function decodeReceived(bytes: Uint8Array): Segment {
   return { origin, firstSeq, head, records, bytes };
 }
 
+/** Decodes one record of what `encodeSegment` has produced, and skips the others. Throws `DecodeError`. */
+export function recordAt(bytes: Uint8Array, position: number): SegmentRecord {
+  const reader = new ByteReader(bytes);
+  reader.advance(headerBytes);
+  for (let i = 0; i < position; i++) reader.advance(reader.u8() === erasedKind ? hashBytes : reader.u32());
+  return readRecord(reader);
+}
+
 /** Reads the first sequence number from the bytes of a valid segment. */
 export function segmentFirstSeq(bytes: Uint8Array): number {
   return new ByteReader(bytes.subarray(1 + originLength, countAt)).u48();

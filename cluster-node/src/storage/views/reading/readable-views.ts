@@ -15,6 +15,7 @@ export type ReadableViews = Pick<
   | 'topic'
   | 'page'
   | 'unread'
+  | 'newestSince'
   | 'message'
   | 'locate'
   | 'since'
@@ -67,6 +68,10 @@ class LimitedViews implements ReadableViews {
 
   unread(topic: string, read: ReadProgress | Vector): MessageCount {
     return this.#access.allows(topic) ? this.#views.unread(topic, read) : { count: 0, exact: true };
+  }
+
+  newestSince(topic: string, since: Vector): ReturnType<Views['newestSince']> {
+    return this.#access.allows(topic) ? this.#views.newestSince(topic, since) : [];
   }
 
   message(id: string): StoredEntry | undefined {

@@ -1,10 +1,11 @@
 import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import { hashAt, hashLength, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import { leafOf, type Segment } from '../../../replication/wire/segment.ts';
-import { damaged } from '../../store/damage.ts';
+import { decodeRecord, leafOf, recordAt, type Segment, type SegmentRecord } from '../../../replication/wire/segment.ts';
+import { lacksBodies } from '../../store/archived-segment.ts';
+import { damaged, readStored } from '../../store/damage.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
-import { seqOfKey } from '../../store/keys.ts';
+import { seqKey, seqOfKey } from '../../store/keys.ts';
 import { entryIn, segmentAt, segmentFrom, treeOf } from '../../store/stored-log.ts';
 import type { StoredEntry } from '../stored-entry.ts';
 import { decodedBytes } from './decoded-bytes.ts';
@@ -59,6 +60,17 @@ export class SegmentCache {
     return stored ?? undefined;
   }
 
+  /** Like `entry`, for a walk that needs few entries of each segment. It decodes no others, and evicts nothing. */
+  loneEntry(origin: string, firstSeq: number, seq: number): StoredEntry | undefined {
+    const isCached = this.#segments.has(nameOf(origin, firstSeq));
+    const bytes = isCached ? undefined : this.#reader.get('segments', seqKey(origin, firstSeq));
+    if (bytes === undefined || lacksBodies(bytes)) return this.entry(origin, firstSeq, seq);
+    const place = { origin, seq };
+    const record = readStored(`Entry ${origin}/${seq}`, () => recordAt(bytes, seq - firstSeq), place);
+    const id = this.#provenId(record, treeOf(this.#reader, origin).node(0, seq), place);
+    return record.kind === 'erased' ? undefined : { id, entry: decodeRecord(record) };
+  }
+
   /**
    * The start of the segment that contains entry `seq`; `undefined` if the log is shorter. Neighbours are usually
    * looked up one after another. Throws `DATA_DAMAGED` if the segment cannot be read.
@@ -94,13 +106,14 @@ export class SegmentCache {
     const { origin, firstSeq, records } = cached.segment;
     const leaves = cached.leaves ?? this.#readLeaves(cached.segment);
     cached.leaves = undefined;
-    const record = records[seq - firstSeq];
-    const kept = hashAt(leaves, seq - firstSeq);
-    if (record === undefined || !equalBytes(leafOf(this.#hash, record), kept)) {
-      throw damaged(`Entry ${origin}/${seq}: expected the id ${toHex(kept)}, found other bytes.`, { origin, seq });
-    }
+    const id = this.#provenId(records[seq - firstSeq], hashAt(leaves, seq - firstSeq), { origin, seq });
     cached.leaves = leaves;
-    return toHex(kept);
+    return id;
+  }
+
+  #provenId(record: SegmentRecord | undefined, leaf: Uint8Array, place: { origin: string; seq: number }): string {
+    if (record !== undefined && equalBytes(leafOf(this.#hash, record), leaf)) return toHex(leaf);
+    throw damaged(`Entry ${place.origin}/${place.seq}: expected the id ${toHex(leaf)}, found other bytes.`, place);
   }
 
   /**

@@ -37,7 +37,7 @@ import { FilterScan, nearer, timeBounds, upTo } from './message-filter.ts';
 import { type Clocks, ReadProgress } from './read-progress.ts';
 import type { SegmentCache } from './segment-cache.ts';
 import { TopicSeeker } from './topic-seeker.ts';
-import { countUnread, unreadAfter, unreadSince } from './unread-count.ts';
+import { countUnread, unreadAfter, unreadSince, walkUnread } from './unread-count.ts';
 import { unreadFrom } from './unread-from.ts';
 
 /** The views of a store's flushed data. Each call reads one snapshot. */
@@ -132,6 +132,14 @@ export class StoredViews implements Views {
     return countUnread(this.#reader, topic, unread);
   }
 
+  *newestSince(topic: string, since: Vector): ReturnType<Views['newestSince']> {
+    if (isInternalTopic(topic)) return;
+    for (const found of walkUnread(this.#reader, topic, unreadSince(this.#reader, this.#heads, this.expand(since)))) {
+      if (found === 'gave up') yield found;
+      else yield this.#ifReadable(this.#segments.loneEntry(found.origin, found.firstSeq, found.seq));
+    }
+  }
+
   message(id: string): StoredEntry | undefined {
     const place = this.locate(id);
     return place === undefined ? undefined : this.entry(place.origin, place.seq);
@@ -199,7 +207,10 @@ export class StoredViews implements Views {
    * of its segment.
    */
   readable(origin: string, firstSeq: number, seq: number): StoredEntry | undefined {
-    const stored = this.#segments.entry(origin, firstSeq, seq);
+    return this.#ifReadable(this.#segments.entry(origin, firstSeq, seq));
+  }
+
+  #ifReadable(stored: StoredEntry | undefined): StoredEntry | undefined {
     if (stored === undefined || this.#erasures.has(stored.id) || isInternalTopic(stored.entry.topic)) return undefined;
     return stored;
   }

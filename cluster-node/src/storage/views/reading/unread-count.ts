@@ -1,4 +1,4 @@
-/** Counts the messages of a topic that a reader has not read. It walks the topic's postings, and reads no message. */
+/** Finds the messages of a topic that a reader has not read. It walks the topic's postings, and reads no message. */
 
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { MessageCount } from '@grapevine/shared/contracts/messages/message-count.ts';
@@ -7,7 +7,7 @@ import { segmentFirstHlc } from '../../../replication/wire/segment.ts';
 import { unlessDamaged } from '../../store/damage.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { segmentAt } from '../../store/stored-log.ts';
-import { type TopicPlace, walkBackward } from '../postings.ts';
+import { type PostedMessage, type TopicPlace, walkBackward } from '../postings.ts';
 import type { StoredHeads } from '../stored-heads.ts';
 import { maxSkipped } from './message-filter.ts';
 import type { ReadProgress } from './read-progress.ts';
@@ -29,6 +29,7 @@ export function unreadAfter(reader: KeyValueReader, heads: StoredHeads, progress
  * Returns which messages are unread for a subscriber that has read what `since` covers. The vector must name each log.
  */
 export function unreadSince(reader: KeyValueReader, heads: StoredHeads, since: Vector): Unread {
+  if (since.size === 0) return { fromHlc: 0n, includes: () => true };
   let fromHlc = 2n ** 64n;
   for (const { origin, size } of heads.all()) {
     const seq = since.get(origin) ?? 0;
@@ -42,17 +43,27 @@ export function unreadSince(reader: KeyValueReader, heads: StoredHeads, since: V
 }
 
 /**
- * Begins with the newest message, because most unread ones are there. Late ones can lie among very many that were read.
+ * Begins with the newest message, because most unread ones are there. Late ones can lie among very many that were read;
+ * the walk then ends with `gave up`.
  */
-export function countUnread(reader: KeyValueReader, topic: string, { fromHlc, includes }: Unread): MessageCount {
-  let count = 0;
+export function* walkUnread(
+  reader: KeyValueReader,
+  topic: string,
+  { fromHlc, includes }: Unread,
+): Generator<PostedMessage | 'gave up'> {
   let skipped = 0;
   for (const message of walkBackward(reader, topic)) {
-    if (message.hlc < fromHlc) break;
-    const isUnread = includes(message);
-    if (isUnread ? count === limits.countedMessages : skipped === maxSkipped) return { count, exact: false };
-    if (isUnread) count++;
-    else skipped++;
+    if (message.hlc < fromHlc) return;
+    if (includes(message)) yield message;
+    else if (skipped++ === maxSkipped) return yield 'gave up';
+  }
+}
+
+export function countUnread(reader: KeyValueReader, topic: string, unread: Unread): MessageCount {
+  let count = 0;
+  for (const message of walkUnread(reader, topic, unread)) {
+    if (message === 'gave up' || count === limits.countedMessages) return { count, exact: false };
+    count++;
   }
   return { count, exact: true };
 }
