@@ -6,8 +6,9 @@ export const topics = {
   kept: ['log/a', 'log/b'],
   expiring: ['short/a'],
   states: ['state/a'],
-  conditional: ['keys/a', 'keys/b', 'keys/c'],
-  jobs: ['jobs/a', 'jobs/b'],
+  conditional: ['keys/a', 'keys/b', 'keys/c', 'keys/d'],
+  sized: ['sized/a'],
+  room: 'rooms/a',
 } as const;
 
 /** With retention, the age at which a message of `short/*`, or a replaced one with a key, expires. */
@@ -19,6 +20,8 @@ export interface Setting {
   readonly hasRetention: boolean;
   readonly prunes: boolean;
   readonly hasArchive: boolean;
+  /** The usual time from one host to another, in milliseconds. */
+  readonly latencyMs: number;
 }
 
 export function drawSetting(random: Random): Setting {
@@ -28,6 +31,7 @@ export function drawSetting(random: Random): Setting {
     hasRetention: isOn(),
     prunes: isOn(),
     hasArchive: isOn(),
+    latencyMs: [0.2, 0.2, 3, 30][random.below(4)] ?? 0.2,
   };
 }
 
@@ -41,6 +45,7 @@ export function configOf(name: string, setting: Setting): Config {
   const maxAgeSeconds = maxAgeMs / 1_000;
   const retention = [
     { topics: 'short/*', maxAgeSeconds },
+    { topics: 'sized/*', maxBytes: 2 * 1024 * 1024 },
     { topics: 'state/*', keep: 'newest-per-key', maxAgeSeconds },
     { topics: 'keys/*', keep: 'newest-per-key', maxAgeSeconds: 10 * maxAgeSeconds },
   ];
@@ -49,6 +54,7 @@ export function configOf(name: string, setting: Setting): Config {
       name,
       seeds: names.filter((other) => other !== name).map((other) => `${other}:7201`),
       queues: { voters: names.slice(0, names.length < 3 ? 1 : 3), leaseMs: 5_000 },
+      gossip: { catchUpBytes: 16 * 1024 },
       scrub: { passMs: 20_000, pauseMs: 10_000 },
       retention: setting.hasRetention ? retention : [],
       ...(setting.prunes && { pruneAfterSeconds: 30 }),

@@ -6,30 +6,74 @@ import { startBff } from './machine/bff-host.ts';
 import { NodeHost } from './machine/node-host.ts';
 import { Surroundings } from './machine/surroundings.ts';
 import { Excuses } from './model/excuses.ts';
-import { configOf, drawSetting, nodeNames, type Setting } from './setting.ts';
+import { configOf, nodeNames, type Setting } from './setting.ts';
 
 /** The errors by which the APIs say that a call has no certain outcome yet, and may be repeated. */
 const passing =
   /^(UNAVAILABLE|UPSTREAM_\w+|NO_QUORUM|NOT_YET|OVERLOADED|OUTCOME_UNKNOWN|DISK_\w+|ARCHIVE_UNAVAILABLE)$/;
 
+/** Calls take most of a run's CPU time, so they gather around the moments at which faults begin and end. */
+const [stirMs, calmFactor] = [3_000, 10];
+
 export const service: Caller = { identity: { subject: 'app', scopes } };
 
 /** A cluster of real nodes and BFFs' clients, on simulated machines. */
 export class World extends Surroundings {
-  readonly setting: Setting = drawSetting(this.random);
-  readonly nodes = nodeNames(this.setting).map((name) => new NodeHost(configOf(name, this.setting), this));
+  readonly setting: Setting;
+  readonly nodes: NodeHost[];
   /**
    * The only node that may lose data, or get a wrong clock or rule: the manual promises that one such node does no
    * harm. A sole voter is never that one.
    */
-  readonly suspect = this.pick(this.nodes.length === 2 ? this.nodes.slice(1) : this.nodes);
-  readonly excuses = new Excuses(this.time, this.suspect, this.nodes);
+  readonly suspect: NodeHost;
+  readonly excuses: Excuses;
   /** One shares the clock and the network of the suspect. */
-  readonly bffs = [{ name: 'edge', clockAheadMs: 0 }, this.suspect].map((host) => this.#startBff(host));
+  readonly bffs: readonly ClusterClient[];
   /** No fault of the network reaches this one. */
-  readonly operator = this.#startBff({ name: 'operator', clockAheadMs: 0 });
+  readonly operator: ClusterClient;
+  #isBusy = true;
+  #stirredUntilMs = 0;
+  #stirred = Promise.withResolvers<void>();
+  #lastNumber: number;
+
+  constructor(seed: number, setting: Setting) {
+    super(seed);
+    this.setting = setting;
+    this.links.latencyMs = setting.latencyMs;
+    this.nodes = nodeNames(setting).map((name) => new NodeHost(configOf(name, setting), this));
+    this.#lastNumber = setting.nodes;
+    this.suspect = this.pick(this.nodes.length === 2 ? this.nodes.slice(1) : this.nodes);
+    this.excuses = new Excuses(this.time, this.suspect, this.nodes);
+    this.bffs = [{ name: 'edge', clockAheadMs: 0 }, this.suspect].map((host) => this.#startBff(host));
+    this.operator = this.#startBff({ name: 'operator', clockAheadMs: 0 });
+  }
+
   /** False once callers should begin nothing new. */
-  isBusy = true;
+  get isBusy(): boolean {
+    return this.#isBusy;
+  }
+
+  /** The new node has the settings of the others, and does not run yet. */
+  addNode(): NodeHost {
+    const { config } = this.suspect;
+    const seeds = this.nodes.map(({ name }) => `${name}:${config.node.udpPort}`);
+    const node = new NodeHost({ ...config, node: { ...config.node, name: `node-${++this.#lastNumber}`, seeds } }, this);
+    this.nodes.push(node);
+    return node;
+  }
+
+  /** Makes the callers busy for some seconds, and resolves early in that time, so that a change meets open calls. */
+  stir(): Promise<void> {
+    this.#stirredUntilMs = this.time.nowMs + stirMs;
+    this.#stirred.resolve();
+    this.#stirred = Promise.withResolvers();
+    return this.time.sleep((stirMs / 4) * this.random.float());
+  }
+
+  endCalls(): void {
+    this.#isBusy = false;
+    this.#stirred.resolve();
+  }
 
   pick<Item>(items: readonly Item[]): Item {
     const item = items[this.random.below(items.length)];
@@ -37,11 +81,21 @@ export class World extends Surroundings {
     return item;
   }
 
-  /** Repeats `act` while the run is busy, with pauses of `everyMs` on average. */
+  /** Repeats `act` while the run is busy: every `everyMs` on average after a stir, and otherwise less often. */
   async repeat(everyMs: number, act: () => Promise<unknown>): Promise<void> {
+    const pause = (factor: number): Promise<void> => this.time.sleep(2 * factor * everyMs * this.random.float());
     while (this.isBusy) {
-      await this.time.sleep(2 * everyMs * this.random.float());
+      if (this.time.nowMs > this.#stirredUntilMs) await Promise.race([pause(calmFactor), this.#stirred.promise]);
+      await pause(1);
       await act();
+    }
+  }
+
+  /** Repeats a call until it succeeds. */
+  async insist<Result>(what: string, send: (bff: ClusterClient) => Promise<Result>): Promise<Result> {
+    for (; ; await this.time.sleep(1_000)) {
+      const outcome = await this.call(what, send, ['TOO_FEW_COPIES']);
+      if (outcome !== 'failed' && outcome !== 'TOO_FEW_COPIES') return outcome;
     }
   }
 

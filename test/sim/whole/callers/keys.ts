@@ -1,10 +1,10 @@
 import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
 import { versionOf } from '@grapevine/shared/contracts/messages/publish-if.ts';
 import type { Ledger, Sent } from '../model/ledger.ts';
+import { readAll } from '../model/whole-topics.ts';
 import { topics } from '../setting.ts';
 import { service, type World } from '../world.ts';
 import { type StartActivity, several } from './activity.ts';
-import { readAll } from './messages.ts';
 
 /** One conditional publish, with all its retries. */
 interface Update {
@@ -23,11 +23,9 @@ const maxAttempts = 4;
  * if each version is stored once, and each refusal has a cause.
  */
 export const keys: StartActivity = (world, ledger) => {
-  const histories = topics.conditional.flatMap((topic) =>
-    ['x', 'y'].map((key) => new KeyHistory(world, ledger, topic, key)),
-  );
+  const histories = topics.conditional.map((topic) => new KeyHistory(world, ledger, topic, 'x'));
   return {
-    run: () => several(3, () => world.repeat(700, () => world.pick(histories).update())),
+    run: () => several(2, () => world.repeat(700, () => world.pick(histories).update())),
     async unfinished() {
       for (const one of histories) if (!one.worksAgain && !(await one.update())) return `${one.name} cannot be updated`;
       return undefined;
@@ -81,6 +79,7 @@ class KeyHistory {
           heldBy: 2,
           token: outcome.token,
           startedMs: update.sent.startedMs,
+          endedMs: world.time.nowMs,
         };
         return this.#stored(update, outcome.version);
       }

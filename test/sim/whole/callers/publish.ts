@@ -1,23 +1,28 @@
 import type { Ledger, Sent } from '../model/ledger.ts';
 import { service, type World } from '../world.ts';
 
-/** Publishes a batch once. Returns whether it was acknowledged. */
-export async function publish(world: World, batch: readonly Sent[]): Promise<boolean> {
+type Draft = Pick<Sent, 'topic' | 'body' | 'key'>;
+
+/** Publishes a batch once, followed by `others` that the ledger does not know. Returns whether it was acknowledged. */
+export async function publish(world: World, batch: readonly Sent[], others: readonly Draft[] = []): Promise<boolean> {
   const [hasKeys, acks] = [world.random.float() < 0.8, Math.min(world.nodes.length, 1 + world.random.below(2))];
-  const messages = batch.map(({ topic, body, key }) => ({
+  const messages = batch.map(({ topic, body, key, headers }) => ({
     topic,
     body,
     key,
+    headers,
     idempotencyKey: hasKeys ? body : undefined,
   }));
   const what = `publish ${batch.map(({ body }) => body).join(' ')}`;
   const startedMs = world.time.nowMs;
-  const outcome = await world.call(what, (bff) => bff.publish(service, { messages, acks, timeoutMs: 2_000 }));
-  if (outcome === 'failed') return false;
+  const request = { messages: [...messages, ...others], acks, timeoutMs: 2_000 };
+  const outcome = await world.call(what, (bff) => bff.publish(service, request), ['QUEUE_FULL']);
+  if (typeof outcome === 'string') return false;
   const { results, token } = outcome;
   for (const [i, { id, origin, seq, heldBy }] of results.entries()) {
     const sent = batch[i];
-    if (sent !== undefined) sent.acknowledged = { id, origin, seq, heldBy, token, startedMs };
+    if (sent !== undefined)
+      sent.acknowledged = { id, origin, seq, heldBy, token, startedMs, endedMs: world.time.nowMs };
   }
   const node = world.nodes.find(({ origins }) => origins.has(results[0]?.origin ?? ''));
   world.story.note('call', `${what}: stored at ${node?.name}, held by ${results[0]?.heldBy}`);

@@ -1,70 +1,112 @@
 import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
+import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Ledger } from '../model/ledger.ts';
 import { topics } from '../setting.ts';
 import { service, type World } from '../world.ts';
-import type { StartActivity } from './activity.ts';
+import type { Activity, StartActivity } from './activity.ts';
+import { erase } from './messages.ts';
+import { publish, recentIn } from './publish.ts';
 
-/** A subscriber gets each message "once, if it resumes with its token", in the order "of each accepting node". */
-export const subscribers: StartActivity = (world, ledger) => {
-  const all = [new Subscriber('subscriber 1', world, ledger), new Subscriber('subscriber 2', world, ledger)];
-  return {
-    async run() {
-      for (const one of all) one.follow().catch((error: unknown) => world.story.crashed(one.name, error));
-    },
-    unfinished: async () => all.map((one) => one.lacks()).find((text) => text !== undefined),
-  };
-};
+const topic = topics.kept[0];
 
-class Subscriber {
-  readonly name: string;
+/** "Paging forward and resuming a subscription neither skip a message nor return it twice." */
+export const subscribers: StartActivity = (world, ledger) =>
+  new Follower(world.pick(['subscriber', 'subscriber', 'syncing phone', 'pager'] as const), world, ledger);
+
+class Follower implements Activity {
+  readonly #name: 'subscriber' | 'syncing phone' | 'pager';
   readonly #world: World;
   readonly #ledger: Ledger;
   readonly #ids = new Set<string>();
   readonly #bodies = new Set<string>();
+  readonly #erased = new Set<string>();
   readonly #lastSeqs = new Map<string, number>();
   #since = encodeToken(new Map());
+  #after: string | undefined;
 
-  constructor(name: string, world: World, ledger: Ledger) {
-    this.name = name;
+  constructor(name: 'subscriber' | 'syncing phone' | 'pager', world: World, ledger: Ledger) {
+    this.#name = name;
     this.#world = world;
     this.#ledger = ledger;
   }
 
+  run(): Promise<unknown> {
+    const [world, ledger] = [this.#world, this.#ledger];
+    const eraseOne = async (): Promise<void> => {
+      const sent = recentIn(world, ledger, topic, 10);
+      if (sent !== undefined) await erase(world, ledger, sent);
+    };
+    if (this.#name === 'subscriber') this.#subscribe().catch((error) => world.story.crashed(this.#name, error));
+    return Promise.all([
+      world.repeat(500, () => publish(world, [ledger.add(topic), ledger.add(world.pick(topics.kept))])),
+      world.repeat(3_000, eraseOne),
+      world.repeat(1_000, () => this.#poll()),
+    ]);
+  }
+
+  async unfinished(): Promise<string | undefined> {
+    const { excuses, setting } = this.#world;
+    while (await this.#poll());
+    if (excuses.readsMayLack) return undefined;
+    for (const sent of this.#ledger.in(topic)) {
+      const { body, acknowledged: { id = '' } = {}, erased } = sent;
+      if (this.#ledger.isKept(sent) && !this.#bodies.has(body)) return `the ${this.#name} has not got ${body}`;
+      // Pruning removes the records of erasures.
+      const isTold = this.#name === 'syncing phone' && erased && !excuses.mayBeLost(erased) && !setting.prunes;
+      if (isTold && this.#ids.has(id) && !this.#erased.has(id)) return `the phone still shows ${body}`;
+    }
+    return undefined;
+  }
+
   /** Moves to some BFF every few seconds, until the run ends. */
-  async follow(): Promise<never> {
+  async #subscribe(): Promise<never> {
     const { time, random } = this.#world;
     for (;;) {
       const leaving = new AbortController();
       time.after(20_000 * random.float(), () => leaving.abort());
-      await this.#world.call(this.name, (bff) => this.#listen(bff, leaving.signal));
+      await this.#world.call(this.#name, async (bff) => {
+        const request = { topics: ['log/*'], since: this.#since };
+        for await (const { message, token } of bff.stream({ ...service, signal: leaving.signal }, request)) {
+          this.#take(message);
+          this.#since = token;
+        }
+      });
       await time.sleep(2_000 * random.float());
     }
   }
 
-  lacks(): string | undefined {
-    if (this.#world.excuses.readsMayLack) return undefined;
-    const sent = topics.kept.flatMap((topic) => this.#ledger.in(topic));
-    const missing = sent.find((one) => this.#ledger.isKept(one) && !this.#bodies.has(one.body));
-    return missing && `${this.name} has not got ${missing.body}`;
+  /** Returns whether more is waiting. */
+  async #poll(): Promise<boolean> {
+    if (this.#name === 'subscriber') return false;
+    const sync = async (bff: ClusterClient): Promise<boolean> => {
+      const request = { topics: [topic], since: this.#since, limit: 20, erasures: true };
+      const { items, erased = [], token, more } = await bff.call(service, 'sync', request);
+      for (const message of items) this.#take(message);
+      for (const { id } of erased) this.#erased.add(id);
+      this.#since = token;
+      return more;
+    };
+    const page = async (bff: ClusterClient): Promise<boolean> => {
+      const { items, end, hasNext } = await bff.messages(service, topic, { after: this.#after, limit: 20 });
+      for (const message of items) this.#take(message);
+      this.#after = end ?? this.#after;
+      return hasNext;
+    };
+    return (await this.#world.call(this.#name, this.#name === 'pager' ? page : sync)) === true;
   }
 
-  async #listen(bff: ClusterClient, signal: AbortSignal): Promise<void> {
+  #take(message: Message): void {
     const { story } = this.#world;
-    for await (const { message, token } of bff.stream(
-      { ...service, signal },
-      { topics: ['log/*'], since: this.#since },
-    )) {
-      const { id, body, origin, seq } = message;
-      const found = `${this.name} got ${body}`;
-      this.#ledger.seen(message, this.name);
-      story.expect(!this.#ids.has(id), 'a subscriber gets a message once', `${found} again`, body);
-      const isInOrder = seq > (this.#lastSeqs.get(origin) ?? -1);
-      story.expect(isInOrder, 'a subscriber gets the messages of a node in order', `${found} late`, body);
-      this.#ids.add(id);
-      this.#bodies.add(body);
-      this.#lastSeqs.set(origin, seq);
-      this.#since = token;
-    }
+    const { id, body, origin, seq } = message;
+    const found = `the ${this.#name} got ${body}`;
+    story.note('call', found);
+    this.#ledger.seen(message, `the ${this.#name}`);
+    story.expect(!this.#ids.has(id), 'a reader that resumes gets a message once', `${found} again`, body);
+    const isInOrder = seq > (this.#lastSeqs.get(origin) ?? -1);
+    story.expect(isInOrder, 'a reader gets the messages of a node in order', `${found} late`, body);
+    this.#ids.add(id);
+    this.#bodies.add(body);
+    this.#lastSeqs.set(origin, seq);
   }
 }

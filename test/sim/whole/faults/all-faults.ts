@@ -1,61 +1,9 @@
-import { statusOf } from '../model/status.ts';
-import { service, type World } from '../world.ts';
 import * as diskFaults from './disk-faults.ts';
 import type { Fault } from './fault.ts';
+import * as memberFaults from './member-faults.ts';
 import * as networkFaults from './network-faults.ts';
 import * as processFaults from './process-faults.ts';
 
-const allFaults: readonly Fault[] = [diskFaults, networkFaults, processFaults].flatMap(Object.values<Fault>);
-/** `status` has to name a fault that has lasted this long while no other one has begun, in milliseconds. */
-const reportedAfterMs = 15_000;
-
-/** Each run has its own kinds of faults, so that some get many of one kind. Up to two occur at the same time. */
-export async function causeFaults(world: World, untilMs: number): Promise<void> {
-  const { random, time, story } = world;
-  const kinds = allFaults.filter(({ fewestNodes = 1 }) => world.nodes.length >= fewestNodes && random.float() < 0.3);
-  const isOneAtATime = kinds.some(({ isAlone }) => isAlone) || random.float() < 0.5;
-  const lanes = [kinds, kinds.filter((kind) => kind.isForSuspect !== true)].slice(0, isOneAtATime ? 1 : 2);
-  const occur = async (kind: Fault): Promise<void> => {
-    const node = kind.isForSuspect === true ? world.suspect : world.pick(world.nodes);
-    const isUnharmed = !(['lost disk', 'wrong rule', 'wrong clock'] as const).some((harm) => world.excuses.had(harm));
-    const last = async (what: string): Promise<void> => {
-      const ms = world.pick([500, 4_000, 12_000, 40_000]) * (0.5 + random.float());
-      story.note('fault', what);
-      await time.sleep(ms);
-      if (kind.isReported === true && ms > reportedAfterMs && isOneAtATime) {
-        await expectReport(world, node.name, what);
-        if (isUnharmed && world.nodes.length >= 3) await expectOwners(world, what);
-      }
-      story.note('fault', `ends: ${what}`);
-    };
-    await kind.occur({ world, node, last });
-  };
-  const runLane = async (lane: readonly Fault[]): Promise<void> => {
-    while (time.nowMs < untilMs) {
-      await time.sleep(10_000 * random.float());
-      if (lane.length > 0) await occur(world.pick(lane));
-    }
-  };
-  await Promise.all(lanes.map(runLane));
-}
-
-async function expectReport(world: World, node: string, what: string): Promise<void> {
-  const { problems } = await statusOf(world);
-  const isNamed = problems.some((problem) => problem.includes(node) || problem === 'no node responds');
-  world.story.expect(isNamed, 'status names every lasting fault', `${what}, and it says: ${problems.join('; ')}`);
-}
-
-/** One voter of three that fails or is unfit "hands its groups and topics to the others". */
-async function expectOwners(world: World, what: string): Promise<void> {
-  for (let i = 0; i < 6; i++) {
-    const key = `${world.time.nowMs}`;
-    const request = { message: { topic: `probes/${i}`, key, body: 'x', idempotencyKey: key }, newest: null };
-    const outcome = await world.call(`probe ${i}`, (bff) => bff.publishIf(service, request), [], world.operator);
-    world.story.expect(
-      outcome !== 'failed',
-      'one voter stops no topic',
-      `${what}, and probes/${i} fails`,
-      `probe ${i}`,
-    );
-  }
-}
+const faults = { ...diskFaults, ...networkFaults, ...processFaults, ...memberFaults };
+export type FaultName = keyof typeof faults;
+export const allFaults: Readonly<Record<FaultName, Fault>> = faults;

@@ -1,9 +1,15 @@
 import { decodeSegment } from '@grapevine/cluster-node/replication/wire/segment.ts';
+import type { KeyValue, Table } from '@grapevine/cluster-node/storage/store/key-value.ts';
+import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
 import { Disk } from '../machine/disk.ts';
+import type { Disturbance } from '../machine/links.ts';
 import type { NodeHost } from '../machine/node-host.ts';
+import { service, type World } from '../world.ts';
 import type { Fault } from './fault.ts';
+import { becomes, haveCopied } from './waiting.ts';
 
 const mebibyte = 1024 * 1024;
+const everything = { from: new Uint8Array(), to: new Uint8Array(64).fill(0xff) };
 
 /** Another program fills the disk: into its reserve of 16 MiB, or completely. */
 export const fullDisk: Fault = {
@@ -26,7 +32,7 @@ export const slowDisk: Fault = {
 };
 
 export const emptyDisk: Fault = {
-  fewestNodes: 2,
+  fits: ({ nodes }) => nodes >= 2,
   isForSuspect: true,
   async occur({ world, node, last }) {
     using _harm = world.excuses.begin('lost disk');
@@ -39,30 +45,25 @@ export const emptyDisk: Fault = {
 
 /** Any node, even a sole voter, starts with an empty folder at a moment when the others have all that it has. */
 export const replacement: Fault = {
-  fewestNodes: 2,
+  fits: ({ nodes }) => nodes >= 2,
   isAlone: true,
-  async occur({ world: { nodes, time, random, story, excuses }, node }) {
-    const others = nodes.filter((other) => other !== node);
-    const hasAll = ({ running }: NodeHost, sizes: ReadonlyMap<string, number> | undefined): boolean =>
-      sizes?.entries().every(([origin, size]) => (running?.node.head(origin)?.size ?? 0) >= size) === true;
-    const sizesOf = ({ running }: NodeHost) => running?.node.replica.flushed.vector;
-    const becomes = async (isSo: () => boolean): Promise<boolean> => {
-      for (let ms = 0; ms < 30_000 && !isSo(); ms += 10) await time.sleep(10);
-      return isSo();
-    };
+  async occur({ world, node }) {
+    const { nodes, random, story, excuses } = world;
+    const sizesOf = () => node.running?.node.replica.flushed.vector;
     if (excuses.had('damage') || excuses.had('wrong rule')) return;
-    if (!(await becomes(() => others.every((other) => hasAll(other, sizesOf(node)))))) return;
+    if (!(await becomes(world, () => haveCopied(nodes, sizesOf())))) return;
     story.note('fault', `${node.name} is replaced by a node with an empty disk`);
-    const sizes = new Map(sizesOf(node));
+    const sizes = new Map(sizesOf());
     node.kill();
-    node.disk = new Disk(random);
+    node.disk = Object.assign(new Disk(random), { flushMs: world.pick([1, 300]) });
     node.start();
-    story.expect(await becomes(() => hasAll(node, sizes)), 'a new node catches up', node.name);
+    story.expect(await becomes(world, () => haveCopied([node], sizes)), 'a new node catches up', node.name);
+    node.disk.flushMs = 1;
   },
 };
 
 export const oldBackup: Fault = {
-  fewestNodes: 2,
+  fits: ({ nodes }) => nodes >= 2,
   isForSuspect: true,
   async occur({ world, node, last }) {
     const backup = node.disk.copy();
@@ -75,9 +76,52 @@ export const oldBackup: Fault = {
   },
 };
 
+/** A node returns to a snapshot while it is cut off, and forks its log. The operator keeps the others' history. */
+export const fork: Fault = {
+  fits: ({ nodes }) => nodes >= 2,
+  onlyWith: ['messages', 'history', 'revocations', 'presence'],
+  isForSuspect: true,
+  isAlone: true,
+  async occur({ world, node, last }) {
+    const snapshot = Object.assign(node.disk.copy(), { identity: node.disk.identity });
+    await last(`a snapshot of ${node.name} ages`);
+    using _harm = world.excuses.begin('fork');
+    const cut: Disturbance = (from, to) => (from === node.name || to === node.name ? Number.POSITIVE_INFINITY : 0);
+    world.links.disturbances.add(cut);
+    node.kill();
+    node.disk = snapshot;
+    node.start();
+    await last(`${node.name} runs from that snapshot, and is cut off`);
+    world.links.disturbances.delete(cut);
+    await world.time.sleep(20_000);
+    await repair(world, node, world.nodes.find((other) => other !== node)?.name);
+  },
+};
+
+async function repair(world: World, { name }: NodeHost, adopt?: string): Promise<void> {
+  const send = (bff: ClusterClient) => bff.callAt(service, name, 'repair', { adopt });
+  const report = await world.call(`repair ${name}`, send, [], world.operator);
+  world.story.note(
+    'fault',
+    `repair ${name}: ${report === 'failed' ? report : report.origins.map(({ state }) => state)}`,
+  );
+}
+
+/** Flips a bit in a Merkle tree or in the totals of a topic, which a node can compute again. */
+export const damagedIndex: Fault = {
+  isForSuspect: true,
+  async occur({ world, node }) {
+    const table = world.pick(['tiles', 'topics'] as const);
+    const all = [...node.disk.database.range(table, everything)];
+    if (all.length > 0) await flipBit(world, node, table, world.pick(all));
+    // That is enough for the scrub.
+    await world.time.sleep(45_000);
+  },
+};
+
 /** Flips a bit in a segment that another node has too. */
 export const damage: Fault = {
-  fewestNodes: 2,
+  fits: ({ nodes }) => nodes >= 2,
   isForSuspect: true,
   async occur({ world, node }) {
     const { database } = node.disk;
@@ -89,14 +133,19 @@ export const damage: Fault = {
         return false;
       }
     };
-    const all = [...database.range('segments', { from: new Uint8Array(), to: new Uint8Array(64).fill(0xff) })];
+    const all = [...database.range('segments', everything)];
     const segment = all[world.random.below(all.length)];
     if (segment === undefined || !hasCopy(segment)) return;
-    world.excuses.begin('damage');
-    const [key, value] = [segment[0], Uint8Array.from(segment[1])];
-    const at = world.random.below(value.length);
-    value[at] = (value[at] ?? 0) ^ (1 << world.random.below(8));
-    world.story.note('fault', `a bit flips on the disk of ${node.name}, in byte ${at} of the segment ${key.toHex()}`);
-    await database.write([{ table: 'segments', key, value }]);
+    await flipBit(world, node, 'segments', segment);
+    if (world.random.float() < 0.5) await repair(world, node);
   },
 };
+
+async function flipBit(world: World, { name, disk }: NodeHost, table: Table, [key, bytes]: KeyValue): Promise<void> {
+  world.excuses.begin('damage');
+  const value = Uint8Array.from(bytes);
+  const at = world.random.below(value.length);
+  value[at] = (value[at] ?? 0) ^ (1 << world.random.below(8));
+  world.story.note('fault', `a bit flips on the disk of ${name}, in byte ${at} of ${table}/${key.toHex()}`);
+  await disk.database.write([{ table, key, value }]);
+}

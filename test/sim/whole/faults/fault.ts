@@ -1,4 +1,6 @@
+import type { CallerName } from '../callers/all-callers.ts';
 import type { NodeHost } from '../machine/node-host.ts';
+import type { Setting } from '../setting.ts';
 import type { World } from '../world.ts';
 
 /** One occurrence of a fault. */
@@ -10,8 +12,10 @@ export interface Occurrence {
 }
 
 export interface Fault {
-  /** The fewest nodes among which the manual promises that it does no harm. Default: 1. */
-  readonly fewestNodes?: number;
+  /** Whether it can occur in this cluster, and the manual promises that it does no harm there. Default: in all. */
+  fits?(setting: Setting): boolean;
+  /** The callers to whom that is promised. Default: all. */
+  readonly onlyWith?: readonly CallerName[];
   /** Whether it befalls only `World.suspect`. Such faults never overlap. */
   readonly isForSuspect?: boolean;
   /** Whether no other fault may occur at the same time. */

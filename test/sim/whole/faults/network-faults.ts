@@ -26,19 +26,32 @@ export const partition: Fault = {
   },
 };
 
-/** Some packets are lost, and some so late that their requests have been repeated. */
+/** Some packets are lost, some datagrams come twice, and some packets are so late that their requests have been repeated. */
 export const badNetwork: Fault = {
-  occur(occurrence) {
-    const { random } = occurrence.world;
-    return disturb(occurrence, 'the network loses and delays packets', () => {
+  async occur(occurrence) {
+    const { random, datagrams } = occurrence.world;
+    datagrams.isRepeated = () => random.float() < 0.05;
+    await disturb(occurrence, 'the network loses, repeats and delays packets', () => {
       const chance = random.float();
       if (chance < 0.05) return Number.POSITIVE_INFINITY;
       return (chance < 0.08 ? 15_000 : 40) * random.float();
     });
+    datagrams.isRepeated = () => false;
+  },
+};
+
+/** Requests and responses are held up for seconds, as in a congested proxy, while gossip passes. */
+export const lateRequests: Fault = {
+  occur(occurrence) {
+    const { random } = occurrence.world;
+    return disturb(occurrence, 'some requests and responses are late', (_from, _to, protocol) =>
+      protocol === 'tcp' && random.float() < 0.2 ? 5_000 * random.float() : 0,
+    );
   },
 };
 
 export const archiveOutage: Fault = {
+  fits: ({ hasArchive }) => hasArchive,
   async occur({ world: { archive, random }, last }) {
     const { callMs } = archive;
     const isDown = random.float() < 0.5;

@@ -34,32 +34,53 @@ export const freeze: Fault = {
   },
 };
 
+/** Unlike a freeze, this also stops the monotonic clock. */
+export const suspension: Fault = {
+  isReported: true,
+  async occur({ world: { time }, node: { name, process }, last }) {
+    const startedMs = time.nowMs;
+    process?.freeze();
+    await last(`${name} is suspended`);
+    if (process !== undefined) process.suspendedMs += time.nowMs - startedMs;
+    process?.thaw();
+  },
+  // Two overlapping ones would make the clock go back.
+  isForSuspect: true,
+};
+
+export const wrongVoters: Fault = {
+  fits: ({ nodes }) => nodes >= 3,
+  isAlone: true,
+  isReported: true,
+  async occur({ node, last }) {
+    const { queues } = node.config.node;
+    await node.restartWith({ queues: { ...queues, voters: [node.name] } });
+    await last(`${node.name} has only itself as a voter`);
+    await node.restartWith({ queues });
+  },
+};
+
 /** The node starts with a rule by which everything expires at once, and later with the right rules again. */
 export const wrongRule: Fault = {
-  fewestNodes: 3,
+  fits: ({ nodes }) => nodes >= 3,
   isForSuspect: true,
   isReported: true,
   async occur({ world, node, last }) {
     using _harm = world.excuses.begin('wrong rule');
-    const right = node.config;
-    const restartWith = async (config: typeof right): Promise<void> => {
-      node.config = config;
-      await node.stop();
-      node.start();
-    };
-    await restartWith({ ...right, node: { ...right.node, retention: [{ topics: '*', maxAgeSeconds: 2 }] } });
+    const { retention } = node.config.node;
+    await node.restartWith({ retention: [{ topics: '*', maxAgeSeconds: 2 }] });
     await last(`${node.name} has a wrong retention rule`);
-    await restartWith(right);
+    await node.restartWith({ retention });
   },
 };
 
 export const wrongClock: Fault = {
-  fewestNodes: 3,
+  fits: ({ nodes }) => nodes >= 3,
   isForSuspect: true,
   isReported: true,
   async occur({ world, node, last }) {
     using _harm = world.excuses.begin('wrong clock');
-    const seconds = world.pick([-86_400, -120, 100, 400 * 86_400]);
+    const seconds = world.pick([-86_400, -120, 100, 1_800, 400 * 86_400]);
     node.clockAheadMs = seconds * 1_000;
     await last(`the clock of ${node.name} is ahead by ${seconds} s`);
     node.clockAheadMs = 0;

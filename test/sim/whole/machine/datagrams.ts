@@ -7,6 +7,7 @@ import type { Time } from './time.ts';
 
 /** UDP between the hosts, each of which has one socket. */
 export class Datagrams {
+  isRepeated = (): boolean => false;
   readonly #receivers = new Map<string, DatagramListener>();
   readonly #time: Time;
   readonly #links: Links;
@@ -28,8 +29,10 @@ export class Datagrams {
       send: (to, bytes) => {
         if (!isOpen || !process.isAlive) return;
         this.#trace.note(this.#time.nowMs, address.host, to.host, bytes.length);
-        const delayMs = this.#links.delayMs(address.host, to.host, 'udp');
-        if (Number.isFinite(delayMs)) this.#time.after(delayMs, () => this.#receivers.get(to.host)?.(bytes, address));
+        do {
+          const delayMs = this.#links.delayMs(address.host, to.host, 'udp');
+          if (Number.isFinite(delayMs)) this.#time.after(delayMs, () => this.#receivers.get(to.host)?.(bytes, address));
+        } while (this.isRepeated());
       },
       onDatagram: (listener) =>
         this.#receivers.set(address.host, (bytes, from) => process.run(() => isOpen && listener(bytes.slice(), from))),

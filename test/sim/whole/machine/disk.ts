@@ -22,11 +22,12 @@ export class Disk {
   /** How long a flush takes on average, in milliseconds. */
   flushMs = 1;
   readonly #random: Random;
-  readonly #identity: string;
+  /** By this, a node notices that its folder is a copy. */
+  identity: string;
 
   constructor(random: Random) {
     this.#random = random;
-    this.#identity = `${random.below(2 ** 32)} 1\n`;
+    this.identity = `${random.below(2 ** 32)} 1\n`;
   }
 
   get space(): DiskSpace {
@@ -58,7 +59,7 @@ export class Disk {
         if (process.isAlive) files.delete(name);
       },
       names: () => [...new Set(files.keys().map((name) => name.replace(/\/.*/, '')))],
-      databaseIdentity: () => this.#identity,
+      databaseIdentity: () => this.identity,
       open: async (name) => {
         const append = async (content: string | Uint8Array): Promise<void> =>
           write(name, (files.get(name) ?? '') + Buffer.from(content).toString());

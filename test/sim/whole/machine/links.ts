@@ -8,6 +8,8 @@ export type Disturbance = (from: string, to: string, protocol: Protocol) => numb
 /** The network between the hosts. */
 export class Links {
   readonly disturbances = new Set<Disturbance>();
+  /** The least time from one host to another, in milliseconds. */
+  latencyMs = 0.2;
   readonly #random: Random;
 
   constructor(random: Random) {
@@ -15,8 +17,8 @@ export class Links {
   }
 
   delayMs(from: string, to: string, protocol: Protocol): number {
-    let delayMs = 0.2 + this.#random.float();
-    if (from === to) return delayMs;
+    if (from === to) return 0.2 + this.#random.float();
+    let delayMs = this.latencyMs + this.#random.float();
     for (const disturbance of this.disturbances) delayMs += disturbance(from, to, protocol);
     return delayMs;
   }

@@ -1,4 +1,3 @@
-import { nodeHeadVerifier } from '@grapevine/cluster-node/replication/crypto/ed25519.ts';
 import { StaticRegistry } from '@grapevine/cluster-node/replication/registry/static-registry.ts';
 import { Opener, Sealer } from '@grapevine/cluster-node/replication/wire/seal.ts';
 import { type AssembledNode, assembleNode } from '@grapevine/cluster-node/start/assemble-node.ts';
@@ -66,6 +65,17 @@ export class NodeHost implements Host {
     });
   }
 
+  get isReady(): boolean {
+    const { node, queues } = this.running ?? {};
+    return node !== undefined && node.unready() === undefined && queues?.service.isAboutToVote !== true;
+  }
+
+  async restartWith(changes: Partial<Config['node']>): Promise<void> {
+    this.config = { ...this.config, node: { ...this.config.node, ...changes } };
+    await this.stop();
+    this.start();
+  }
+
   kill(): void {
     this.process?.kill();
     this.process = undefined;
@@ -88,9 +98,9 @@ export class NodeHost implements Host {
     const { disk, config } = this;
     return {
       clock: process,
-      lastingClock: process,
+      lastingClock: process.lasting,
       random: new SeededRandom(random.below(2 ** 32)),
-      verifier: { verify: nodeHeadVerifier.verify, verifyAhead: () => process.wait(0.1) },
+      verifier: { verify: this.#world.verify, verifyAhead: () => process.wait(0.1) },
       folder: disk.folder(process),
       logger: story.loggerOf(this.name),
       metrics: new Registry(),

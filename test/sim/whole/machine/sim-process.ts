@@ -16,6 +16,8 @@ export class SimProcess implements Clock {
   readonly host: Host;
   readonly #time: Time;
   readonly #startedMs: number;
+  /** The time for which its machine was suspended, in milliseconds. Only `lasting` counts it. */
+  suspendedMs = 0;
   readonly #onKilled = new Set<() => void>();
   /** Whether a freeze or a slow disk has held it up. */
   hasStalled = false;
@@ -39,12 +41,27 @@ export class SimProcess implements Clock {
 
   /** Node needs some time to start, too. */
   monotonicMs(): number {
-    return this.#time.nowMs - this.#startedMs + 100;
+    return this.#time.nowMs - this.#startedMs - this.suspendedMs + 100;
   }
 
+  get lasting(): Clock {
+    return {
+      wallMs: () => this.wallMs(),
+      monotonicMs: () => this.monotonicMs() + this.suspendedMs,
+      setTimer: (callback, ms) => this.setTimer(callback, ms),
+    };
+  }
+
+  /** A timer that spans a suspension starts again. */
   setTimer(callback: () => void, ms: number): Timer {
     let isClosed = false;
-    const cancel = this.#time.after(Math.max(1, ms), () => this.run(() => isClosed || callback()));
+    let cancel = (): void => {};
+    const start = (leftMs: number): void => {
+      const { suspendedMs } = this;
+      const fire = (): void => (this.suspendedMs > suspendedMs ? start(leftMs) : callback());
+      cancel = this.#time.after(leftMs, () => this.run(() => isClosed || fire()));
+    };
+    start(Math.max(1, ms));
     const timer: Timer = {
       close() {
         isClosed = true;

@@ -1,4 +1,6 @@
+import { nodeHeadVerifier } from '@grapevine/cluster-node/replication/crypto/ed25519.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
+import { type HeadVerifier, headBytes } from '@grapevine/shared/log/head.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { Story } from '../story.ts';
 import { ArchiveServer } from './archive-server.ts';
@@ -19,6 +21,15 @@ export class Surroundings {
   readonly datagrams: Datagrams;
   readonly connections: Connections;
   readonly archive: ArchiveServer;
+
+  readonly #verified = new Map<string, boolean>();
+
+  /** Checks each signature once for all nodes, which saves a twentieth of a run. */
+  readonly verify: HeadVerifier['verify'] = (head) => {
+    if (this.#verified.size > 10_000) this.#verified.clear();
+    const name = Buffer.concat([headBytes(head), head.publicKey, head.signature]).toString('latin1');
+    return this.#verified.getOrInsertComputed(name, () => nodeHeadVerifier.verify(head));
+  };
 
   constructor(seed: number) {
     this.random = new SeededRandom(seed);

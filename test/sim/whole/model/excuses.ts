@@ -2,7 +2,7 @@ import type { NodeHost } from '../machine/node-host.ts';
 import type { Time } from '../machine/time.ts';
 
 /** The faults after which the manual promises less. */
-export type Harm = 'lost disk' | 'damage' | 'wrong rule' | 'wrong clock' | 'cut off';
+export type Harm = 'lost disk' | 'damage' | 'wrong rule' | 'wrong clock' | 'cut off' | 'fork';
 
 /** For this long, a BFF may still report that the nodes did not accept it, in milliseconds. */
 const rememberedMs = 10_000;
@@ -27,19 +27,20 @@ interface Span {
 export class Excuses {
   readonly #time: Time;
   readonly #suspect: NodeHost;
-  readonly #others: readonly NodeHost[];
+  readonly #nodes: readonly NodeHost[];
   readonly #spans: Span[] = [];
 
   constructor(time: Time, suspect: NodeHost, nodes: readonly NodeHost[]) {
-    this.#others = nodes.filter((node) => node !== suspect);
+    this.#nodes = nodes;
     this.#time = time;
     this.#suspect = suspect;
   }
 
   /** The harm lasts until the result is disposed. */
   begin(harm: Harm): Disposable {
+    const others = this.#nodes.filter((node) => node !== this.#suspect);
     const copiedOf = (origin: string): number =>
-      Math.max(0, ...this.#others.map(({ running }) => running?.node.head(origin)?.size ?? 0));
+      Math.max(0, ...others.map(({ running }) => running?.node.head(origin)?.size ?? 0));
     const copied = new Map(this.#suspect.origins.values().map((origin) => [origin, copiedOf(origin)]));
     const span = { harm, copied, endMs: Number.POSITIVE_INFINITY };
     this.#spans.push(span);
@@ -55,8 +56,9 @@ export class Excuses {
     return this.#spans.some((span) => span.harm === harm && span.endMs >= sinceMs);
   }
 
-  /** A lost disk or a wrong rule costs "the messages that no other node had yet". */
+  /** A lost disk or a wrong rule costs "the messages that no other node had yet", and a fork one of its histories. */
   mayBeLost({ startedMs, heldBy, origin, seq = Number.POSITIVE_INFINITY }: Written): boolean {
+    if (this.had('fork', startedMs) && (origin === undefined || this.#suspect.origins.has(origin))) return true;
     if (heldBy > 1 || (origin !== undefined && !this.#suspect.origins.has(origin))) return false;
     return this.#spans.some(
       ({ harm, copied, endMs }) =>
@@ -71,7 +73,7 @@ export class Excuses {
 
   /** With different rules, "the nodes show different messages", until the node has fetched them again. */
   get readsMayLack(): boolean {
-    return this.had('wrong rule');
+    return this.had('wrong rule') || this.had('fork');
   }
 
   /** `sinceMs` is when the call began. */

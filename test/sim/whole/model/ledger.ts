@@ -1,4 +1,7 @@
 import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
+import { groupHeader } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { hlcMs } from '@grapevine/shared/log/hlc.ts';
+import { trueWallMs } from '../../node-clock.ts';
 import { maxAgeMs } from '../setting.ts';
 import type { World } from '../world.ts';
 import type { Written } from './excuses.ts';
@@ -8,10 +11,11 @@ export interface Sent {
   readonly body: string;
   readonly topic: string;
   readonly key?: string;
+  readonly headers?: Readonly<Record<string, string>>;
   readonly startedMs: number;
   /** Whether it was certainly not stored. */
   isRefused?: boolean;
-  acknowledged?: Written & { readonly id: string; readonly token: string };
+  acknowledged?: Written & { readonly id: string; readonly token: string; readonly endedMs: number };
   isBeingErased?: boolean;
   erased?: Written & { readonly token: string };
 }
@@ -29,6 +33,10 @@ export class Ledger {
     const sent = { body: `m${this.#sent.size}.`, topic, startedMs: this.#world.time.nowMs, ...(key && { key }) };
     this.#sent.set(sent.body, sent);
     return sent;
+  }
+
+  get topics(): Set<string> {
+    return new Set(this.#sent.values().map(({ topic }) => topic));
   }
 
   of(body: string): Sent | undefined {
@@ -50,9 +58,16 @@ export class Ledger {
   }
 
   /** Checks a message that any read, subscription or worker has got. */
-  seen({ body, topic }: Message, by: string): void {
+  seen({ body, topic, key, origin, hlc }: Message, by: string): void {
+    // The end of a key has no name.
+    if (key !== null && body === '') return;
     const sent = this.of(body);
-    const { story } = this.#world;
+    const { story, excuses } = this.#world;
+    const startedMs = sent?.startedMs ?? 0;
+    // "A node whose clock is more than 30 s from those of most nodes refuses publishes."
+    const isDated = hlcMs(BigInt(`0x${hlc}`)) > trueWallMs(startedMs) - 31_000;
+    const isExcused = excuses.mayExpireEarly({ startedMs, origin, heldBy: 1 });
+    story.expect(isDated || isExcused, 'a message has the time of its publish', `${body} seems older`, body);
     story.expect(sent?.topic === topic, 'only what was published is read', `${by} got ${body} in ${topic}`, body);
     story.expect(sent?.isRefused !== true, 'a refused message is never stored', `${by} got ${body}`, body);
   }
@@ -60,7 +75,8 @@ export class Ledger {
   /** Checks all messages of a topic at one node, once the cluster has come to rest. */
   checkWhole(topic: string, messages: readonly Message[], node: string): void {
     const { story, excuses } = this.#world;
-    const byBody = Map.groupBy(messages, ({ body }) => body);
+    const originals = messages.filter(({ headers }) => headers[groupHeader] === undefined);
+    const byBody = Map.groupBy(originals, ({ body }) => body);
     const keys = new Set(messages.map(({ key }) => key));
     for (const message of messages) this.seen(message, node);
     for (const sent of this.in(topic)) {

@@ -1,0 +1,39 @@
+import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
+import { runHeader } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { trueWallMs } from '../../../node-clock.ts';
+import { service } from '../../world.ts';
+import type { StartActivity } from '../activity.ts';
+import { Workers } from './workers.ts';
+
+const topic = 'jobs/cron';
+
+/** A cron job keeps running, never before its time, and a newer message with its key replaces it. */
+export const cronJobs: StartActivity = (world, ledger) => {
+  const { story, time, excuses } = world;
+  const workers = new Workers(world, ledger, topic);
+  workers.onDelivery = ({ job: { message } }) => {
+    const isDue = Date.parse(message.headers[runHeader] ?? '') <= trueWallMs(time.nowMs) + 1;
+    story.expect(isDue || excuses.had('wrong clock'), 'a job waits for its time', `${message.body} is early`);
+  };
+  let current = { body: '', atMs: 0 };
+  const schedule = async (): Promise<void> => {
+    const { body, key } = ledger.add(topic, 'report');
+    const messages = [{ topic, key, body, idempotencyKey: body, headers: { 'grapevine-cron': '*/10 * * * * *' } }];
+    const request = { messages, acks: Math.min(2, world.nodes.length), requireAcks: true };
+    await world.insist(`schedule ${body}`, (bff: ClusterClient) => bff.publish(service, request));
+    current = { body, atMs: time.nowMs };
+  };
+  return {
+    async run() {
+      workers.start();
+      await schedule();
+      await world.repeat(5_000, schedule);
+      await schedule();
+    },
+    async unfinished() {
+      const last = workers.deliveries.at(-1);
+      const runs = last?.job.message.body === current.body && last.askedMs > current.atMs;
+      return runs ? undefined : `the cron job ${current.body} does not run`;
+    },
+  };
+};

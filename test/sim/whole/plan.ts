@@ -1,0 +1,32 @@
+import { type Random, SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { type CallerName, callerNames } from './callers/all-callers.ts';
+import { allFaults, type FaultName } from './faults/all-faults.ts';
+import { drawSetting, type Setting } from './setting.ts';
+
+/** What a seed chooses before its run. Few kinds in each run meet more often than all kinds in every run. */
+export interface Plan extends Setting {
+  readonly callers: readonly CallerName[];
+  readonly faults: readonly FaultName[];
+  /** Otherwise two faults can overlap. */
+  readonly isOneAtATime: boolean;
+}
+
+export function drawPlan(seed: number): Plan {
+  // The run has a sequence of its own.
+  const random = new SeededRandom(2 ** 31 + seed);
+  const setting = drawSetting(random);
+  const names = Object.keys(allFaults) as FaultName[];
+  const possible = names.filter((name) => allFaults[name].fits?.(setting) ?? true);
+  const faults = some(random, possible, 1 + random.below(4));
+  const allowed = callerNames.filter((name) =>
+    faults.every((fault) => allFaults[fault].onlyWith?.includes(name) ?? true),
+  );
+  const callers = some(random, allowed, 2 + random.below(3));
+  const isOneAtATime = faults.some((name) => allFaults[name].isAlone) || random.float() < 0.5;
+  return { ...setting, callers, faults, isOneAtATime };
+}
+
+/** Draws `count` times, and leaves out repetitions. */
+function some<Item>(random: Random, items: readonly Item[], count: number): Item[] {
+  return [...new Set(Array.from({ length: count }, () => items[random.below(items.length)] ?? []).flat() as Item[])];
+}
