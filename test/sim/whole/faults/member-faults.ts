@@ -59,7 +59,7 @@ async function changeVoters(world: World, voters: string[], last: NodeHost): Pro
   }
   world.story.note('fault', `the voters become ${voters}`);
   for (const node of [...world.nodes.filter((other) => other !== last), last]) {
-    world.stir();
+    await world.stir();
     await node.restartWith({ queues: { ...node.config.node.queues, voters } });
     world.story.expect(await becomes(world, () => node.isReady), 'a restarted node becomes ready', node.name);
   }

@@ -29,8 +29,12 @@ export async function checkTopic(world: World, ledger: Ledger, topic: string): P
     const all = await readAll(world, node, 'readPage', topic);
     ledger.checkWhole(topic, all, node);
     lists.add(all.map(({ id }) => id).join());
-    const newest = new Map(all.flatMap(({ key, id }) => (key === null ? [] : [[key, id] as const])));
-    if (newest.size > 0) {
+    const newest = new Map<string, string>();
+    for (const { key, id, body } of all) {
+      if (key !== null && body === '') newest.delete(key);
+      else if (key !== null) newest.set(key, id);
+    }
+    if (all.some(({ key }) => key !== null)) {
       const state = await readAll(world, node, 'readState', topic);
       const isRight = state.length === newest.size && state.every(({ key, id }) => newest.get(key ?? '') === id);
       story.expect(isRight, 'a state has the newest message of each key', `${topic} at ${node}`);
