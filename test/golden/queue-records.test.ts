@@ -65,6 +65,21 @@ describe('the records of work queues', () => {
     }
   });
 
+  it('name the rules of a group if every member reads that', () => {
+    const more = { filter: { key: 'größe' }, rateLimit: { jobs: 1, perMs: 2 }, maxDepth: 3 };
+    const record = {
+      ...records.define,
+      rules: { ...rules, ...more, keepsResults: true, isOrderedAcrossAuthors: true },
+    };
+    const [body] = encodeRecord(record, true);
+    const start = Buffer.from('ff010d08696e766f6963657300000000000200000000012c', 'hex');
+    const withJson = (value) => Buffer.concat([start, Buffer.from(JSON.stringify(value))]);
+    assert.deepEqual(Buffer.from(body), withJson(record.rules));
+    assert.deepEqual(decodeRecord(withJson({ ...record.rules, ofLaterRelease: 1 })), record);
+    assert.equal(decodeRecord(withJson({ topics: [] })), undefined);
+    assert.equal(decodeRecord(body.subarray(0, -1)), undefined);
+  });
+
   it('ignore what is no record', () => {
     const [body] = bodies.settle ?? [];
     assert.ok(body);

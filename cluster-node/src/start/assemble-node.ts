@@ -8,6 +8,7 @@ import { observeQueues } from '../queues/driver/queue-metrics.ts';
 import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { retireOriginKey } from '../storage/data-folder/origin-key.ts';
+import type { Members } from '../storage/lifecycle/members/members.ts';
 import { createComparison } from './create-comparison.ts';
 import { createMembers } from './create-members.ts';
 import { createPruning } from './create-pruning.ts';
@@ -48,7 +49,7 @@ export async function assembleNode(config: Config, ports: NodePorts): Promise<As
     node.fitness.members = members;
     node.fitness.comparison = comparison;
   }
-  const queues = startQueues(startup, data, network, node, () => members.clock.usualMs());
+  const queues = startQueues(startup, data, network, node, members);
   const pruning = createPruning(startup, data, node, { members, comparison });
   node.roster = members.roster;
   node.comparison = comparison;
@@ -94,11 +95,12 @@ function startQueues(
   { store, bootEpoch }: NodeData,
   { access }: NodeNetwork,
   node: ClusterNode,
-  usualMs: () => number,
+  members: Members,
 ): OpenQueues | undefined {
   const { config, folder, clock, random, logger, metrics, opened } = startup;
   const ports = { folder, clock: startup.lastingClock, random, logger };
-  const queues = openQueues({ ...ports, settings: config.node, node, store, bootEpoch, access, usualMs });
+  const ofMembers = { usualMs: () => members.clock.usualMs(), allRead: (form: string) => members.allRead(form) };
+  const queues = openQueues({ ...ports, ...ofMembers, settings: config.node, node, store, bootEpoch, access });
   if (queues === undefined) return undefined;
   const { driver } = queues;
   const depthLimits = new DepthLimits({

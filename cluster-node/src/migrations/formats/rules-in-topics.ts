@@ -4,9 +4,8 @@
  * stored as paused, and one that is ordered across authors with room for no job in flight. The true values are among
  * the added rules.
  *
- * A record with a field for each rule has to wait until no node of release 0.5.0 can be in the cluster. Such a node
- * skips records with another version, an unknown kind or further bytes, and would deliver by outdated rules. One
- * release has to read the new record before the next one writes it. `fromStoredRules` then stays, for old logs.
+ * Nodes write this form until every member reads `named-rules.ts`. One of release 0.5.0 skips records of an unknown
+ * kind, and would deliver by outdated rules. `fromStoredRules` stays after that release, for old logs.
  */
 import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';

@@ -1,3 +1,4 @@
+import { newForms } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import type { Unfitness } from '@grapevine/shared/contracts/cluster/unfitness.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -61,6 +62,8 @@ export interface QueueNode {
   /** What is on disk of each log. */
   flushed(): Vector;
   members(): readonly MemberDigest[];
+  /** Whether every member has said that it reads records of this form. */
+  allRead(form: string): boolean;
   /** How many entries of this node's log the member with this origin has on disk. */
   heldBy(origin: string): number;
   /**
@@ -526,7 +529,7 @@ export class QueueDriver implements Stoppable {
         drafts.push(results.draftOf(record, author));
         continue;
       }
-      for (const body of encodeRecord(record)) {
+      for (const body of encodeRecord(record, record.kind === 'define' && node.allRead(newForms.namedRules))) {
         drafts.push({ topic: queuesTopic, author, contentType: 'application/octet-stream', headers: {}, body });
       }
     }

@@ -8,6 +8,9 @@ const seq = z
 
 const stretch = z.object({ firstSeq: seq, endSeq: seq });
 
+/** Forms of records that the previous release cannot read. Nodes write one only while every member reads it. */
+export const newForms = { namedRules: 'named-rules' } as const;
+
 export const pruningStateSchema = z.object({
   /** A consistency token for everything that the node has. */
   token: z.string(),
@@ -23,6 +26,8 @@ export const pruningStateSchema = z.object({
   members: z.array(z.string()),
   /** Its `node.queues.voters`. Release 0.5.0 does not name them. */
   voters: z.array(z.string()).readonly().optional(),
+  /** The `newForms` that it reads. */
+  reads: z.array(z.string()).optional(),
 });
 export type PruningState = z.infer<typeof pruningStateSchema>;
 

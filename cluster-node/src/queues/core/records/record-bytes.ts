@@ -15,6 +15,7 @@
  * 10 accounted  a claim, as in 1
  * 11 call       group · id 8 · u16 × (origin 16 · seq u48 · token)
  * 12 refusals   time in ms since 1970 u48 · u16 × (author 6 · call 12)
+ * 13 define     group · token · rules as JSON, up to the end; see named-rules.ts
  *
  * group     u8 length + ASCII                     token    epoch u48 · counter u48
  * rules     flags u8 (1: ordered, 2: paused) · attempts u16 · in flight u16 · topics u16 × (u8 length + ASCII);
@@ -28,6 +29,7 @@
  *
  * Nodes ignore kinds that they do not know.
  */
+
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
@@ -35,6 +37,7 @@ import { entryLimits } from '@grapevine/shared/log/entry.ts';
 import { recordMark } from '@grapevine/shared/log/internal-topics.ts';
 import { fromStoredRules, type StoredRules, toStoredRules } from '../../../migrations/formats/rules-in-topics.ts';
 import type { Range } from '../collections/range-set.ts';
+import { parseRules } from './named-rules.ts';
 import type {
   ChangeMark,
   Claim,
@@ -63,6 +66,7 @@ const kinds = [
   'accounted',
   'call',
   'refusals',
+  'named define',
 ] as const;
 
 const originBytes = 16;
@@ -77,10 +81,10 @@ const maxItems = 256;
 
 /**
  * Returns the bodies of one entry or several, which together say the same as the record. They have to be written in
- * this order.
+ * this order. `namesRules` needs a cluster in which every member reads kind 13.
  */
-export function encodeRecord(record: QueueRecord): Uint8Array[] {
-  return partsOf(record).map(encodeOne);
+export function encodeRecord(record: QueueRecord, namesRules = false): Uint8Array[] {
+  return partsOf(record).map((part) => encodeOne(part, namesRules));
 }
 
 /** Returns the record in the body of an entry; undefined if it is none that this release knows. */
@@ -100,19 +104,19 @@ export function decodeRecord(body: Uint8Array): QueueRecord | undefined {
 // One writer is enough for all calls, because encoding is synchronous.
 const writer = new ByteWriter(entryLimits.body);
 
-function encodeOne(record: QueueRecord): Uint8Array {
+function encodeOne(record: QueueRecord, namesRules: boolean): Uint8Array {
   writer.reset();
   writer.u8(recordMark);
   writer.u8(version);
-  writer.u8(kinds.indexOf(record.kind) + 1);
+  writer.u8(kinds.indexOf(record.kind === 'define' && namesRules ? 'named define' : record.kind) + 1);
   if (record.kind === 'claim' || record.kind === 'accounted') writeClaim(writer, record.claim);
   else if (record.kind === 'release') writeRelease(writer, record);
   else if (record.kind === 'refusals') writeRefusals(writer, record);
-  else writeGroupRecord(writer, record);
+  else writeGroupRecord(writer, record, namesRules);
   return writer.finishPooled();
 }
 
-function writeGroupRecord(writer: ByteWriter, record: GroupRecord | ChangeMark): void {
+function writeGroupRecord(writer: ByteWriter, record: GroupRecord | ChangeMark, namesRules: boolean): void {
   writer.text8(record.group);
   switch (record.kind) {
     case 'change':
@@ -125,7 +129,8 @@ function writeGroupRecord(writer: ByteWriter, record: GroupRecord | ChangeMark):
       break;
     case 'define':
       writeToken(writer, record.token);
-      writeRules(writer, toStoredRules(record.rules));
+      if (namesRules) writer.bytes(new TextEncoder().encode(JSON.stringify(record.rules)));
+      else writeRules(writer, toStoredRules(record.rules));
       break;
     case 'settle':
       writeToken(writer, record.replay);
@@ -162,6 +167,8 @@ function readRecord(reader: ByteReader): QueueRecord | undefined {
       return { kind, group, call: toHex(reader.bytes(callBytes)), deliveries: readDeliveries(reader) };
     case 'define':
       return { kind, group, token: readToken(reader), rules: fromStoredRules(readRules(reader)) };
+    case 'named define':
+      return { kind: 'define', group, token: readToken(reader), rules: parseRules(readText(reader, reader.remaining)) };
     case 'settle':
       return { kind, group, replay: readToken(reader), settled: readRanges(reader) };
     case 'retry':

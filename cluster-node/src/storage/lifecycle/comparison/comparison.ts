@@ -1,5 +1,6 @@
 import type { Agreement, HolesReport, LeftoversReport } from '@grapevine/shared/contracts/cluster/agreement.ts';
 import type { Holdings, PruningState } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
+import { newForms } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Replica } from '../../../replication/core/replica.ts';
 import type { Gap } from '../../../replication/wire/segment.ts';
@@ -113,6 +114,7 @@ export class Comparison {
       keptSinceMs: keptSinceMs(store.flushed),
       members: members.roster.names,
       voters: members.voters,
+      reads: Object.values(newForms),
     };
   }
 

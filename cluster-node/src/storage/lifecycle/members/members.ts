@@ -182,6 +182,13 @@ export class Members {
     return this.#standings.some((standing) => standing.name === name && standing.response !== 'unreachable');
   }
 
+  /** Whether every member has named this form of records at the last roll call; see `PruningState.reads`. */
+  allRead(form: string): boolean {
+    const readers = new Set(this.#standings.filter(({ reads }) => reads?.includes(form)).map(({ name }) => name));
+    const names = [...this.roster.names, ...this.#reachable(), ...this.#standings.map(({ name }) => name)];
+    return this.#parts.replica.hasJoined && names.every((name) => readers.has(name));
+  }
+
   differences(): MemberDifferences {
     const wrongClocks = this.clock.wrongClocks(this.#parts.replica.membership.self.name);
     const otherRules = this.#standings.filter(({ response }) => response === 'other-rules').map(({ name }) => name);

@@ -33,9 +33,10 @@ export interface Standing {
   readonly response: 'same-rules' | 'other-rules' | 'earlier-release' | 'unreachable';
   /** A member tells its time even if it refuses the rest. */
   readonly hasToldTime: boolean;
-  /** These three are absent if it has not responded. `rules` and `voters` are those of `PruningState`. */
+  /** These four are absent if it has not responded. `rules`, `voters` and `reads` are those of `PruningState`. */
   readonly rules?: string;
   readonly voters?: readonly string[] | undefined;
+  readonly reads?: readonly string[] | undefined;
   readonly vector?: Vector;
   readonly isReconciled: boolean;
   /** Whether it is reconciled, or waits only for votes on some of its messages. */
@@ -120,9 +121,9 @@ export class RollCall {
       const isBehind = !covers(reported, exchange.ours);
       advance(exchange, this.#own(), reported, (vector) => views.expand(vector));
       const response = state.rules === rulesDigest ? 'same-rules' : 'other-rules';
-      const { isReconciled, keptSinceMs, rules, voters } = state;
+      const { isReconciled, keptSinceMs, rules, voters, reads } = state;
       const hasCompared = isReconciled || state.hasCompared;
-      const told = { hasToldTime, rules, voters, vector: reported };
+      const told = { hasToldTime, rules, voters, reads, vector: reported };
       return { ...told, name, response, isReconciled, hasCompared, keptSinceMs, common: exchange.common, isBehind };
     });
     return standing ?? unreachable(name);
