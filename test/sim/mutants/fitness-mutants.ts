@@ -1,32 +1,70 @@
-import type { Mutant, Patch } from './mutant.ts';
+import type { Mutant, Patch, WholeCatch } from './mutant.ts';
 
-/** Makes a condition in a file of the node false. */
-const never = (file: string, condition: string): Patch => ({
+const patch = (file: string, find: string, replace: string): Patch => ({
   file: `cluster-node/src/${file}`,
-  find: condition,
-  replace: 'false',
+  find,
+  replace,
 });
-const fitness = (condition: string): Patch => never('node/fitness.ts', condition);
-const always = (find: string): Patch => ({ ...fitness(find), replace: 'true' });
-const mutant = (name: string, ...patches: Patch[]): Mutant => ({ name, patches, caughtBy: { simulation: 'whole' } });
+const never = (file: string, condition: string): Patch => patch(file, condition, 'false');
+const fitness = (condition: string, replace: string): Patch => patch('node/fitness.ts', condition, replace);
+const unread = (find: string, replace: string): Patch => patch('api/messages/unread-messages.ts', find, replace);
+
+function mutant(name: string, needs: WholeCatch['needs'], ...patches: Patch[]): Mutant {
+  return { name, patches, caughtBy: { simulation: 'whole', needs } };
+}
+
+const ownsWithHoles = [fitness('!facts.hasSharedRules', 'false'), fitness('facts?.hasDoubtedHoles', 'false')];
 
 /** Faults that lie where two parts of a node meet. The simulation of whole nodes has to find them. */
 export const fitnessMutants: readonly Mutant[] = [
   mutant(
-    'owns slots with other rules or unchecked holes',
-    fitness('!facts.hasSharedRules'),
-    fitness('facts?.hasDoubtedHoles'),
+    'decides conditions with other rules or unchecked holes',
+    [['wrongRule'], ['keys', 'locks']],
+    ...ownsWithHoles,
   ),
-  mutant('accepts messages with a clock that the others contradict', always('ms === undefined')),
+  mutant('delivers jobs with other rules or unchecked holes', [['wrongRule'], ['jobs']], ...ownsWithHoles),
+  mutant(
+    'accepts messages with a clock that the others contradict',
+    [['wrongClock']],
+    fitness('ms === undefined', 'true'),
+  ),
   mutant(
     'stores a late attempt of a refused conditional publish',
+    [['locks']],
     never('queues/core/plans/conditions.ts', 'refusals.has(call)'),
     never('api/messages/publish-handlers.ts', '!request.socket.writable'),
   ),
-  mutant('owns slots while it lacks what the others have', fitness('facts.isAsking'), always('ahead.length === 0')),
+  mutant(
+    'owns slots while it lacks what the others have',
+    [['replacement'], ['keys', 'locks', 'jobs']],
+    fitness('facts.isAsking', 'false'),
+    fitness('ahead.length === 0', 'true'),
+  ),
+  mutant(
+    'keeps its slots while it dates its entries in the future',
+    [['wrongClock'], ['keys', 'locks', 'ownWrites']],
+    fitness('datesAheadMs <= 0', 'true'),
+  ),
   mutant(
     "judges a condition without the client's own writes",
+    [['ownWrites']],
     never('api/messages/publish-handlers.ts', 'consistency !== undefined'),
   ),
-  mutant('keeps its slots at the reserve of its disk', { ...fitness('if (isAtReserve)'), replace: 'if (false)' }),
+  mutant('keeps its slots at the reserve of its disk', [['fullDisk']], fitness('if (isAtReserve)', 'if (false)')),
+  mutant(
+    'stops counting unread messages after ten searches of the logs',
+    [['history']],
+    unread(
+      '  let examined = 0;',
+      `let [examined, page] = [0, { vector: since, more: true }];
+      for (let i = 0; i < 10 && page.more; i++) page = views.since(page.vector, new Set([topic]), 100);
+      if (page.more) return { count: 0, exact: false, examined };`,
+    ),
+  ),
+  mutant(
+    'stops counting unread messages before it has seen their deletions',
+    [['firstScreens']],
+    unread('of views.newestSince(topic, since))', 'of [...views.newestSince(topic, since)].reverse())'),
+    unread('ended.add(name);\n    if (', '{ unread.delete(name); continue; }\n    if ('),
+  ),
 ];

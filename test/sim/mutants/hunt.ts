@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { root } from '../../runner/test-files.ts';
 import type { PlanOverrides } from '../plan/draw-plan.ts';
-import type { Mutant } from './mutant.ts';
+import type { Mutant, SimulationCatch, SweepCatch, WholeCatch } from './mutant.ts';
 import { installUrl, requireFits } from './patch.ts';
 
 /** The input of a thread that tests a mutant. */
@@ -13,7 +13,7 @@ export interface SweepHunt {
   /** Seeds to try, from 1 on. */
   readonly seeds: number;
   /** The kinds of faults and their duration, or the part that is simulated instead of a whole cluster. */
-  readonly overrides: Pick<PlanOverrides, 'faults' | 'endMs' | 'hasBadMember'> | 'queues' | 'conditions' | 'whole';
+  readonly overrides: Pick<PlanOverrides, 'faults' | 'endMs' | 'hasBadMember'> | 'queues' | 'conditions' | WholeCatch;
 }
 
 /** The first seed that broke a guarantee, if any did. */
@@ -25,7 +25,6 @@ const endMs = 6_000;
 const overridesOf = {
   queues: 'queues',
   conditions: 'conditions',
-  whole: 'whole',
   'bad member': { hasBadMember: true },
 } as const;
 /** A test file takes seconds. A mutant may make it hang, which counts as caught. */
@@ -41,11 +40,16 @@ export async function hunt(mutant: Mutant, signal?: AbortSignal): Promise<string
   const { patches, caughtBy } = mutant;
   const install = installUrl(patches);
   if ('test' in caughtBy) return huntByTest(install, caughtBy.test);
-  const overrides = 'faults' in caughtBy ? { faults: caughtBy.faults, endMs } : overridesOf[caughtBy.simulation];
-  const found = await huntBySweep({ install, seeds: mostSeeds, overrides }, signal);
+  const found = await huntBySweep({ install, ...sweepOf(caughtBy) }, signal);
   const where =
     'faults' in caughtBy ? `under ${caughtBy.faults.join(', ')}` : `in the simulation "${caughtBy.simulation}"`;
   return found && `seed ${found.seed} ${where}: ${found.message.split('\n')[0]}`;
+}
+
+function sweepOf(caughtBy: SweepCatch | SimulationCatch | WholeCatch): Omit<SweepHunt, 'install'> {
+  if ('needs' in caughtBy) return { seeds: 200, overrides: caughtBy };
+  const overrides = 'faults' in caughtBy ? { faults: caughtBy.faults, endMs } : overridesOf[caughtBy.simulation];
+  return { seeds: mostSeeds, overrides };
 }
 
 function huntBySweep(workerData: SweepHunt, signal?: AbortSignal): Promise<SweepHuntResult> {

@@ -1,7 +1,9 @@
 /** A thread that loads the mutated code, runs seeds until one breaks a guarantee, and posts that seed. */
+
 import { parentPort, workerData } from 'node:worker_threads';
 import type { PlanOverrides } from '../plan/draw-plan.ts';
 import type { SweepHunt, SweepHuntResult } from './hunt.ts';
+import type { WholeCatch } from './mutant.ts';
 
 const { install, seeds, overrides } = workerData as SweepHunt;
 // The simulator's modules must be loaded after the hooks.
@@ -30,13 +32,16 @@ async function inQueues(part: 'queues' | 'conditions'): Promise<SweepHuntResult>
   });
 }
 
-async function inWholeNodes(): Promise<SweepHuntResult> {
+async function inWholeNodes({ needs }: WholeCatch): Promise<SweepHuntResult> {
   const { runSeed } = await import('../whole/run-seed.ts');
+  const { drawPlan } = await import('../whole/plan.ts');
   return hunt(async (seed) => {
+    const { callers, faults } = drawPlan(seed);
+    if (!needs.every((names) => [...callers, ...faults].some((name) => names.includes(name)))) return undefined;
     const [first] = (await runSeed(seed)).broken;
     return first && `${first.promise}: ${first.found}`;
   });
 }
 
-if (overrides === 'whole') parentPort?.postMessage(await inWholeNodes());
-else parentPort?.postMessage(await (typeof overrides === 'string' ? inQueues(overrides) : inCluster(overrides)));
+if (typeof overrides === 'string') parentPort?.postMessage(await inQueues(overrides));
+else parentPort?.postMessage(await ('needs' in overrides ? inWholeNodes(overrides) : inCluster(overrides)));

@@ -1,9 +1,12 @@
+import type { CallerName } from '../whole/callers/all-callers.ts';
+import type { FaultName } from '../whole/faults/all-faults.ts';
+
 /** A way to break the nodes' code, and the test that must catch it. */
 export interface Mutant {
   /** What the broken code does. */
   readonly name: string;
   readonly patches: readonly Patch[];
-  readonly caughtBy: SweepCatch | SimulationCatch | TestCatch;
+  readonly caughtBy: SweepCatch | SimulationCatch | WholeCatch | TestCatch;
 }
 
 /** `find` must occur in the file exactly once. */
@@ -20,8 +23,14 @@ export interface SweepCatch {
 }
 
 export interface SimulationCatch {
-  /** The simulation of work queues exposes it, that of conditional publishes, of a bad member, or of whole nodes. */
-  readonly simulation: 'queues' | 'conditions' | 'bad member' | 'whole';
+  /** The simulation of work queues exposes it, that of conditional publishes, or that of a bad member. */
+  readonly simulation: 'queues' | 'conditions' | 'bad member';
+}
+
+export interface WholeCatch {
+  readonly simulation: 'whole';
+  /** To save time, seeds are skipped unless they have one caller or fault of each list. */
+  readonly needs: readonly (readonly (CallerName | FaultName)[])[];
 }
 
 export interface TestCatch {
