@@ -22,7 +22,7 @@ export const fitnessMutants: readonly Mutant[] = [
     [['wrongRule'], ['keys', 'locks']],
     ...ownsWithHoles,
   ),
-  mutant('delivers jobs with other rules or unchecked holes', [['wrongRule'], ['jobs']], ...ownsWithHoles),
+  mutant('delivers jobs with other rules or unchecked holes', [['wrongRule'], ['newQueues']], ...ownsWithHoles),
   mutant(
     'accepts messages with a clock that the others contradict',
     [['wrongClock']],

@@ -3,6 +3,7 @@ import { firstScreens } from './first-screens.ts';
 import { history } from './history.ts';
 import { cronJobs } from './jobs/cron-jobs.ts';
 import { jobs } from './jobs/jobs.ts';
+import { newQueues } from './jobs/new-queues.ts';
 import { keys } from './keys.ts';
 import { locks } from './locks.ts';
 import { messages } from './messages.ts';
@@ -21,6 +22,7 @@ export const allCallers = {
   locks,
   ownWrites,
   jobs,
+  newQueues,
   cronJobs,
   revocations,
   schemas,

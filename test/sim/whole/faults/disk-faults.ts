@@ -5,6 +5,7 @@ import { Disk } from '../machine/disk.ts';
 import type { Disturbance } from '../machine/links.ts';
 import type { NodeHost } from '../machine/node-host.ts';
 import { service, type World } from '../world.ts';
+import { cutOff } from './disturb.ts';
 import type { Fault } from './fault.ts';
 import { becomes, haveCopied } from './waiting.ts';
 
@@ -57,6 +58,12 @@ export const replacement: Fault = {
     node.kill();
     node.disk = Object.assign(new Disk(random), { flushMs: world.pick([1, 300]) });
     node.start();
+    // It copies as if there were a thousand times more.
+    const narrow: Disturbance = (from, to, _protocol, bytes) =>
+      to === node.name && from !== 'operator' && bytes > 1_000 ? 5_000 : 0;
+    world.links.disturbances.add(narrow);
+    for (let i = world.random.below(4); i > 0; i--) await world.stir().then(() => world.time.sleep(2_000));
+    world.links.disturbances.delete(narrow);
     story.expect(await becomes(world, () => haveCopied([node], sizes)), 'a new node catches up', node.name);
     node.disk.flushMs = 1;
   },
@@ -86,13 +93,10 @@ export const fork: Fault = {
     const snapshot = Object.assign(node.disk.copy(), { identity: node.disk.identity });
     await last(`a snapshot of ${node.name} ages`);
     using _harm = world.excuses.begin('fork');
-    const cut: Disturbance = (from, to) => (from === node.name || to === node.name ? Number.POSITIVE_INFINITY : 0);
-    world.links.disturbances.add(cut);
     node.kill();
     node.disk = snapshot;
     node.start();
-    await last(`${node.name} runs from that snapshot, and is cut off`);
-    world.links.disturbances.delete(cut);
+    await cutOff({ world, node, last }, `${node.name} runs from that snapshot, and is cut off`);
     await world.time.sleep(20_000);
     await repair(world, node, world.nodes.find((other) => other !== node)?.name);
   },

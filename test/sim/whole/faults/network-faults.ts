@@ -1,14 +1,5 @@
-import type { Disturbance } from '../machine/links.ts';
-import type { Fault, Occurrence } from './fault.ts';
-
-async function disturb({ world, last }: Occurrence, what: string, disturbance: Disturbance): Promise<void> {
-  using _harm = world.excuses.begin('cut off');
-  const sparing: Disturbance = (from, to, protocol) =>
-    from === 'operator' || to === 'operator' ? 0 : disturbance(from, to, protocol);
-  world.links.disturbances.add(sparing);
-  await last(what);
-  world.links.disturbances.delete(sparing);
-}
+import { disturb } from './disturb.ts';
+import type { Fault } from './fault.ts';
 
 /** Cuts one or two hosts off, in one or both directions, for one or both protocols. */
 export const partition: Fault = {

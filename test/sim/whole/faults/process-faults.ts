@@ -1,3 +1,4 @@
+import { cutOff } from './disturb.ts';
 import type { Fault } from './fault.ts';
 
 export const kill: Fault = {
@@ -82,7 +83,9 @@ export const wrongClock: Fault = {
     using _harm = world.excuses.begin('wrong clock');
     const seconds = world.pick([-86_400, -120, 100, 1_800, 400 * 86_400]);
     node.clockAheadMs = seconds * 1_000;
-    await last(`the clock of ${node.name} is ahead by ${seconds} s`);
+    const what = `the clock of ${node.name} is ahead by ${seconds} s`;
+    // Only then does the node write entries with that time.
+    await (world.random.float() < 0.4 ? cutOff({ world, node, last }, `${what}, and it is cut off`) : last(what));
     node.clockAheadMs = 0;
   },
 };

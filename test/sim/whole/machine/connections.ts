@@ -59,7 +59,8 @@ export class Connections {
   #line(from: string, to: string, deliver: (packet: Packet) => void): (packet: Packet) => void {
     const waiting: Packet[] = [];
     const transmit = (waitedMs: number): void => {
-      const delayMs = this.#links.delayMs(from, to, 'tcp');
+      const bytes = waiting.reduce((sum, packet) => sum + packet.length, 0);
+      const delayMs = this.#links.delayMs(from, to, 'tcp', bytes);
       if (Number.isFinite(delayMs)) this.#time.after(delayMs, arrive);
       else if (waitedMs < giveUpMs) {
         const pauseMs = waitedMs + firstRetransmissionMs;

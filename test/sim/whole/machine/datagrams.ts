@@ -30,7 +30,7 @@ export class Datagrams {
         if (!isOpen || !process.isAlive) return;
         this.#trace.note(this.#time.nowMs, address.host, to.host, bytes.length);
         do {
-          const delayMs = this.#links.delayMs(address.host, to.host, 'udp');
+          const delayMs = this.#links.delayMs(address.host, to.host, 'udp', bytes.length);
           if (Number.isFinite(delayMs)) this.#time.after(delayMs, () => this.#receivers.get(to.host)?.(bytes, address));
         } while (this.isRepeated());
       },

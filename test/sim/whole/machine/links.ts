@@ -3,7 +3,7 @@ import type { Random } from '@grapevine/shared/ports/random.ts';
 export type Protocol = 'udp' | 'tcp';
 
 /** What a fault does to a packet from one host to another: its delay in milliseconds, infinite if it is lost. */
-export type Disturbance = (from: string, to: string, protocol: Protocol) => number;
+export type Disturbance = (from: string, to: string, protocol: Protocol, bytes: number) => number;
 
 /** The network between the hosts. */
 export class Links {
@@ -16,10 +16,10 @@ export class Links {
     this.#random = random;
   }
 
-  delayMs(from: string, to: string, protocol: Protocol): number {
+  delayMs(from: string, to: string, protocol: Protocol, bytes: number): number {
     if (from === to) return 0.2 + this.#random.float();
     let delayMs = this.latencyMs + this.#random.float();
-    for (const disturbance of this.disturbances) delayMs += disturbance(from, to, protocol);
+    for (const disturbance of this.disturbances) delayMs += disturbance(from, to, protocol, bytes);
     return delayMs;
   }
 }

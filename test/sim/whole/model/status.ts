@@ -6,12 +6,17 @@ import { service, type World } from '../world.ts';
 
 /**
  * Returns the problems of nodes and voters that `grapevine status` lists, and its verdict. Past damage is left out,
- * because that is meant to stay for hours.
+ * because that is meant to stay for hours. So is a node that waits until its clock has reached its last entry.
  */
 export async function statusOf(world: World): Promise<{ readonly problems: string[]; readonly verdict: string }> {
   const report = await world.call('status', (bff) => consistencyReport(bff, service), [], world.operator);
   if (report === 'failed') return { problems: ['no node responds'], verdict: 'unreachable' };
-  const nodes = report.nodes.map((node) => ({ ...node, damage: null }));
+  const lasts = (reason: string | undefined): boolean => reason === 'dates-ahead' && world.excuses.had('wrong clock');
+  const nodes = report.nodes.map((node) => ({
+    ...node,
+    damage: null,
+    ...(lasts(node.unfitness?.reason) && { unfitness: null }),
+  }));
   const problems = [...nodeProblems(nodes, trueWallMs(world.time.nowMs)), ...voterProblems(nodes)];
   return { problems: problems.map(({ sentence }) => sentence), verdict: report.verdict };
 }
