@@ -42,7 +42,7 @@ export const fitnessMutants: readonly Mutant[] = [
   ),
   mutant(
     'keeps its slots while it dates its entries in the future',
-    [['wrongClock'], ['keys', 'locks', 'ownWrites']],
+    [['wrongClock']],
     fitness('datesAheadMs <= 0', 'true'),
   ),
   mutant(

@@ -3,7 +3,7 @@ import { mock } from 'node:test';
 import { timeBreakersBy } from '../../fixtures/breaker-timers.ts';
 import type { Activity } from './callers/activity.ts';
 import { allCallers } from './callers/all-callers.ts';
-import { causeFaults } from './faults/cause-faults.ts';
+import { causeFaults, expectOwners } from './faults/cause-faults.ts';
 import { SimProcess } from './machine/sim-process.ts';
 import { Ledger } from './model/ledger.ts';
 import { statusOf } from './model/status.ts';
@@ -53,6 +53,7 @@ async function play(world: World, plan: Plan): Promise<void> {
   if (!(await comesToRest(world, activities))) return;
   for (const topic of ledger.topics) await checkTopic(world, ledger, topic);
   await checkUnread(world);
+  await expectOwners(world, 'all faults have ended');
   for (const activity of activities) await activity.check?.();
 }
 

@@ -14,13 +14,13 @@ export const history: StartActivity = (world, ledger) => {
   const expires = world.setting.hasRetention && random.float() < 0.7;
   const topic = expires ? topics.expiring[0] : topics.kept[0];
   const isLarge = random.float() < 0.15;
-  const isLong = random.float() < 0.05;
-  let batches = isLarge ? 14 : isLong ? 100 : world.pick([3, 3, 3, 6, 20]);
+  const isLong = !expires && !isLarge && random.float() < 0.15;
+  let batches = isLarge ? 14 : isLong ? 90 : world.pick([3, 3, 3, 6, 20]);
   const filler = isLarge
     ? [{ topic: topics.sized[0], body: 'x'.repeat(200_000) }]
     : Array(254).fill({ topic: expires ? 'short/filler' : 'filler', body: 'x' });
   const importSome = async (): Promise<void> => {
-    for (let left = isLong ? 100 : 3; left > 0 && batches > 0; left--, batches--) {
+    for (let left = isLong ? batches : 3; left > 0 && batches > 0; left--, batches--) {
       const notice = expires ? filler.slice(0, 1) : [{ topic: topics.room, key: `n${random.below(60)}`, body: 'x' }];
       await publish(world, [ledger.add(topic)], [...notice, ...filler]);
     }

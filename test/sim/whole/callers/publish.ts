@@ -26,6 +26,8 @@ export async function publish(world: World, batch: readonly Sent[], others: read
   }
   const node = world.nodes.find(({ origins }) => origins.has(results[0]?.origin ?? ''));
   world.story.note('call', `${what}: stored at ${node?.name}, held by ${results[0]?.heldBy}`);
+  const isContradicted = startedMs > (node?.contradictedSinceMs ?? Number.POSITIVE_INFINITY) + 1_000;
+  world.story.expect(!isContradicted, 'a node with a wrong clock refuses publishes', what, what);
   return true;
 }
 

@@ -27,7 +27,7 @@ export async function causeFaults(world: World, { faults, isOneAtATime }: Plan):
       story.note('fault', `ends: ${what}`);
     };
     await world.stir();
-    await kind.occur({ world, node, last });
+    await kind.occur({ world, node, last, isAlone: isOneAtATime });
   };
   const runLane = async (lane: readonly Fault[]): Promise<void> => {
     for (let i = 0; i < 3 && lane.length > 0; i++) {
@@ -45,7 +45,7 @@ async function expectReport(world: World, node: string, what: string): Promise<v
 }
 
 /** One voter of three that fails or is unfit "hands its groups and topics to the others". */
-async function expectOwners(world: World, what: string): Promise<void> {
+export async function expectOwners(world: World, what: string): Promise<void> {
   for (let i = 0; i < 6; i++) {
     const key = `${world.time.nowMs}`;
     const request = { message: { topic: `probes/${i}`, key, body: 'x', idempotencyKey: key }, newest: null };

@@ -89,14 +89,15 @@ export const fork: Fault = {
   onlyWith: ['messages', 'history', 'revocations', 'presence'],
   isForSuspect: true,
   isAlone: true,
-  async occur({ world, node, last }) {
+  async occur(occurrence) {
+    const { world, node, last } = occurrence;
     const snapshot = Object.assign(node.disk.copy(), { identity: node.disk.identity });
     await last(`a snapshot of ${node.name} ages`);
     using _harm = world.excuses.begin('fork');
     node.kill();
     node.disk = snapshot;
     node.start();
-    await cutOff({ world, node, last }, `${node.name} runs from that snapshot, and is cut off`);
+    await cutOff(occurrence, `${node.name} runs from that snapshot, and is cut off`);
     await world.time.sleep(20_000);
     await repair(world, node, world.nodes.find((other) => other !== node)?.name);
   },

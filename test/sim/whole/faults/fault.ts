@@ -7,6 +7,8 @@ import type { World } from '../world.ts';
 export interface Occurrence {
   readonly world: World;
   readonly node: NodeHost;
+  /** Whether no other fault can overlap it. */
+  readonly isAlone: boolean;
   /** Tells the story what has begun, and resolves when it should end. */
   last(what: string): Promise<void>;
 }

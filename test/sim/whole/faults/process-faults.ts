@@ -79,13 +79,18 @@ export const wrongClock: Fault = {
   fits: ({ nodes }) => nodes >= 3,
   isForSuspect: true,
   isReported: true,
-  async occur({ world, node, last }) {
+  async occur(occurrence) {
+    const { world, node, last, isAlone } = occurrence;
     using _harm = world.excuses.begin('wrong clock');
-    const seconds = world.pick([-86_400, -120, 100, 1_800, 400 * 86_400]);
+    const seconds = world.pick([-86_400, -120, 1_800, 1_800, 400 * 86_400]);
     node.clockAheadMs = seconds * 1_000;
     const what = `the clock of ${node.name} is ahead by ${seconds} s`;
-    // Only then does the node write entries with that time.
-    await (world.random.float() < 0.4 ? cutOff({ world, node, last }, `${what}, and it is cut off`) : last(what));
+    if (world.random.float() < 0.5) await cutOff(occurrence, `${what}, and it is cut off`);
+    else {
+      if (isAlone) node.contradictedSinceMs = world.time.nowMs;
+      await last(what);
+    }
+    node.contradictedSinceMs = Number.POSITIVE_INFINITY;
     node.clockAheadMs = 0;
   },
 };

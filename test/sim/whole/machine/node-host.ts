@@ -20,6 +20,8 @@ const stopMs = 9_000;
 export class NodeHost implements Host {
   readonly name: string;
   clockAheadMs = 0;
+  /** Since when it can hear from most nodes that its clock is wrong. */
+  contradictedSinceMs = Number.POSITIVE_INFINITY;
   /** Both apply from the next start on. */
   config: Config;
   disk: Disk;

@@ -30,7 +30,7 @@ export const newQueues: StartActivity = (world, ledger) => {
   };
   const running: Promise<void>[] = [];
   return {
-    run: () => world.repeat(700, async () => running.push(runImport())).then(() => Promise.all(running)),
+    run: () => world.repeat(1_200, async () => running.push(runImport())).then(() => Promise.all(running)),
     async unfinished() {
       const open = (): Sent[] => [...waiting].filter((sent) => ledger.isKept(sent));
       for (const group of new Set(open().map(({ topic }) => topic))) await work(group);
