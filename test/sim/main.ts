@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { type Command, help, readCommand } from './command/options.ts';
+import { runLong } from './command/run-long.ts';
 import { runMutants } from './command/run-mutants.ts';
 import { runOne } from './command/run-one.ts';
 import { runQueuesSweep } from './command/run-queues-sweep.ts';
@@ -34,6 +35,8 @@ async function run(command: Command, signal: AbortSignal): Promise<boolean> {
       return runWholeSweep(command, process.stderr, signal);
     case 'story':
       return tellWholeStory(command.seed);
+    case 'long':
+      return runLong(command);
     case 'queues':
       return runQueuesSweep(command, process.stderr, signal);
     case 'report':

@@ -8,6 +8,8 @@ Real nodes with all their parts, behind the BFFs' cluster client:
   npm run sim -- --whole 100 [--from 1] [--jobs 2]
                                         runs so many seeds, and prints a short story for each that breaks a promise
   npm run sim -- --story 7              prints all that happens with one of those seeds
+  npm run sim -- --hours 168 [--nodes 3]
+                                        runs without faults, and says whether disks and memory stay level
 
 The other commands simulate parts of a node. One run:
   npm run sim -- [--seed 7]             runs the plan of a seed
@@ -73,6 +75,7 @@ export type Command =
     }
   | { readonly kind: 'whole'; readonly from: number; readonly count: number; readonly jobs: number }
   | { readonly kind: 'story'; readonly seed: number }
+  | { readonly kind: 'long'; readonly hours: number; readonly nodes: number }
   | { readonly kind: 'queues'; readonly from: number; readonly count: number }
   | { readonly kind: 'report'; readonly nodes: number }
   | { readonly kind: 'mutants'; readonly names: readonly string[]; readonly jobs: number };
@@ -91,6 +94,7 @@ export function readCommand(args: readonly string[], cores: number): Command {
       sweep: { type: 'string' },
       whole: { type: 'string' },
       story: { type: 'string' },
+      hours: { type: 'string' },
       queues: { type: 'string' },
       mutants: { type: 'boolean', default: false },
       report: { type: 'boolean', default: false },
@@ -106,9 +110,8 @@ export function readCommand(args: readonly string[], cores: number): Command {
     },
   });
   if (values.help) return { kind: 'help' };
-  const given = (['seed', 'replay', 'plan', 'sweep', 'whole', 'story', 'queues', 'mutants', 'report'] as const).filter(
-    (name) => values[name] !== undefined && values[name] !== false,
-  );
+  const kinds = ['seed', 'replay', 'plan', 'sweep', 'whole', 'story', 'hours', 'queues', 'mutants', 'report'] as const;
+  const given = kinds.filter((name) => values[name] !== undefined && values[name] !== false);
   if (given.length > 1) throw new RangeError(`Found ${given.map((name) => `--${name}`).join(' and ')}, expected one.`);
   if (!values.mutants && positionals.length > 0) {
     throw new RangeError(`Found ${JSON.stringify(positionals[0])}, expected only options.`);
@@ -117,6 +120,10 @@ export function readCommand(args: readonly string[], cores: number): Command {
   if (values.mutants) return { kind: 'mutants', names: positionals, jobs };
   if (values.report) return { kind: 'report', nodes: wholeNumber('nodes', values.nodes ?? '1000', 8, 1_000) };
   if (values.story !== undefined) return { kind: 'story', seed: wholeNumber('story', values.story, 0, 0xffff_ffff) };
+  if (values.hours !== undefined) {
+    const nodes = wholeNumber('nodes', values.nodes ?? '3', 1, 7);
+    return { kind: 'long', hours: wholeNumber('hours', values.hours, 1, 10_000), nodes };
+  }
   const seedsOf = (name: string, count: string) => ({
     from: wholeNumber('from', values.from, 0, 0xffff_ffff),
     count: wholeNumber(name, count, 1, 10_000_000),

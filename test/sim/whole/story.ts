@@ -44,6 +44,11 @@ export class Story {
     if (this.broken.length === 1) this.note('fault', `✖ ${promise}: ${found}`);
   }
 
+  /** Drops the lines so far, so that a long run does not fill the memory with them. */
+  forget(): void {
+    this.#lines.length = 0;
+  }
+
   crashed(name: string, error: unknown): void {
     this.expect(false, 'no process crashes', `${name}: ${inspect(error)}`);
   }

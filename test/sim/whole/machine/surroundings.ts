@@ -26,7 +26,7 @@ export class Surroundings {
 
   /** Checks each signature once for all nodes, which saves a twentieth of a run. */
   readonly verify: HeadVerifier['verify'] = (head) => {
-    if (this.#verified.size > 10_000) this.#verified.clear();
+    if (this.#verified.size > 500) this.#verified.clear();
     const name = Buffer.concat([headBytes(head), head.publicKey, head.signature]).toString('latin1');
     return this.#verified.getOrInsertComputed(name, () => nodeHeadVerifier.verify(head));
   };
