@@ -6,6 +6,7 @@ import { Relay } from '@grapevine/test/fixtures/relay.ts';
 import { NatsServer } from '@grapevine/test/fixtures/servers/nats-server.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { jetstreamManager } from '@nats-io/jetstream';
+import { headers } from '@nats-io/transport-node';
 import type { Start } from '../incoming/source.ts';
 import { MemoryCluster } from '../memory-cluster.fixture.ts';
 import { JetStreamSource } from './jetstream-source.ts';
@@ -130,4 +131,16 @@ test('streams that remove what was read are refused with the reason', async () =
     await manager.streams.add({ name: retention, retention });
     await assert.rejects(open(retention, 'all'), new RegExp(`has the retention "${retention}"`));
   }
+});
+
+test('markers and schedules are no messages', async () => {
+  await addStream('CONTROL');
+  // Servers from 2.12 on refuse a schedule in a stream that does not allow them.
+  const schedules = /^2\.(9|10|11)\./.test(manager.nc.info.version) ? ['Nats-Schedule'] : [];
+  for (const name of ['Nats-Marker-Reason', ...schedules, 'Nats-Other']) {
+    const given = headers();
+    given.set(name, 'a');
+    await manager.jetstream().publish('CONTROL', name, { headers: given });
+  }
+  assert.deepEqual((await read('CONTROL', 'all', 1)).bodies, ['Nats-Other']);
 });

@@ -9,6 +9,9 @@ import { type Delivery, StreamReader } from './stream-reader.ts';
 
 type NatsConfig = NonNullable<IncomingConfig['nats']>;
 
+/** A marker says that a subject's messages are gone. The server stores a schedule's message again when it is due. */
+const controlHeaders = ['Nats-Marker-Reason', 'Nats-Schedule'];
+
 /**
  * Reads a stream of NATS JetStream in order. The server forgets the reader when it stops: the route remembers the
  * position.
@@ -51,7 +54,7 @@ export class JetStreamSource implements Source {
     if (performance.now() - this.#checkedMs > this.#stream.timeoutMs) await this.#check();
     const deliveries = await this.#reader.next();
     this.#lastSeq = deliveries.at(-1)?.seq ?? this.#lastSeq;
-    return deliveries.map(messageOf);
+    return deliveries.flatMap((delivery) => messageOf(delivery) ?? []);
   }
 
   async close(): Promise<void> {
@@ -78,10 +81,12 @@ function requireLimitsRetention({ config: { name, retention } }: StreamInfo): vo
   );
 }
 
-function messageOf({ seq, timeNs, message }: Delivery): SourceMessage {
+/** Returns undefined for a message that is meant for the server, or comes from it. */
+function messageOf({ seq, timeNs, message }: Delivery): SourceMessage | undefined {
   const storedMs = Number(timeNs / 1_000_000n);
   const parts = { position: String(seq), mark: String(timeNs), storedMs, subject: message.subject, body: message.data };
   try {
+    if (controlHeaders.some((name) => message.headers?.has(name))) return undefined;
     return { ...parts, headers: headersOf(message) };
   } catch (error) {
     // Servers store headers that the library refuses to decode.

@@ -44,3 +44,16 @@ test('tls:// refuses a server that offers no TLS', async () => {
     await assert.rejects(connecting, /does not support 'tls'/);
   }
 });
+
+test('a user or a token in the URL is used', async () => {
+  const cases = [
+    ['user: "a@b", password: hush', 'a%40b', { password: 'hush' }],
+    ['token: hush', 'hush', {}],
+  ];
+  for (const [authorization, name, more] of cases) {
+    await using server = await NatsServer.start(`authorization { ${authorization} }`);
+    const connection = await connectToNats({ servers: [`nats://${name}@${server.address}`], ...more });
+    assert.equal(connection.isClosed(), false);
+    await connection.close();
+  }
+});

@@ -39,10 +39,20 @@ export async function connectToNats(config: NatsServerConfig, timeoutMs = connec
     // It would collect a stack for every message, which takes a fifth of the time.
     noAsyncTraces: true,
     ...(requiresTls ? { tls: definedOnly(tls ?? {}) } : {}),
-    ...credentialsOf(credentials),
+    ...credentialsOf({ ...credentialsInUrls(config), ...definedOnly(credentials) }),
   });
   discovered.set(config, connection.info?.connect_urls ?? []);
   return connection;
+}
+
+/** The library ignores them. As for other clients of NATS, a name without a password is a token. */
+function credentialsInUrls({ servers, user, password, passwordFile }: NatsServerConfig): {
+  user?: string;
+  token?: string;
+} {
+  const name = servers.map((url) => URL.parse(url)?.username).find(Boolean);
+  if (name === undefined || user !== undefined) return {};
+  return { [(password ?? passwordFile) === undefined ? 'token' : 'user']: decodeURIComponent(name) };
 }
 
 /** Returns credentials that are read again for each connection. */
