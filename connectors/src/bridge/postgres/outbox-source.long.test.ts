@@ -8,6 +8,7 @@ import { PgBouncer } from '@grapevine/test/fixtures/servers/pgbouncer.ts';
 import { PostgresServer } from '@grapevine/test/fixtures/servers/postgres-server.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import pg from 'pg';
 import { MemoryCluster } from '../memory-cluster.fixture.ts';
 import { addOutbox, partitioned } from './outbox.fixture.ts';
 import { OutboxSource } from './outbox-source.ts';
@@ -547,4 +548,17 @@ test('with row-level security, a route publishes and deletes only while no polic
   await using route = startRoute(config);
   await route.copies('one', 'two');
   await until(async () => (await bodiesIn(table)).length === 1);
+});
+
+test('the names of headers do not depend on the language of the database', async (t) => {
+  await admin.query("CREATE DATABASE turkish TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'tr-TR'");
+  const url = server.url().replace(/postgres$/, 'turkish');
+  const client = new pg.Client({ connectionString: url, ssl: false });
+  await client.connect();
+  t.after(() => client.end());
+  const { config, table } = await addOutbox(server, client);
+  await client.query(`INSERT INTO ${table} (body, headers) VALUES ('a', '{"Request-ID": "1"}')`);
+  await using source = await open({ ...config, url });
+  const { headers } = await until('the row is read', async () => (await source.next())[0]);
+  assert.equal(headers['request-id'], '1');
 });

@@ -49,7 +49,7 @@ export class OutboxTable {
               CASE WHEN bytes <= ${maxRowBytes} THEN json_build_object(
                 'subject', subject, 'key', nullif(key::text, ''), 'contentType', nullif(content_type, ''),
                 'headers', CASE jsonb_typeof(headers)
-                  WHEN 'object' THEN (SELECT json_object_agg(lower(name), value)
+                  WHEN 'object' THEN (SELECT json_object_agg(lower(name COLLATE "C"), value)
                                       FROM jsonb_each_text(headers) header (name, value) WHERE value IS NOT NULL)
                   ELSE to_json(nullif(headers::text, 'null')) END
               ) END AS content
