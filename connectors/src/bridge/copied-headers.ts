@@ -25,6 +25,8 @@ export const copyHeaders = {
   subject: 'grapevine-subject',
   /** NATS: `digestOf` the original. */
   digest: 'grapevine-digest',
+  /** NATS: `makerOf` the body. */
+  maker: 'grapevine-body-by',
   /** JSON with what other systems cannot hold in a header. */
   others: 'grapevine-others',
 } as const satisfies EveryField<Omit<Draft, 'body' | 'headers' | 'idempotencyKey'>>;

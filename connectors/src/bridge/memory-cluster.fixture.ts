@@ -65,13 +65,13 @@ export class MemoryCluster {
     return { messages, hasPreviousPage: start > 0, startCursor: String(start) } as never;
   }
 
-  /** Starts the incoming route `test` to this cluster. */
-  startRoute(openSource: IncomingPorts['openSource'], options = {}): IncomingRoute {
+  /** Starts an incoming route to this cluster. */
+  startRoute(openSource: IncomingPorts['openSource'], options = {}, name = 'test', routes = []): IncomingRoute {
     this.metrics = new Registry();
     const metrics = new RouteMetrics(this.metrics);
     const ports = { openSource, clock: systemClock, random: new SeededRandom(1), metrics, logger: recordingLog().log };
     const config = { direction: 'in', topic: 'copies', start: 'all', acks: 1, ...options } as const;
-    return new IncomingRoute('test', config, { ...ports, grapevine: this });
+    return new IncomingRoute(name, config, { ...ports, routes, grapevine: this });
   }
 }
 

@@ -27,10 +27,11 @@ export function startBridge(config: Config, logger: Logger, sources: ConfigSourc
     partsName: 'routes',
     registry,
     settingsIn: ({ bridge }) => bridge.routes,
-    startPart: (name, route, grapevine) =>
+    startPart: (name, route, grapevine, routes) =>
       startRoute(name, route, {
         ...ports,
         grapevine,
+        routes,
         listGroups: (signal) => listGroups(api, signal),
         evaluate: evaluators.evaluatorOf(route.jsonata),
         logger: logger.child({ route: name }),

@@ -1,5 +1,4 @@
 import { TargetRules } from '../http/target-rules.ts';
-import { sharedCopies } from './connectors/shared-copies.ts';
 import { authWarnings } from './gateway/auth-warnings.ts';
 import { bffWarnings } from './gateway/bff-routes.ts';
 import type { ConfigSources } from './load.ts';
@@ -15,7 +14,6 @@ export function configWarnings(config: Config, options: unknown, sources: Config
     ...authWarnings(config.gateway),
     ...refusedEndpoints(config.webhooks),
     ...unstatedJobHeaders(config.bridge),
-    ...sharedCopies(config.bridge),
     ...missingFiles(options).map((file) => describeMissing(file, sources.file)),
     ...missingVoters(config.node),
     ...missingPruning(config.node),

@@ -80,7 +80,7 @@ test('a message that is too large for a proxy in front of the gateway is a dead 
   await publisher.publish(both, signal);
   await publisher.publishWithReceipts(both, { count: 2, receiptOf: () => ({ topic: 'receipts' }) }, signal);
   assert.deepEqual(stored, ['jobs', 'bridge/in.dead', 'bridge/in.dead', 'receipts', 'jobs', 'receipts']);
-  const target = topicTarget('out', { topic: 'jobs', acks: 1 }, 'here', { publish: () => Promise.reject(tooLarge) });
+  const target = topicTarget({ topic: 'jobs', acks: 1 }, 'here', { publish: () => Promise.reject(tooLarge) });
   await assert.rejects(target.store(jobOf('large'), []), UnsupportedMessage);
 });
 

@@ -35,7 +35,7 @@ export class IncomingDrafts {
 
   /** `topic`: may contain `{subject}`. */
   constructor(
-    { place, keyPlace, hasMarkedKeys, renumberings }: Progress,
+    { place, keyPlace, hasMarkedKeys, renumberings, keyRoute }: Progress,
     { topic, allowJobHeaders = true }: Pick<IncomingConfig, 'topic' | 'allowJobHeaders'>,
     cluster: string,
   ) {
@@ -45,7 +45,10 @@ export class IncomingDrafts {
     this.#cluster = cluster;
     // Two routes can copy the same messages to different topics. A hash, because a name can be longer than a key.
     const parts = renumberings === 0 ? [keyPlace, topic] : [keyPlace, topic, renumberings];
-    this.#keyPrefix = hash('sha256', JSON.stringify(parts)).slice(0, 32);
+    this.#keyPrefix = hash('sha256', JSON.stringify(keyRoute === undefined ? parts : [...parts, keyRoute])).slice(
+      0,
+      32,
+    );
     this.#hasMarkedKeys = hasMarkedKeys;
   }
 

@@ -298,3 +298,50 @@ test('a route can have the name of a former outgoing route with patterns', async
   await until('it has tried', async () => (await route.report()).state !== 'starting');
   assert.deepEqual(cluster.bodiesIn('from-nats/orders/eu'), ['one']);
 });
+
+const orders = { direction: 'in', topic: 'copies', redis: { key: 'orders' } };
+const invoices = { ...orders, jsonata: { body: 'invoice' } };
+
+/** Runs the route `name` of a bridge until it has passed two messages. The bodies stay as they are. */
+async function copyAs(cluster: MemoryCluster, name: string, all: Record<string, object>) {
+  const openSource = async (at: Start) => sourceOf([messageOf(1, 'one'), messageOf(2, 'two')], at);
+  const route = cluster.startRoute(openSource, all[name], name, Object.values(all));
+  routes.push(route);
+  await until('all are copied', async () => (await route.report()).position === '2');
+  await route.stop();
+}
+
+test('routes with different bodies each store their copies, and routes with the original ones share them', async () => {
+  const cluster = new MemoryCluster();
+  for (const name of ['orders', 'again']) await copyAs(cluster, name, { orders, again: orders });
+  assert.deepEqual(cluster.bodiesIn('copies'), ['one', 'two']);
+  await copyAs(cluster, 'invoices', { invoices });
+  assert.deepEqual(cluster.bodiesIn('copies'), ['one', 'two', 'one', 'two']);
+});
+
+/** A cluster in which these routes of release 0.5.0 have saved the position before their messages. */
+async function beforeUpgrade(...names: string[]) {
+  const cluster = new MemoryCluster();
+  const body = { place, position: '0', hasMarkedKeys: true };
+  await cluster.publishAll(names.map((name) => ({ topic: `bridge/${name}`, key: 'position', body })));
+  return cluster;
+}
+
+test('a route of release 0.5.0 recognizes what it has copied after its saved position', async () => {
+  const cluster = await beforeUpgrade('invoices');
+  const prefix = hash('sha256', JSON.stringify([place, 'copies'])).slice(0, 32);
+  await cluster.publishAll([{ topic: 'copies', body: 'one', idempotencyKey: `${prefix}:1@mark of 1` }]);
+  await copyAs(cluster, 'invoices', { invoices, elsewhere: { ...orders, topic: 'other' } });
+  assert.deepEqual(cluster.bodiesIn('copies'), ['one', 'two']);
+});
+
+test('two routes of release 0.5.0 with different bodies get different keys, and keep them', async () => {
+  const cluster = await beforeUpgrade('orders', 'invoices');
+  for (const name of ['invoices', 'orders']) await copyAs(cluster, name, { orders, invoices });
+  assert.equal(cluster.bodiesIn('copies').length, 4);
+  for (const [id, { topic, body }] of cluster.stored) {
+    if (topic === 'copies' || body.position === '2') cluster.stored.delete(id);
+  }
+  for (const [name, route] of Object.entries({ orders, invoices })) await copyAs(cluster, name, { [name]: route });
+  assert.equal(cluster.bodiesIn('copies').length, 4);
+});

@@ -24,6 +24,8 @@ const progressSchema = z
      * can repeat too.
      */
     renumberings: z.int().default(0),
+    /** The name of the route, once its keys contain it. It stays when the configuration changes. */
+    keyRoute: z.string().optional(),
   })
   .transform(({ keyPlace, ...rest }) => ({ ...rest, keyPlace: keyPlace ?? rest.place }));
 

@@ -263,3 +263,26 @@ test('a key that names a header of NATS is only a key', async () => {
   }
   assert.equal(await countIn('NAMES'), keys.length);
 });
+
+test('each route that reshapes a message stores its copy once, and the others share one', async () => {
+  const job = jobOf('order', { topic: 'shared' });
+  for (const attempt of [1, 2]) {
+    for (const route of ['a', 'b', 'c']) {
+      const target = await openTarget('SHARED', job.createdAt, job.topic);
+      await target.store({ ...job, attempt, text: route, original: job }, [], route);
+      await target.store({ ...job, attempt }, [], `plain-${route}`);
+    }
+    assert.equal(await countIn('SHARED'), 4);
+  }
+});
+
+test('what release 0.5.0 has stored is not stored again', async () => {
+  const job = jobOf('old', { topic: 'upgraded' });
+  const early = await openTarget('UPGRADED', job.createdAt, job.topic);
+  const old = headers();
+  old.set('grapevine-id', job.id);
+  await (await manager()).jetstream().publish(job.topic, 'old', { msgID: job.id, headers: old });
+  const late = await openTarget('UPGRADED', job.createdAt, job.topic);
+  for (const target of [early, late]) await target.store({ ...job, original: job }, [], 'a');
+  assert.equal(await countIn('UPGRADED'), 1);
+});

@@ -4,12 +4,12 @@ import { JetStreamApiError, type PubAck, type StreamInfo } from '@nats-io/jetstr
 import { errors, headers, type MsgHdrs } from '@nats-io/transport-node';
 import { copyHeaders, headersOfCopy } from '../copied-headers.ts';
 import { bodyOf } from '../message-body.ts';
-import { copyIdOf, digestOf } from '../outgoing/copy-id.ts';
+import { copyIdOf, digestOf, makerOf } from '../outgoing/copy-id.ts';
 import { type Target, UnsupportedMessage } from '../outgoing/target.ts';
 import { ensureStream } from './ensure-stream.ts';
 import { KnownCopies } from './known-copies.ts';
 import { NatsStream, placeOf, placePrefix, responseMs } from './nats-stream.ts';
-import { copyIn, isCopyOf, natsIdsOf } from './stored-copy.ts';
+import { type CopyName, copyIn, isCopyOf, natsIdsOf } from './stored-copy.ts';
 import { covers, subjectOf, subjectsFor } from './subjects.ts';
 
 type NatsConfig = NonNullable<OutgoingConfig['nats']>;
@@ -27,11 +27,9 @@ interface Session {
 }
 
 /** A message on its way to the stream. */
-interface Copy {
+interface Copy extends CopyName {
   readonly message: Job;
   readonly path: readonly string[];
-  readonly subject: string;
-  readonly copyId: string;
 }
 
 /** Says that an earlier attempt may have stored a message. */
@@ -95,9 +93,9 @@ export class JetStreamTarget implements Target {
     return isKnown();
   }
 
-  async store(message: Job, path: readonly string[]): Promise<void> {
+  async store(message: Job, path: readonly string[], route: string): Promise<void> {
     const subject = subjectOf(this.#config.subject, message.topic);
-    const copy = { message, path, subject, copyId: copyIdOf(message, path) };
+    const copy = { message, path, subject, copyId: copyIdOf(message, path), maker: makerOf(message, route) };
     await this.#connected((session) => this.#store(copy, session));
   }
 
@@ -127,7 +125,7 @@ export class JetStreamTarget implements Target {
   }
 
   async #store(copy: Copy, session: Session): Promise<void> {
-    const { message, subject, copyId } = copy;
+    const { message, subject, copyId, maker } = copy;
     const key = `${subject} ${copyId}`;
     const createdMs = message.createdAt.getTime();
     // Another instance of the bridge may have had the message.
@@ -136,7 +134,7 @@ export class JetStreamTarget implements Target {
     // another node.
     if (createdMs < this.#known.sinceMs) await this.#known.readBack(session.stream, createdMs);
     else if (doubt?.sinceMs !== undefined) await this.#known.readBack(session.stream, doubt.sinceMs);
-    const known = this.#known.get(subject, copyId);
+    const known = this.#known.get(copy);
     if (known === undefined || !isCopyOf(message, known)) {
       const startMs = Date.now();
       await publishOnce(copy, session, doubt).catch((error: unknown) => {
@@ -145,7 +143,8 @@ export class JetStreamTarget implements Target {
         else this.#doubts.set(key, left);
         throw error;
       });
-      this.#known.add({ copyId, subject, messageId: message.id, digest: digestOf(message), storedMs: Date.now() });
+      const digest = digestOf(message);
+      this.#known.add({ copyId, subject, maker, messageId: message.id, digest, storedMs: Date.now() });
     }
     this.#doubts.delete(key);
   }
@@ -156,8 +155,8 @@ export class JetStreamTarget implements Target {
  * have been consumed.
  */
 async function publishOnce(copy: Copy, session: Session, doubt: Doubt | undefined): Promise<void> {
-  const { message, subject, copyId } = copy;
-  const natsIds = natsIdsOf(copyId, subject, message, doubt?.round ?? 0);
+  const { message, subject, copyId, maker } = copy;
+  const natsIds = natsIdsOf(copy, message, doubt?.round ?? 0);
   for (const natsId of natsIds) {
     const { duplicate, seq } = await publish(copy, natsId, session);
     if (!duplicate) return;
@@ -168,7 +167,8 @@ async function publishOnce(copy: Copy, session: Session, doubt: Doubt | undefine
     const first = await session.stream.messageAt(seq);
     if (first === undefined && (doubt !== undefined || natsId === natsIds.at(-1))) return;
     const stored = first && copyIn(first.subject, () => first.header, first.time.getTime());
-    if (stored?.copyId === copyId && stored.subject === subject && isCopyOf(message, stored)) return;
+    const isOwn = stored?.copyId === copyId && stored.subject === subject && [maker, ''].includes(stored.maker);
+    if (isOwn && isCopyOf(message, stored)) return;
   }
   throw new IdWithoutMessage('the stream has not stored the message; it may be full');
 }
@@ -181,7 +181,8 @@ function doubtAfter(error: unknown, startMs: number, before: Doubt | undefined):
   return { sinceMs: startMs, round: (before?.round ?? 0) + (error instanceof IdWithoutMessage ? 1 : 0) };
 }
 
-async function publish({ message, path, subject }: Copy, msgID: string, { stream, info }: Session): Promise<PubAck> {
+async function publish(copy: Copy, msgID: string, { stream, info }: Session): Promise<PubAck> {
+  const { message, path, subject, maker } = copy;
   // Another stream may take the subject. The header that prevents this is not always sent, because mirrors of NATS 2.9
   // refuse messages with it.
   const isTaken = info.config.subjects?.some((filter) => covers(filter, subject));
@@ -192,6 +193,7 @@ async function publish({ message, path, subject }: Copy, msgID: string, { stream
     ...headersOfCopy(message, path),
     [copyHeaders.subject]: subject,
     [copyHeaders.digest]: digestOf(message),
+    [copyHeaders.maker]: maker,
   });
   const ack = await stream.manager
     .jetstream()

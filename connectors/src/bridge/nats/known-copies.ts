@@ -1,7 +1,7 @@
 import { RetentionPolicy, type StreamInfo } from '@nats-io/jetstream';
 import { maxIds } from '../outgoing/copy-id.ts';
 import { type NatsStream, nanosOf, nanosPerMs } from './nats-stream.ts';
-import { copyIn, type StoredCopy } from './stored-copy.ts';
+import { type CopyName, copyIn, type StoredCopy } from './stored-copy.ts';
 import { StreamReader } from './stream-reader.ts';
 
 /** How far the clocks of our nodes and of the NATS server may differ, in milliseconds. */
@@ -18,7 +18,7 @@ const maxRequests = 16;
  * stream.
  */
 export class KnownCopies {
-  /** By subject and copy id, oldest first. */
+  /** By subject, copy id and maker, oldest first. */
   readonly #copies = new Map<string, StoredCopy>();
   #sinceMs = Number.POSITIVE_INFINITY;
   #reading: Promise<unknown> = Promise.resolve();
@@ -30,13 +30,13 @@ export class KnownCopies {
     return this.#sinceMs;
   }
 
-  get(subject: string, copyId: string): StoredCopy | undefined {
-    return this.#copies.get(`${subject} ${copyId}`);
+  get(name: CopyName): StoredCopy | undefined {
+    return this.#copies.get(keyOf(name)) ?? this.#copies.get(keyOf({ ...name, maker: '' }));
   }
 
   add(copy: StoredCopy | undefined): void {
     if (copy === undefined) return;
-    const key = `${copy.subject} ${copy.copyId}`;
+    const key = keyOf(copy);
     this.#copies.delete(key);
     this.#copies.set(key, copy);
     if (this.#copies.size > maxIds) this.#copies.delete(this.#copies.keys().next().value ?? key);
@@ -91,6 +91,10 @@ export class KnownCopies {
       seq = messages.at(-1)?.seq ?? last;
     }
   }
+}
+
+function keyOf({ subject, copyId, maker }: CopyName): string {
+  return `${subject} ${copyId} ${maker}`;
 }
 
 /**

@@ -13,20 +13,25 @@ export interface StoredCopy {
   readonly messageId: string;
   /** Empty in copies of release 0.2.0. */
   readonly digest: string;
+  /** Empty in copies of releases up to 0.5.0, which count for every route. */
+  readonly maker: string;
   readonly storedMs: number;
 }
+
+/** What a route knows of a copy before it is stored. */
+export type CopyName = Pick<StoredCopy, 'copyId' | 'subject' | 'maker'>;
 
 const separator = '+';
 
 /**
  * Returns the values for `Nats-Msg-Id` to try in turn. The server knows each of them once for the whole stream, so the
- * copy id may belong to a copy with another subject, and the second value to an erased message with the same
- * idempotency key. Each `round` has other values.
+ * copy id may belong to a copy with another subject, and the second value to another route's copy or to an erased
+ * message with the same idempotency key. Each `round` has other values.
  */
-export function natsIdsOf(copyId: string, subject: string, { id }: Job, round: number): readonly string[] {
+export function natsIdsOf({ copyId, subject, maker }: CopyName, { id }: Job, round: number): readonly string[] {
   const variant = (...parts: readonly unknown[]): string =>
     copyId + separator + hash('sha256', JSON.stringify([round, ...parts])).slice(0, 16);
-  return [...(round === 0 ? [copyId] : []), variant(subject), variant(subject, id)];
+  return [...(round === 0 ? [copyId] : []), variant(subject), variant(subject, id, maker)];
 }
 
 /**
@@ -42,9 +47,9 @@ export function copyIn(
     const headers = headersOf();
     const get = (name: string): string => headers?.get(name) ?? '';
     const [copyId] = get('Nats-Msg-Id').split(separator);
-    const [messageId, digest] = [get(copyHeaders.id), get(copyHeaders.digest)];
+    const [messageId, digest, maker] = [get(copyHeaders.id), get(copyHeaders.digest), get(copyHeaders.maker)];
     if (!copyId || !messageId) return undefined;
-    return { copyId, subject: get(copyHeaders.subject) || subject, messageId, digest, storedMs };
+    return { copyId, subject: get(copyHeaders.subject) || subject, messageId, digest, maker, storedMs };
   } catch {
     return undefined;
   }

@@ -34,3 +34,11 @@ export function digestOf(message: ReshapedJob): string {
   const { text, key, contentType } = message.original ?? message;
   return hash('sha256', JSON.stringify([text, key, contentType])).slice(0, 16);
 }
+
+/**
+ * Says who made the body of a copy. Routes that leave the body as it is make equal copies, so they share one. A route
+ * that reshapes it has its own, whatever its expression is at present.
+ */
+export function makerOf({ original }: ReshapedJob, route: string): string {
+  return original === undefined ? 'author' : `bridge/${route}`;
+}

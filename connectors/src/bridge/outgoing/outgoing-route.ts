@@ -160,7 +160,7 @@ export class OutgoingRoute implements Stoppable {
     if (await target.isAmong(path)) return 'returned';
     const copy = evaluate === undefined ? job : await reshapeJob(job, evaluate, signal);
     if (copy === undefined) return 'filtered';
-    await target.store(copy, path);
+    await target.store(copy, path, this.name);
     return 'copied';
   }
 

@@ -12,9 +12,9 @@ export interface Target {
   isAmong(places: readonly string[]): Promise<boolean>;
   /**
    * Resolves when the system has confirmed that it stored the message. Repeating the call stores nothing twice. Throws
-   * `UnsupportedMessage` if no retry can succeed. `path`: the places where the message was.
+   * `UnsupportedMessage` if no retry can succeed. `path`: the places where the message was. `route`: its name.
    */
-  store(message: Job, path: readonly string[]): Promise<void>;
+  store(message: Job, path: readonly string[], route: string): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -15,14 +15,13 @@ const causedByContent: readonly string[] = ['SCHEMA_MISMATCH', 'INVALID_ARGUMENT
  * paths.
  */
 export function topicTarget(
-  route: string,
   { topic, acks }: NonNullable<OutgoingConfig['to']>,
   cluster: string,
   grapevine: Pick<Grapevine, 'publish'>,
 ): Target {
   return {
     isAmong: async (places) => places.includes(placeOfTopic(cluster, topic)),
-    async store(message: Job, path) {
+    async store(message: Job, path, route) {
       const { key, text, contentType, signal } = message;
       // Two routes can make different copies of one message. The digest tells it from an erased one with the same
       // idempotency key.

@@ -216,3 +216,21 @@ test('a header with the name body does not take the place of the body', async ()
   assert.deepEqual([String(body), headers['grapevine-path']], ['4 crates', 'a']);
   assert.partialDeepStrictEqual(partsInHeaders(headers), { key: 'k', headers: { body: 'header' } });
 });
+
+test('each route that reshapes a message adds its copy once, and the others share one', async () => {
+  const target = await openTarget('shared');
+  const job = jobOf('order', { idempotencyKey: 'k' });
+  for (const route of ['a', 'b', 'a', 'b']) {
+    await target.store({ ...job, text: route, original: job }, [], route);
+    await target.store(job, [], `plain-${route}`);
+  }
+  assert.deepEqual(bodiesOf(await read('shared', 'all')), ['a', 'order', 'b']);
+});
+
+test('what release 0.5.0 has added is not added again', async () => {
+  const target = await openTarget('upgraded');
+  const job = jobOf('old');
+  await redis.ask(`ZADD upgraded:copied 1 ${job.id}`);
+  for (const one of [job, { ...job, original: job }, jobOf('new')]) await target.store(one, [], 'a');
+  assert.deepEqual(bodiesOf(await read('upgraded', 'all')), ['new']);
+});

@@ -1,35 +1,37 @@
+import { hash } from 'node:crypto';
 import type { Job } from '@grapevine/client/connect.ts';
 import type { OutgoingConfig } from '@grapevine/shared/config/schema.ts';
 import { headersOfCopy } from '../copied-headers.ts';
 import { bodyOf } from '../message-body.ts';
-import { copyIdOf, digestOf, maxIds, repeatMs } from '../outgoing/copy-id.ts';
+import { copyIdOf, digestOf, makerOf, maxIds, repeatMs } from '../outgoing/copy-id.ts';
 import type { Target } from '../outgoing/target.ts';
 import { bodyField } from './fields.ts';
 import { placeSuffix, RedisConnection } from './redis-connection.ts';
 
 /**
  * Adds an entry and remembers its message in one step, or does nothing if Redis has a copy. KEYS: the stream, and the
- * names of the copies by the time of their entries. ARGV: two names of the message, each with the earliest time at
- * which a copy counts; how many names to keep; how many entries to keep and for how long, or nothing; the fields.
+ * names of the copies by the time of their entries. ARGV: two names of the copy and the two that releases up to
+ * 0.5.0 gave it, each with the earliest time at which it counts; how many names to keep; how many entries to keep and
+ * for how long, or nothing; the fields.
  *
  * Redis does not undo a script that fails. The first ZADD changes nothing: it fails before the entry is added if the
  * last one would fail. Trimming comes last for the same reason, and leaves the names alone, so that a removed copy is
  * not added again.
  */
 const addOnce = `
-for i = 1, 3, 2 do
+for i = 1, 7, 2 do
   local copied = redis.call('ZSCORE', KEYS[2], ARGV[i])
   if copied and tonumber(copied) >= tonumber(ARGV[i + 1]) then return end
 end
 redis.call('ZADD', KEYS[2], 'XX', 0, '')
-redis.call('ZREMRANGEBYRANK', KEYS[2], 0, -ARGV[5])
-local entry = redis.call('XADD', KEYS[1], '*', unpack(ARGV, 8))
+redis.call('ZREMRANGEBYRANK', KEYS[2], 0, -ARGV[9])
+local entry = redis.call('XADD', KEYS[1], '*', unpack(ARGV, 12))
 local added = string.match(entry, '%d+')
 -- The clock of Redis may be behind.
 local time = math.max(added, ARGV[2])
 redis.call('ZADD', KEYS[2], time, ARGV[1], time, ARGV[3])
-if ARGV[6] ~= '' then redis.call('XTRIM', KEYS[1], 'MAXLEN', ARGV[6]) end
-if ARGV[7] ~= '' then redis.call('XTRIM', KEYS[1], 'MINID', string.format('%.0f', math.max(0, added - ARGV[7]))) end`;
+if ARGV[10] ~= '' then redis.call('XTRIM', KEYS[1], 'MAXLEN', ARGV[10]) end
+if ARGV[11] ~= '' then redis.call('XTRIM', KEYS[1], 'MINID', string.format('%.0f', math.max(0, added - ARGV[11]))) end`;
 
 type TargetConfig = NonNullable<OutgoingConfig['redis']>;
 
@@ -68,7 +70,7 @@ export class RedisTarget implements Target {
     return places.includes(await this.#use((connection) => connection.place()));
   }
 
-  async store(message: Job, path: readonly string[]): Promise<void> {
+  async store(message: Job, path: readonly string[], route: string): Promise<void> {
     const body = bodyOf(message);
     const fields = [
       ...Object.entries(headersOfCopy(message, path, bodyField)).flat(),
@@ -77,7 +79,9 @@ export class RedisTarget implements Target {
     ];
     const { key } = this.#connection.config;
     const { maxLength = '', maxAgeMs = '' } = this.#trim ?? {};
-    const values = [...[...namesOf(message, path).flat(), 2 * maxIds, maxLength, maxAgeMs].map(String), ...fields];
+    const id = copyIdOf(message, path);
+    const names = [hash('sha256', `${id} ${makerOf(message, route)}`), id].flatMap((one) => namesOf(message, one));
+    const values = [...[...names.flat(), 2 * maxIds, maxLength, maxAgeMs].map(String), ...fields];
     await this.#use((connection) => connection.send('EVAL', addOnce, '2', key, `${key}:copied`, ...values));
   }
 
@@ -115,8 +119,7 @@ export class RedisTarget implements Target {
  * Returns the names of a message for `addOnce`. A copy from before its time stands for it only if the publish was a
  * repetition. Otherwise, the copy belongs to an earlier message with the idempotency key, which has been erased since.
  */
-function namesOf(message: Job, path: readonly string[]): (readonly [name: string, earliestMs: number])[] {
-  const id = copyIdOf(message, path);
+function namesOf(message: Job, id: string): (readonly [name: string, earliestMs: number])[] {
   if (message.idempotencyKey === undefined)
     return [
       [id, 0],
