@@ -23,7 +23,9 @@ const shownLines = 15;
 export async function runInstalled() {
   const { packageName, version } = wantedRuntime();
   const cache = cacheFolder();
-  if (isRecentEnough(process.versions.node, version)) {
+  // Bun and Deno also claim a version of Node.
+  const isNode = !('bun' in process.versions || 'deno' in process.versions);
+  if (isNode && isRecentEnough(process.versions.node, version)) {
     requireBuilt();
     (await import('../shared/src/process/generated-code.js')).forbidGeneratedCode(process);
     if (isSingle) (await import('./single-process.js')).saveMemory();
@@ -118,7 +120,9 @@ async function install(specifier, cache, folder, runtime) {
  * because any folder could then choose the program that all later starts run.
  */
 async function installWithProjectSettings(specifier, destination) {
-  const askNpm = (cwd, ...args) => execFileSync('npm', args, { cwd, encoding: 'utf8' }).trim();
+  // Without `--force`, npm refuses every command in a project whose `devEngines` name pnpm or another Node.
+  const askNpm = (cwd, ...args) =>
+    execFileSync('npm', [...args, '--force', '--loglevel=error'], { cwd, encoding: 'utf8' }).trim();
   const [abovePackages] = fileURLToPath(new URL('..', import.meta.url)).split('/node_modules/');
   // In a workspace, this is the root, whose configuration npm uses.
   const project = askNpm(abovePackages || '/', 'prefix');

@@ -39,7 +39,7 @@ test('a package that was packed without its scripts says how to get a complete o
   });
 });
 
-test("the first start asks the project's registry for Node, with its token, from any folder", async () => {
+test("the first start asks the project's registry for Node, with its token, from any folder, also with pnpm", async () => {
   await using project = await temporaryFolder();
   await using home = await temporaryFolder();
   const requests: string[] = [];
@@ -53,6 +53,8 @@ test("the first start asks the project's registry for Node, with its token, from
   const runtime = join(bin, 'runtime/package.json');
   await writeFile(runtime, (await readFile(runtime, 'utf8')).replaceAll(/"\d\d\./g, '"999.'));
   await writeFile(join(project.path, '.npmrc'), `registry=http:${address}\n${address}:_authToken=secret\n`);
+  const devEngines = { packageManager: { name: 'pnpm', onFail: 'download' } };
+  await writeFile(join(project.path, 'package.json'), JSON.stringify({ devEngines }));
   const ofUser = `registry=http://127.0.0.1:${await lastingPort()}/\nfetch-retries=0\nupdate-notifier=false\n`;
   await writeFile(join(home.path, '.npmrc'), ofUser);
 
@@ -112,4 +114,16 @@ test('a user without a home folder needs a cache folder only to install Node', a
   await mkdir(join(bin, '../dist/cli/src'), { recursive: true });
   await writeFile(join(bin, '../dist/cli/src/main.js'), "console.log('built');");
   assert.equal(await run(homeless), 'built\n');
+});
+
+test('Bun and Deno do not pass for Node', async () => {
+  await using project = await temporaryFolder();
+  await using home = await temporaryFolder();
+  const run = await needingNewerNode(project.path, home.path);
+  // The pinned Node is recent enough again.
+  await installUnbuilt(project.path);
+  for (const name of ['bun', 'deno']) {
+    const NODE_OPTIONS = `--import=data:text/javascript,process.versions.${name}=1`;
+    assert.equal(await run({ NODE_OPTIONS }), 'started\n');
+  }
 });

@@ -8,6 +8,7 @@
  */
 /// <reference lib="esnext.disposable" preserve="true" />
 import { existsSync } from 'node:fs';
+import process from 'node:process';
 import { warnOfUnknown } from '../../client/src/unknown-options.ts';
 import { Keeper } from './keeper.ts';
 import type { Started, TokenOptions } from './keeper-messages.ts';
@@ -58,6 +59,11 @@ export async function startGrapevine(options: TestServerOptions = {}): Promise<T
   warnOfUnknown(options, 'config', 'nodes');
   if (!existsSync(new URL('../../bin/grapevine.js', import.meta.url))) {
     throw new Error('grapevine/testing needs the complete package: grapevine-library has no server.');
+  }
+  if ('bun' in process.versions || 'deno' in process.versions) {
+    throw new Error(
+      'grapevine/testing needs Node. For tests in Bun or Deno, start `grapevine up --single` before them.',
+    );
   }
   const { config = {}, nodes = 1 } = options;
   const keeper = new Keeper();
