@@ -25,9 +25,10 @@ test('the check of counters ends at its deadline if the target hangs', async () 
   assert.match(found, /increases have no verdict.*NO_ANSWER/);
 });
 
-test('subscribers ignore what others publish to their topics', async (context) => {
+/** One subscriber of the topic `news`, and a function that sends it a message. */
+async function subscribe(context) {
   const page = { messages: { edges: [], pageInfo: {}, consistencyToken: 'AQAA' } };
-  await using gateway = await fakeGateway((_request, response) => sendJson(response, 200, { data: page }));
+  const gateway = await fakeGateway((_request, response) => sendJson(response, 200, { data: page }));
   const deliverTo = new Map<string, (id: string, body: string) => void>();
   class Socket {
     readyState = 1;
@@ -54,8 +55,26 @@ test('subscribers ignore what others publish to their topics', async (context) =
   });
   const published = new Published();
   const options = { url: gateway.url, subscribers: 1, topics: ['news'], tokenOf: async () => 'token' };
-  using audience = await Audience.gather({ ...options, published, keyPrefix: 'run/' });
-  const deliver = await until('it has subscribed', () => deliverTo.get('news'));
+  const audience = await Audience.gather({ ...options, published, keyPrefix: 'run/', maxRecorded: 20 });
+  context.after(() => audience[Symbol.dispose]());
+  context.after(() => gateway[Symbol.asyncDispose]());
+  return { audience, published, deliver: await until('it has subscribed', () => deliverTo.get('news')) };
+}
+
+test('a message that nobody got is missing, also in a run with more messages than are recorded', async (context) => {
+  const { audience, published, deliver } = await subscribe(context);
+  for (let i = 0; i < 30; i++) {
+    published.acknowledge('news', `run/${i}`, `${i}`);
+    if (i !== 9) deliver(`${i}`, bodyOf(`run/${i}`));
+  }
+  await until('all have arrived', async () => (await audience.check(0)).found.startsWith('29 deliveries'));
+  assert.match((await audience.check(0)).found, /; 1 missing/);
+  deliver('9', bodyOf('run/9'));
+  assert.ok((await audience.check()).passed);
+});
+
+test('subscribers ignore what others publish to their topics', async (context) => {
+  const { audience, published, deliver } = await subscribe(context);
   published.acknowledge('news', 'run/1', '2');
   deliver('1', 'Hello from someone else');
   deliver('2', bodyOf('run/1'));

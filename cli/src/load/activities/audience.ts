@@ -16,6 +16,7 @@ export interface AudienceOptions {
   readonly published: Published;
   /** Other messages in the topics are not this run's. */
   readonly keyPrefix: string;
+  readonly maxRecorded?: number;
 }
 
 /** A message as the subscribers got it. */
@@ -28,7 +29,7 @@ interface Delivery {
 /** Subscribers that begin at the same time. */
 const beginAtOnce = 50;
 /** Messages that are recorded, so that a long run fits into memory. */
-const maxRecorded = 50_000;
+const defaultMaxRecorded = 50_000;
 /** Time for the last messages to arrive, including a reconnection on a busy machine, in milliseconds. */
 const arrivalMs = 120_000;
 
@@ -46,6 +47,8 @@ export class Audience implements Disposable {
   /** Why subscribers have no connection at present, by their numbers. */
   readonly #outages = new Map<number, unknown>();
   #repeated = 0;
+  /** Set when `maxRecorded` is reached: the first messages that were acknowledged, which may still be on their way. */
+  #awaited: ReadonlySet<string> | undefined;
 
   private constructor(options: AudienceOptions) {
     this.#options = options;
@@ -65,9 +68,9 @@ export class Audience implements Disposable {
   }
 
   /** Waits until every subscriber has the acknowledged messages of its topic. */
-  async check(): Promise<Check> {
+  async check(deadlineMs = arrivalMs): Promise<Check> {
     const name = 'every subscriber gets every message once';
-    await waitUntil(() => this.#errors.some(isRejection) || this.#missing() === 0, arrivalMs);
+    await waitUntil(() => this.#errors.some(isRejection) || this.#missing() === 0, deadlineMs);
     const missing = this.#missing();
     const outages = [...this.#errors.filter(isRejection), ...this.#outages.values()];
     if (missing > 0 && this.#repeated === 0 && outages.length > 0) {
@@ -110,7 +113,9 @@ export class Audience implements Disposable {
     if (typeof body !== 'string' || !body.startsWith(this.#options.keyPrefix)) return;
     this.#latencyMs.record(Math.max(1, Date.now() - createdAt.getTime()));
     const key = keyIn(body);
-    if (!this.#deliveries.has(key) && this.#deliveries.size >= maxRecorded) return;
+    const { maxRecorded = defaultMaxRecorded } = this.#options;
+    if (this.#deliveries.size >= maxRecorded) this.#awaited ??= this.#firstAcknowledged(maxRecorded);
+    if (!this.#deliveries.has(key) && this.#awaited?.has(key) === false) return;
     const first = this.#deliveries.getOrInsertComputed(key, () => ({
       id,
       received: new Uint8Array(this.#seatsOf(topic)),
@@ -120,11 +125,17 @@ export class Audience implements Disposable {
     first.received[seat] = 1;
   }
 
+  #firstAcknowledged(count: number): Set<string> {
+    const topics = [...this.#options.published.topics()];
+    return new Set(topics.flatMap(([, keys]) => [...keys].slice(0, count / topics.length)));
+  }
+
   #missing(): number {
     let missing = 0;
     for (const [topic, keys] of this.#options.published.topics()) {
-      const unseen = this.#deliveries.size >= maxRecorded ? 0 : this.#seatsOf(topic);
+      const seats = this.#seatsOf(topic);
       for (const key of keys.difference(this.#earlier)) {
+        const unseen = this.#awaited?.has(key) === false ? 0 : seats;
         missing += this.#deliveries.get(key)?.received.filter((has) => has === 0).length ?? unseen;
       }
     }

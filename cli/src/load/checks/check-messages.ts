@@ -12,6 +12,8 @@ const pageSize = 100;
 const firstReadMs = 15_000;
 /** Number of messages that a failed check lists. */
 const maxNamed = 3;
+/** Fails if retention has removed anything. Its token stands for the beginning of all logs. */
+const expiryPath = '/mobile/v1/sync?since=AQAA&failIfExpired=true&limit=1';
 
 const pageSchema = z.object({ items: z.array(z.object({ body: z.string().nullish() })), next: z.string().nullable() });
 const names = { lost: 'no acknowledged message is lost', doubled: 'no message is duplicated' };
@@ -97,11 +99,13 @@ async function whyErased(
   { api, published }: ReadBack,
   byTopic: ReadonlyMap<string, Findings>,
 ): Promise<string | undefined> {
+  const failureOf = (path: string) => api.call({ method: 'GET', path }, { retryForMs }).then(() => undefined, codeOf);
   const topics = [...byTopic].filter(([, { lost }]) => lost.length > 0).map(([topic]) => topic);
   for (const topic of topics) {
-    const path = `/mobile/v1/messages/${published.firstIds.get(topic)}`;
-    const code = await api.call({ method: 'GET', path }, { retryForMs }).then(() => undefined, codeOf);
-    if (code !== 'ERASED') return undefined;
+    const code = await failureOf(`/mobile/v1/messages/${published.firstIds.get(topic)}`);
+    // A pruned message is not found, and neither is an erased one by a caller that may not read all topics.
+    const hasExpired = code === 'NOT_FOUND' && (await failureOf(expiryPath)) === 'HISTORY_EXPIRED';
+    if (code !== 'ERASED' && !hasExpired) return undefined;
   }
   return topics[0] && `messages of ${topics[0]} were erased. Its retention must keep them until the run has ended`;
 }

@@ -96,9 +96,10 @@ test('roots are compared after the last jobs are done, whose settlements still c
 });
 
 test('messages that retention has erased are not checked, instead of lost', async () => {
-  const resultOf = async (status: number, code: string) => {
+  const resultOf = async (status: number, code: string, hasExpired = false) => {
     await using gateway = await fakeGateway(({ path }, response) => {
       if (path.endsWith('/messages/first')) sendProblem(response, status, code, 'It is gone.');
+      else if (hasExpired && path.includes('failIfExpired')) sendProblem(response, 410, 'HISTORY_EXPIRED', 'Gone.');
       else sendJson(response, 200, { items: [{ body: bodyOf('run/2') }], next: null });
     });
     const published = new Published();
@@ -111,4 +112,5 @@ test('messages that retention has erased are not checked, instead of lost', asyn
   assert.equal(passed, undefined);
   assert.match(found, /^not checked: 1 of 2 are there; .* topic .* retention/);
   assert.equal((await resultOf(404, 'NOT_FOUND')).passed, false);
+  assert.equal((await resultOf(404, 'NOT_FOUND', true)).found, found);
 });

@@ -31,8 +31,10 @@ export function secondsLeft(tokens: readonly string[], nowMs: number): number {
  */
 export function allowedBase(tokens: readonly string[], below: string): string {
   const grantsOfTokens = tokens.map((token) => {
-    const { scope } = claimsOf(token);
-    return (typeof scope === 'string' ? scope.split(' ') : []).flatMap((text) => parseScope(text) ?? []);
+    // These are the claims that the gateway reads by default. Each can be a text or a list.
+    const { scope, scp } = claimsOf(token);
+    const texts = [scope, scp].flat().flatMap((value) => (typeof value === 'string' ? value.split(' ') : []));
+    return texts.flatMap((text) => parseScope(text) ?? []);
   });
   const suits = (base: string): boolean =>
     grantsOfTokens.every((grants) => {
@@ -41,8 +43,8 @@ export function allowedBase(tokens: readonly string[], below: string): string {
         scopes.includes('messages:read') && (scopes.includes('messages:post') || scopes.includes('messages:write'))
       );
     });
-  const prefixes = (grantsOfTokens[0] ?? []).flatMap(({ pattern }) => /^(.+)\*$/.exec(pattern)?.[1] ?? []);
-  return ['', ...prefixes].find(suits) ?? '';
+  const prefixes = grantsOfTokens.flat().flatMap(({ pattern }) => /^(.+)\*$/.exec(pattern)?.[1] ?? []);
+  return ['', ...new Set(prefixes)].find(suits) ?? '';
 }
 
 export interface UserSigning {
