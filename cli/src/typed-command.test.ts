@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import manifest from '../../package.json' with { type: 'json' };
 import { runCommand } from './commands/command.fixture.ts';
 import { asTyped, programName } from './typed-command.ts';
 
 const advice = 'Move all ports: `grapevine up --base-port PORT`, or stop with `kill 5`; see `grapevine status`.';
+const npmStart = { npm_lifecycle_event: 'start', npm_lifecycle_script: manifest.scripts.start };
 
 /** Returns a host process with the `argv` and the environment of one way to start the command. */
 function host(file: string, env: Readonly<Record<string, string>> = {}) {
@@ -18,7 +20,14 @@ test('messages show commands as the user typed them', () => {
     [host('/opt/vine/bin/grapevine.js'), '/opt/vine/bin/grapevine.js up --base-port PORT'],
     [host('/usr/bin/grapevine', { PATH: '/bin:/usr/bin' }), 'grapevine up --base-port PORT'],
     [host('/srv/ada/vine/node_modules/.bin/grapevine', { npm_command: 'exec' }), 'npx grapevine up --base-port PORT'],
-    [host('/srv/ada/vine/bin/grapevine.js', { npm_lifecycle_event: 'start' }), 'npm start -- --base-port PORT'],
+    [host('/srv/ada/vine/bin/grapevine.js', npmStart), 'npm start -- --base-port PORT'],
+    [
+      host('/app/node_modules/.bin/grapevine', {
+        ...npmStart,
+        npm_lifecycle_script: 'grapevine status && node app.js',
+      }),
+      'npx grapevine up --base-port PORT',
+    ],
   ] as const;
   for (const [user, up, status] of cases) {
     const seen = asTyped(advice, user);
@@ -41,7 +50,7 @@ test('if npm has consumed flags, the error contains the command to type instead'
     ],
   ] as const;
   for (const [args, env, expected] of cases) {
-    const { code, stderr } = await runCommand(['up', ...args], { env: { npm_lifecycle_event: 'start', ...env } });
+    const { code, stderr } = await runCommand(['up', ...args], { env: { ...npmStart, ...env } });
     assert.equal(code, 64);
     assert.equal(stderr, `grapevine: npm keeps flags before \`--\` for itself; type: ${expected}\n`);
   }

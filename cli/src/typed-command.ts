@@ -5,7 +5,7 @@ import type { HostProcess } from './context.ts';
 export function programName({ argv, env, cwd }: HostProcess): string {
   const file = argv[1] ?? 'grapevine';
   const name = basename(file);
-  if (env['npm_command'] === 'exec') return `npx ${name}`;
+  if (env['npm_command'] === 'exec' || dirname(file).endsWith('/node_modules/.bin')) return `npx ${name}`;
   if ((env['PATH'] ?? '').split(delimiter).includes(dirname(file))) return name;
   const path = relative(cwd(), file);
   return path.startsWith('..') ? file : path;
@@ -52,6 +52,8 @@ export function withFlagsForNpm(args: readonly string[], host: HostProcess): str
   return `npm start -- ${flags.join(' ')}`;
 }
 
+/** The `npm start` of an application may do anything else. */
 function isNpmStart({ env }: HostProcess): boolean {
-  return env['npm_lifecycle_event'] === 'start';
+  const endsWithUp = /grapevine(\.js)? up( [^&|;]*)?$/.test(env['npm_lifecycle_script'] ?? '');
+  return env['npm_lifecycle_event'] === 'start' && endsWithUp;
 }

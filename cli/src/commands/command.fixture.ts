@@ -17,6 +17,8 @@ export interface CommandOptions {
   readonly stdin?: Iterable<string>;
   /** Whether standard input is a terminal. */
   readonly isTerminal?: boolean;
+  /** The width of the terminal. */
+  readonly columns?: number;
   /** Called with all output after each write. When it returns true, the command is stopped as if by Ctrl-C. */
   readonly stopAfter?: (stdout: string) => boolean;
   /** Stops the command in the same way. */
@@ -47,7 +49,7 @@ export async function runCommand(args: readonly string[], options: CommandOption
   };
   const outputTo = (name: 'stdout' | 'stderr') => ({
     colour: false,
-    columns: undefined,
+    columns: options.columns,
     write: (piece: string) => {
       output[name] += piece;
       if (options.stopAfter?.(output.stdout) === true) stop();

@@ -49,4 +49,7 @@ test("completes the names of the local cluster's nodes", async () => {
   const env = { GRAPEVINE_DATA_DIR: folder.path };
   const { stdout } = await runCommand(['complete', '--', 'compare', 'node-1', ''], { env });
   assert.equal(stdout, 'node-1\t\nnode-2\t\n');
+  for (const flag of [['--data-dir', folder.path], [`--data-dir=${folder.path}`]]) {
+    assert.deepEqual(await wordsAfter('compare', ...flag, ''), ['node-1', 'node-2']);
+  }
 });

@@ -41,12 +41,13 @@ async function complete(program: Command, words: readonly string[], context: Con
   if (position.option !== undefined || start.startsWith('-') || argument === undefined) {
     return candidatesAt(position, start);
   }
-  const names = nodeArguments.has(argument.name()) ? await localNodes(context) : (argument.argChoices ?? []);
+  const names = nodeArguments.has(argument.name()) ? await localNodes(words, context) : (argument.argChoices ?? []);
   return names.filter((word) => word.startsWith(start)).map((word) => ({ word, description: '' }));
 }
 
 /** Returns the names of the local cluster's nodes; none if it does not run. */
-async function localNodes(context: Context): Promise<string[]> {
-  const file = await readClusterFile(dataDirOf(context, {}));
+async function localNodes(words: readonly string[], context: Context): Promise<string[]> {
+  const [, dataDir] = /\n--data-dir[=\n]+(.+)\n/.exec(words.join('\n')) ?? [];
+  const file = await readClusterFile(dataDirOf(context, dataDir === undefined ? {} : { dataDir }));
   return file?.processes.flatMap(({ name, udp }) => (udp === undefined ? [] : [name])) ?? [];
 }

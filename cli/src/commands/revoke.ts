@@ -123,6 +123,6 @@ async function list(context: Context, options: RevokeOptions): Promise<void> {
     one.expiresAt,
     one.author,
   ]);
-  context.stdout.write(`${table([['kind', 'id', 'revoked', 'expires', 'by'], ...rows], context.stdout.columns)}\n`);
+  context.stdout.write(`${table([['kind', 'id', 'revoked', 'expires', 'by'], ...rows], undefined)}\n`);
   if (total > items.length) context.stdout.write(`and ${total - items.length} older ones\n`);
 }

@@ -11,7 +11,7 @@ import { exitCodes } from '../../exit-codes.ts';
 import { requireConsent } from '../../terminal/confirm.ts';
 import { messageId } from '../../terminal/message-id.ts';
 import { printableLine } from '../../terminal/printable.ts';
-import { requireGroup } from './group.ts';
+import { requireGroupOrRoute } from './group.ts';
 import { readSummary } from './letter-summary.ts';
 
 export interface SelectionOptions extends TargetOptions {
@@ -66,7 +66,7 @@ export async function clearSelection(
   const { question, past, field } = verbs[verb];
   const ids = given.length > 0 ? [...new Set(given)] : await findIds(context, client, group, options);
   if (ids.length === 0) {
-    await requireGroup(client, group);
+    await requireGroupOrRoute(client, group);
     return void context.stdout.write('There are no such dead letters.\n');
   }
   const which = `${lettersText(ids.length)} of ${group}`;

@@ -11,7 +11,7 @@ import { printableJson, printableLine } from '../../terminal/printable.ts';
 import { table } from '../../terminal/table.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';
 import { addSelection, clearSelection, type SelectionOptions, selectsSeveral } from './clear-letters.ts';
-import { groupHelp, groupSchema, pathOf, requireGroup } from './group.ts';
+import { groupHelp, groupSchema, pathOf, requireGroupOrRoute } from './group.ts';
 
 interface DeadOptions extends TargetOptions {
   readonly limit?: number;
@@ -51,7 +51,7 @@ export function addDead(queue: Command, context: Context): void {
     const { items } = await client.get(pageSchema, `${pathOf(group)}/dead-letters${query}`);
     if (options.json === true) return void context.stdout.write(`${printableJson(items)}\n`);
     if (items.length === 0) {
-      await requireGroup(client, group);
+      await requireGroupOrRoute(client, group);
       return void context.stdout.write('There are no dead letters.\n');
     }
     const rows = items.map(({ id, failedAt, attempts, reason, body }) => {
@@ -103,7 +103,7 @@ Examples:
       }
       if (remaining > 0 && count < total && (redriven > 0 || news.length > 0)) continue;
       if (count === 0 && remaining === 0) {
-        await requireGroup(client, group);
+        await requireGroupOrRoute(client, group);
         return void context.stdout.write('There are no dead letters.\n');
       }
       context.stdout.write(`Published ${count === 1 ? 'one message' : `${count} messages`} once more.\n`);

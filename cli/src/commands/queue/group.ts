@@ -26,6 +26,7 @@ export const groupSchema = z.looseObject({
 });
 export type Group = z.infer<typeof groupSchema>;
 const listSchema = z.object({ items: z.array(groupSchema), next: z.string().nullable() });
+const keysSchema = z.object({ items: z.array(z.object({ key: z.string().nullish() })) });
 
 export function pathOf(group: string): string {
   return `/mobile/v1/queues/${topicPathSegment(group)}`;
@@ -58,6 +59,13 @@ export async function requireGroup(client: GatewayClient, group: string): Promis
     : `\`grapevine queue define ${group}\` creates it.`;
   const known = names.length > maxShownNames ? [...names.slice(0, maxShownNames), '…'] : names;
   throw new CommandError(`there is no group ${group}; known: ${known.join(', ') || 'none'}. ${advice}`);
+}
+
+/** Like `requireGroup`, but also accepts an incoming route of the bridge, which has dead letters without a group. */
+export async function requireGroupOrRoute(client: GatewayClient, name: string): Promise<void> {
+  const path = `/mobile/v1/topics/${topicPathSegment(name)}/messages?limit=1`;
+  const page = name.startsWith('bridge/') ? await client.get(keysSchema, path).catch(() => undefined) : undefined;
+  if (page?.items[0]?.key !== 'position') await requireGroup(client, name);
 }
 
 function isForbidden(client: GatewayClient, group: string): Promise<boolean> {

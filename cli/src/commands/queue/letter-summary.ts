@@ -5,7 +5,7 @@ import { addTargetOptions, type TargetOptions } from '../../calls/target.ts';
 import type { Context } from '../../context.ts';
 import { printableJson, printableLine } from '../../terminal/printable.ts';
 import { table } from '../../terminal/table.ts';
-import { groupHelp, requireGroup } from './group.ts';
+import { groupHelp, requireGroupOrRoute } from './group.ts';
 
 interface ReasonsOptions extends TargetOptions {
   readonly json?: boolean;
@@ -52,14 +52,15 @@ Example:
     if (options.json === true) return void context.stdout.write(`${printableJson(summary)}\n`);
     const { count, complete, snapshot, reasons } = summary;
     if (snapshot === null) {
-      await requireGroup(client, group);
+      await requireGroupOrRoute(client, group);
       return void context.stdout.write('There are no dead letters.\n');
     }
     const rows = reasons.map((one) => [String(one.count), one.pattern, one.lastFailedAt, one.exampleJobId ?? '']);
     const others = count - reasons.reduce((sum, reason) => sum + reason.count, 0);
     if (others > 0) rows.push([String(others), '(rarer reasons)']);
     const heading = ['letters', 'reason', 'last failure', 'newest job'];
-    context.stdout.write(`${table([heading, ...rows], context.stdout.columns)}\n\n`);
+    // Other commands take the reason and the job, so neither is cut.
+    context.stdout.write(`${table([heading, ...rows], undefined)}\n\n`);
     context.stdout.write(`Counted ${complete ? '' : 'the oldest '}${count}. Snapshot: ${printableLine(snapshot)}\n`);
   });
 }

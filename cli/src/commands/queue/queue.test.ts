@@ -197,3 +197,22 @@ test('a filter names its author as gateways do', async () => {
   const { requests } = await queue(['define', 'hers', '--author', 'zoe\u0308'], group);
   assert.deepEqual(requests[0]?.body, { filter: { author: 'zo\u00eb' } });
 });
+
+test('a narrow terminal shows all of what other commands take', async () => {
+  const reasons = [{ pattern: 'the printer is busy', count: 1, lastFailedAt: letter.failedAt, exampleJobId: id }];
+  const data = { summary: { count: 1, complete: true, snapshot: 'a', reasons } };
+  await using gateway = await fakeGateway((_, response) =>
+    sendJson(response, 200, { data, items: [letter], next: null }),
+  );
+  for (const command of ['reasons', 'dead']) {
+    const { stdout } = await runCommand(['queue', command, 'invoices', ...gateway.target], { columns: 60 });
+    assert.ok(stdout.includes(id), stdout);
+  }
+});
+
+test('an incoming route of the bridge has no group, but can be asked for dead letters', async () => {
+  const none = { items: [], next: null };
+  const found = await queue(['dead', 'bridge/shop'], none, { items: [{ key: 'position' }] }, listed);
+  assert.equal(found.stdout, 'There are no dead letters.\n');
+  assert.match((await queue(['dead', 'bridge/shpo'], none, none, listed)).stderr, /there is no group bridge\/shpo/);
+});
