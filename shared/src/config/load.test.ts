@@ -229,3 +229,12 @@ test('numbers and booleans may also be quoted in options with several forms, or 
   assert.deepEqual(written(String).problems, []);
   assert.deepEqual(written(String).config, written((value) => value).config);
 });
+
+test('an underscore in a variable stands for the hyphen in a name that exists', () => {
+  const route = { direction: 'out', topics: ['a'], redis: { url: 'redis://a', key: 'a' } };
+  const text = JSON.stringify({ bridge: { routes: { 'orders-eu-2': route } } });
+  const variable = 'GRAPEVINE_BRIDGE__ROUTES__ORDERS_EU_2__REDIS__PASSWORD';
+  const { config } = checkConfig({ text, environment: { [variable]: 'hush' } });
+  assert.equal(config.bridge.routes['orders-eu-2'].redis.password, 'hush');
+  assert.equal(checkConfig({ text, environment: { [variable]: '[]' } }).problems[0].place, variable);
+});

@@ -55,7 +55,7 @@ export async function checkExpressions(config: Config, sources: ConfigSources): 
 function withPlaces(problems: readonly ExpressionProblem[], sources: ConfigSources): ConfigProblem[] {
   return problems.map(({ path, message }) => {
     const yaml = parseYaml(sources.text ?? readSource(sources.file));
-    const { overrides } = applyEnvironment({}, sources.environment);
+    const { overrides } = applyEnvironment(yaml.value, sources.environment);
     return { place: placeIn(sources, yaml, overrides, path), message: `${path.join('.')}: ${message}` };
   });
 }
@@ -153,7 +153,7 @@ function applyEnvironment(sections: unknown, environment: ConfigSources['environ
   for (const [variable, text] of Object.entries(environment).sort(([a], [b]) => a.length - b.length)) {
     // Options contain two underscores; variables of the CLI (GRAPEVINE_URL, GRAPEVINE_TOKEN) contain single ones only.
     if (text === undefined || !variable.startsWith(environmentPrefix) || !variable.includes('__')) continue;
-    const path = variable.slice(environmentPrefix.length).split('__').map(camelCase);
+    const path = pathIn(tree, variable.slice(environmentPrefix.length).split('__').map(camelCase));
     const { value, problems: mistakes } = parseVariable(path.at(-1) ?? '', text);
     // YAML reserves some first characters, such as @ and %, but keeps such a text as it is.
     if (value !== text) problems.push(...mistakes.map(({ message }) => ({ place: variable, message })));
@@ -168,6 +168,15 @@ function parseVariable(option: string, text: string): Pick<ParsedYaml, 'value' |
   // The parser recognizes an id by its key.
   const { value, problems } = parseYaml(`${option}:\n ${text.replaceAll('\n', '\n ')}`, idOptions);
   return { value: (value as Readonly<Record<string, unknown>> | undefined)?.[option], problems };
+}
+
+/** Shells allow no hyphen in the name of a variable, so `ORDERS_EU` also stands for an `orders-eu` that exists. */
+function pathIn(section: unknown, [name, ...below]: readonly string[]): string[] {
+  if (name === undefined) return [];
+  const members = new Map<string, unknown>(Object.entries(section ?? {}));
+  const isMeant = (key: string): boolean => key.includes('-') && camelCase(key.replaceAll('-', '_')) === name;
+  const key = members.has(name) ? name : (members.keys().find(isMeant) ?? name);
+  return [key, ...pathIn(members.get(key), below)];
 }
 
 function camelCase(words: string): string {

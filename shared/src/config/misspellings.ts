@@ -38,8 +38,10 @@ function* inGrants(option: string, { everyone, grants }: ClaimsConfig): Generato
     ...Object.values(grants).flatMap((byValue) => Object.values(byValue).flat()),
   ])) {
     const meant = meantScope(scope, scopes);
+    // Without its topics, the advice would grant all of them.
+    const advice = [meant, ...scope.split(':').slice(2)].join(':');
     if (meant !== undefined)
-      yield `${option} grants ${scope}, which counts as a scope of your own. Did you mean ${meant}?`;
+      yield `${option} grants ${scope}, which counts as a scope of your own. Did you mean ${advice}?`;
     for (const [, name = ''] of scope.matchAll(/\{([^{}]+)\}/g)) {
       const claim = meantClaim(name);
       if (claim !== undefined)

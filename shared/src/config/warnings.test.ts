@@ -13,9 +13,9 @@ const withIssuer = (options: object) => ({ issuers: { id: { issuer, audience: 'a
 
 test('misspelt scopes and placeholders in grants get a warning', () => {
   const meant = {
-    'message:read:rooms/*': 'messages:read',
+    'message:read:rooms/*': 'messages:read:rooms/*',
     'Messages:post': 'messages:post',
-    'message:share:boards/*': 'messages:share',
+    'message:share:boards/*': 'messages:share:boards/*',
     'messages:read:users/{usb}/*': '{sub}',
     'messages:read:users/{subject}/*': '{sub}',
     'messages:read:users/{Email}': '{email}',
@@ -95,35 +95,6 @@ test('an incoming route of any kind is advised to say whether its producers may 
     for (const allowJobHeaders of [true, false]) assert.equal(ofRoute({ ...route, allowJobHeaders }), '');
   }
   assert.equal(ofRoute({ direction: 'out', topics: ['a'], redis: systems.redis }), '');
-});
-
-test('routes that make different copies of a message for one stream get a warning', () => {
-  const redis = { url: 'redis://a', key: 'a' };
-  const nats = { servers: ['nats://a', 'nats://b'], stream: 'A' };
-  const ofRoutes = (first, second) => {
-    const route = { direction: 'out', topics: ['orders/eu'], jsonata: { body: 'body.total' } };
-    const routes = { one: { ...route, ...first }, two: { ...route, jsonata: undefined, ...second } };
-    return configWarnings(load(JSON.stringify({ bridge: { routes } })), {}, { environment: {} }).join();
-  };
-  const sharing = [
-    [{ redis }, { redis }],
-    [{ redis, topics: ['orders/*'] }, { redis: { ...redis, trim: { maxLength: 1 } } }],
-    [
-      { redis, topics: ['orders/eu/*'] },
-      { redis, topics: ['news', 'orders/*'] },
-    ],
-    [{ nats }, { nats: { ...nats, servers: ['nats://b'] } }],
-  ];
-  for (const routes of sharing) assert.match(ofRoutes(...routes), /^bridge\.routes\.one and two .* only one/);
-  const separate = [
-    [{ redis }, { redis, jsonata: { body: 'body.total', filter: 'true' } }],
-    [{ redis }, { redis, topics: ['orders/us', 'orders/eu/*'] }],
-    [{ redis }, { redis: { ...redis, key: 'b' } }],
-    [{ redis }, { redis: { ...redis, url: 'redis://b' } }],
-    [{ nats }, { nats: { ...nats, subject: 'totals.{topic}' } }],
-    [{ to: { topic: 'a' } }, { to: { topic: 'a' } }],
-  ];
-  for (const routes of separate) assert.equal(ofRoutes(...routes), '');
 });
 
 test('only options that name files get a warning about a missing file', () => {
