@@ -99,6 +99,19 @@ describe('the amnesia guard', () => {
     assert.equal(guard.isOpen, true);
   });
 
+  it('needs no less after a suspension if it has never opened', () => {
+    const guard = new AmnesiaGuard(true);
+    guard.claim(5);
+    guard.close();
+    hear(guard, 'b', 0);
+    guard.review(5, ['b', 'c'], 0);
+    assert.equal(guard.isOpen, false);
+    guard.review(4, ['b', 'c'], 60_000);
+    assert.equal(guard.isOpen, false);
+    guard.review(5, ['b', 'c'], 60_000);
+    assert.equal(guard.isOpen, true);
+  });
+
   it('needs responses from half of the peers after the process was suspended, and waits longer for them', () => {
     const guard = new AmnesiaGuard(true);
     hear(guard, 'b', 0);

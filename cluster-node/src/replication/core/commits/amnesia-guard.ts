@@ -30,7 +30,7 @@ export class AmnesiaGuard {
   readonly #requests = new Map<string, SizeRequest>();
   readonly #responded = new Set<string>();
   #claimed = 0;
-  /** Whether the node waits because a copy of it may have been started, not because entries may be missing. */
+  /** Whether the node waits because a copy of it may have been started. */
   #isWaking = false;
   #deadlineMs: number | undefined;
   #isTimeUp = false;
@@ -57,12 +57,13 @@ export class AmnesiaGuard {
 
   /**
    * Stops writes after this process was suspended, because a copy of it may have been started in the meantime. Peers
-   * respond only if they do not know of a copy, so responses from half of them are enough.
+   * respond only if they do not know of a copy, so responses from half of them are enough. A node that has not
+   * written yet may also lack entries, so it still needs all that it needed before.
    */
   close(): void {
     this.#requests.clear();
     this.#responded.clear();
-    this.#claimed = 0;
+    if (this.#hasOpened) this.#claimed = 0;
     this.#isWaking = true;
     this.#deadlineMs = undefined;
     this.#isTimeUp = false;
@@ -127,7 +128,7 @@ export class AmnesiaGuard {
     this.#deadlineMs ??= nowMs + (this.#isWaking ? wakeTimeoutMs : timeoutMs);
     this.#isTimeUp ||= nowMs >= this.#deadlineMs;
     const responded = reachable.filter((peer) => this.#responded.has(peer)).length;
-    const allResponded = responded > 0 && responded >= (this.#isWaking ? reachable.length / 2 : reachable.length);
+    const allResponded = responded > 0 && responded >= (this.#hasOpened ? reachable.length / 2 : reachable.length);
     this.#isOpen = ownSize >= this.#claimed && (allResponded || this.#isTimeUp);
     this.#hasOpened ||= this.#isOpen;
   }
