@@ -1,7 +1,7 @@
 /** Reads and changes the objects of a bucket. */
 import { createHash } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { StoredMsg } from '@nats-io/jetstream';
+import { JetStreamApiError, type StoredMsg } from '@nats-io/jetstream';
 import { z } from 'zod';
 import { maxObjectBytes, type StoredObject } from './archive.ts';
 import {
@@ -191,14 +191,12 @@ export async function searchChunks(bucket: NatsBucket, { nuid, size, chunks }: D
 
 /**
  * Reads an object's description from the stream's leader, because only that server is sure to have the newest version.
- * After `leaderMs` without a response, asks any server.
+ * If there is no leader, or no response within `leaderMs`, asks any server.
  */
 async function readDescription(bucket: NatsBucket, name: string): Promise<StoredMsg | null> {
   const query = { last_by_subj: descriptionSubject(bucket, name) };
   const newest = newestDescription(bucket, name);
-  newest.catch(() => {
-    // Handled below, or another server has responded.
-  });
-  const isLate = await Promise.race([newest.then(() => false), pause(leaderMs, true)]);
-  return isLate ? bucket.manager.direct.getMessage(streamOf(bucket), query) : newest;
+  const lacksLeader = (error: unknown): boolean => error instanceof JetStreamApiError && error.status === 503;
+  const isAway = await Promise.race([newest.then(() => false, lacksLeader), pause(leaderMs, true)]);
+  return isAway ? bucket.manager.direct.getMessage(streamOf(bucket), query) : newest;
 }

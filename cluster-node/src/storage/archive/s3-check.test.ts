@@ -19,3 +19,16 @@ for (const [httpStatusCode, name, code] of refusals) {
     await assert.rejects(checkBucket(bucket, 'test'), { code, message: new RegExp(name) });
   });
 }
+
+test('a bucket in another region is a wrong configuration', async () => {
+  const responses = {
+    PermanentRedirect: 301,
+    AuthorizationHeaderMalformed: 400,
+    IllegalLocationConstraintException: 400,
+  };
+  for (const [name, httpStatusCode] of Object.entries(responses)) {
+    const cause = new S3ServiceException({ name, $fault: 'client', $metadata: { httpStatusCode } });
+    const bucket = { options: { bucket: 'history' }, read: () => Promise.reject(archiveFailure(name, cause)) };
+    await assert.rejects(checkBucket(bucket, 'test'), { code: 'CONFIG_INVALID', message: /another region/ });
+  }
+});

@@ -11,6 +11,8 @@ const versioned =
 const permissions =
   'Check the credentials, and allow s3:GetObject and s3:PutObject for the objects and s3:ListBucket for the bucket';
 const otherRegion = 'it is in another region. Correct archive.s3.region';
+/** The second one is for a region that accounts have to enable. */
+const refusalsOfRegion = new Set(['AuthorizationHeaderMalformed', 'IllegalLocationConstraintException']);
 /** Refusals that can end without a change of the configuration: clocks are set, and tokens are renewed. */
 const passingRefusals = new Set(['RequestTimeTooSkewed', 'ExpiredToken', 'TokenRefreshRequired']);
 
@@ -36,7 +38,7 @@ export async function checkBucket(bucket: S3Bucket, client: string): Promise<voi
 function problemIn({ name, $metadata: { httpStatusCode: status } }: S3ServiceException): string | undefined {
   if (status === 501) return withoutConditions;
   if (name === 'NoSuchBucket') return 'it does not exist. Create it, or correct archive.s3.bucket';
-  if (status === 301 || name === 'AuthorizationHeaderMalformed') return otherRegion;
+  if (status === 301 || refusalsOfRegion.has(name)) return otherRegion;
   // A proxy in front of the server may refuse requests too, but without a code of S3.
   const isRefusal = (status === 401 || status === 403) && name !== 'Unknown' && !passingRefusals.has(name);
   return isRefusal ? `its server refuses this node with ${name}. ${permissions}` : undefined;
