@@ -80,3 +80,8 @@ for (const [name, fetch] of Object.entries({ "the platform's fetch": globalThis.
     });
   });
 }
+
+test('a redirect is not followed, and the error says where it leads', async (t) => {
+  const { url } = await serve(t, (_, response) => response.writeHead(308, { location: 'https://a.example/' }).end());
+  await assert.rejects(sendJson(nodeFetch, { ...get, url }, {}), { message: /redirects to https:\/\/a\.example\// });
+});

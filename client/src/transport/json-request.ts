@@ -131,7 +131,8 @@ export async function sendJson(
 
 function resultOf(url: string, response: FetchResponse, text: string): unknown {
   const { ok, status } = response;
-  const hint = unroutedStatuses.includes(status) ? ` ${routeHint}` : '';
+  const target = response.headers.get('location');
+  const hint = target ? ` It redirects to ${target}.` : unroutedStatuses.includes(status) ? ` ${routeHint}` : '';
   let result: { readonly errors?: readonly unknown[] } | null;
   try {
     result = JSON.parse(text);

@@ -58,3 +58,8 @@ test('counts can have leading zeros, as in JavaScript', () => {
     for (const text of texts) assert.equal(matches(source, text), own.test(text), `${source} ${text}`);
   }
 });
+
+test('the refusal of nested counts says that they are multiplied', () => {
+  assert.equal(matches('^(a{1,50}b){1,20}$', 'abab'), true);
+  assert.match(compilePattern('^(a{1,63}b){1,20}$', 100_000).problem, /1,000.* multiplied; found `\{1,20\}`/);
+});

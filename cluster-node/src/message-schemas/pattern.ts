@@ -5,6 +5,8 @@ import { PatternError, type TranslatedPattern, translatePattern } from './patter
 
 /** Maximum length of a pattern in characters. Repetitions can make its program a thousand times as long. */
 const maxLength = 2_000;
+/** The limit of re2js. */
+const expectedCounts = 'expected ascending counts of at most 1,000, where nested counts are multiplied; found';
 /**
  * An alternative that never matches. It keeps re2js from preparing its one-pass engine, which takes up to seconds for a
  * pattern with `^`.
@@ -39,6 +41,7 @@ export function compilePattern(source: string, maxSize: number): Pattern | { rea
   } catch (error) {
     if (!(error instanceof RE2JSException || error instanceof PatternError)) throw error;
     const reason = error.message.replace(/^error parsing regexp: /, '').replace(noMatch, '');
+    if (reason.startsWith('invalid repeat count')) return { problem: reason.replace(/^[^:]+:/, expectedCounts) };
     const isBackreference = /^invalid escape sequence: `?\\(?:[1-9]|k<)/.test(reason);
     return { problem: isBackreference ? 'backreferences are not supported, because they can take very long' : reason };
   }

@@ -4,7 +4,7 @@ import { gatewayCacheHeader } from '@grapevine/shared/contracts/headers.ts';
 /** One directive: a token, then optionally `=` and a token or a quoted string (RFC 9111 section 5.2). */
 const directivePattern = /\s*([!#$%&'*+.^`|~\w-]+)(?:=(?:"((?:[^"\\]|\\.)*)"|([^\s,"]*)))?\s*(?:,|$)/y;
 /** Longer times mean "infinite" (RFC 9111 section 1.2.2). This number is exact in every arithmetic. */
-const longestSeconds = 2 ** 31;
+export const longestSeconds = 2 ** 31;
 
 /** Directives by name in lower case. If a name is repeated, the first one is used. */
 export class CacheDirectives {

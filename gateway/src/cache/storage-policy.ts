@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { type CacheDirectives, responseDirectives } from './cache-control.ts';
+import { type CacheDirectives, longestSeconds, responseDirectives } from './cache-control.ts';
 import { parseHttpDate } from './http-date.ts';
 import type { Sharing, StoragePolicy } from './stored-response.ts';
 
@@ -94,5 +94,5 @@ function expiresAfter({ expires }: IncomingHttpHeaders, dateMs: number, nowMs: n
 function initialAge({ age }: IncomingHttpHeaders, dateMs: number, receivedMs: number, delayMs: number): number {
   const [, statedAge = '0'] = /^\s*(\d+)\s*(?:,|$)/.exec(age ?? '') ?? [];
   const apparent = Math.max(0, (receivedMs - dateMs) / 1_000);
-  return Math.max(apparent, Number(statedAge) + delayMs / 1_000);
+  return Math.max(apparent, Math.min(Number(statedAge), longestSeconds) + delayMs / 1_000);
 }

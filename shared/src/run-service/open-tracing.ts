@@ -28,12 +28,14 @@ export async function openTracing(
   logger: Logger,
 ): Promise<Tracing | undefined> {
   if (endpoint === undefined) return undefined;
-  const [api, sdk, { OTLPTraceExporter }, { resourceFromAttributes }] = await Promise.all([
-    import('@opentelemetry/api'),
-    import('@opentelemetry/sdk-trace'),
-    import('@opentelemetry/exporter-trace-otlp-http'),
-    import('@opentelemetry/resources'),
-  ]);
+  const [api, sdk, { OTLPTraceExporter }, { detectResources, envDetector, resourceFromAttributes }] = await Promise.all(
+    [
+      import('@opentelemetry/api'),
+      import('@opentelemetry/sdk-trace'),
+      import('@opentelemetry/exporter-trace-otlp-http'),
+      import('@opentelemetry/resources'),
+    ],
+  );
   const report = (message: string): void => logger.warn({ reason: message }, 'could not export traces');
   const silent = (): void => {};
   api.diag.setLogger({ error: report, warn: silent, info: silent, debug: silent, verbose: silent });
@@ -43,7 +45,10 @@ export async function openTracing(
     concurrencyLimit: maxExports,
   });
   const provider = new sdk.TracerProvider({
-    resource: resourceFromAttributes({ 'service.name': service.name, 'service.instance.id': service.instance }),
+    // The services of one machine share their environment, so it does not name them.
+    resource: detectResources({ detectors: [envDetector] }).merge(
+      resourceFromAttributes({ 'service.name': service.name, 'service.instance.id': service.instance }),
+    ),
     sampler: new sdk.ParentBasedSampler({ root: new sdk.TraceIdRatioBasedSampler(ratio) }),
     spanProcessors: [
       new sdk.BatchSpanProcessor({

@@ -18,7 +18,7 @@ builder.queryField('failedAttempts', (t) =>
   t.field({
     type: [FailedAttemptType],
     description:
-      'The attempts of a job whose workers sent a stack trace, newest first: the first ten, and the last. Only for callers that may inspect the group.',
+      'The attempts of a job whose workers sent a stack trace, newest first: the first ten, and last attempts up to 20 in all. Only for callers that may inspect the group.',
     args: { group: t.arg.string({ required: true }), id: t.arg.id({ required: true }) },
     extensions: { ...inspectionRules, cost: 10 },
     resolve: async (_root, { group, id }, { cluster, caller }) => {
