@@ -7,8 +7,12 @@ export interface Component {
   readonly version?: string | undefined;
   /** An SPDX expression. */
   readonly license?: string | undefined;
-  /** A library in C, which is no npm package. */
-  readonly isNative?: boolean;
+  /** A native library or a font, which is no npm package. */
+  readonly isGeneric?: boolean;
+  /** Has its licence files. */
+  readonly folder?: string;
+  /** Its licence text, if it has no folder. */
+  readonly notice?: string;
 }
 
 /**
@@ -23,12 +27,12 @@ export function writeBillOfMaterials(dist: string, product: NpmPackage, bundled:
   writeFileSync(join(dist, 'sbom.cdx.json'), `${JSON.stringify(bill, undefined, 2)}\n`);
 }
 
-function componentOf({ name, version, license, isNative }: Component) {
+function componentOf({ name, version, license, isGeneric }: Component) {
   return {
     type: 'library',
     name,
     version,
-    purl: `pkg:${isNative ? 'generic' : 'npm'}/${name.replace('@', '%40')}${version === undefined ? '' : `@${version}`}`,
+    purl: `pkg:${isGeneric ? 'generic' : 'npm'}/${encodeURI(name).replace('@', '%40')}${version === undefined ? '' : `@${version}`}`,
     ...(license !== undefined && { licenses: [{ expression: license }] }),
   };
 }

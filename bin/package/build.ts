@@ -53,10 +53,11 @@ const inKeeper = await bundle({
   platform: 'node',
   shared: 'testing/[name]-[hash].js',
 });
-const bundled = packagesOf([...inPrograms, ...inLibraries, ...inKeeper]);
+const packages = packagesOf([...inPrograms, ...inLibraries, ...inKeeper]);
+const bundled = [...packages.flatMap(prebuiltPartsOf), ...packages];
 writeLicenses(output, bundled);
 const inConsole = packagesOfConsole(join(root, 'bff-web/console/dist'));
-writeBillOfMaterials(output, manifest, [...bundled.flatMap(prebuiltPartsOf), ...bundled, ...inConsole]);
+writeBillOfMaterials(output, manifest, [...bundled, ...inConsole]);
 for (const asset of globSync(assets, { cwd: root })) {
   cpSync(join(root, asset), join(output, asset), { recursive: true });
 }

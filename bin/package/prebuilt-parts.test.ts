@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { writeBillOfMaterials } from './bill-of-materials.ts';
 import { packagesOf } from './bundled-packages.ts';
+import { writeLicenses } from './licenses.ts';
 import { prebuiltPartsOf } from './prebuilt-parts.ts';
 
 const owners = packagesOf(
@@ -26,4 +27,25 @@ test('the bill of materials names what is inside GraphiQL, lmdb and undici', asy
 
 test('an upgrade of GraphiQL cannot keep the old list', () => {
   assert.throws(() => prebuiltPartsOf({ ...owners[0], version: '99.0.0' }), /not 99\.0\.0/);
+});
+
+const page = readFileSync(join(owners[0].folder, 'esm/graphiql.js'), 'latin1');
+
+test("the list has the fonts in GraphiQL's page, and the versions that its workers name", () => {
+  const parts = prebuiltPartsOf(owners[0]);
+  const listed = parts.flatMap(({ name, version }) => [name, `${name.replace('/', '+')}@${version}`]);
+  const found = page.matchAll(/node_modules\/\.pnpm\/([^_/]+)|@font-face\{font-family:([^;]+);/g);
+  const named = new Set(found.map(([, path, font]) => path ?? font));
+  assert.ok(named.has('Roboto') && named.size > 5);
+  assert.deepEqual([...named.difference(new Set(listed))], []);
+});
+
+test('every part has a licence text, and a package without one stops the build', async () => {
+  await using folder = await temporaryFolder();
+  const bare = { name: '@redis/client', version: '1.0.0', folder: folder.path };
+  assert.throws(() => writeLicenses(folder.path, [{ ...bare, name: 'new' }]), /new has no licence file/);
+  writeLicenses(folder.path, [bare, ...owners.flatMap(prebuiltPartsOf)]);
+  const notices = readFileSync(join(folder.path, 'licenses.txt'), 'utf8').split(/\n\n-{80}\n\n/);
+  assert.ok(notices.length > 100);
+  for (const notice of notices) assert.match(notice, /\n.*(permi|redistribut)/i);
 });

@@ -1,89 +1,55 @@
 /** Code of other projects that packages bring in a prebuilt form, so that the bundler does not see its origin. */
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { Component } from './bill-of-materials.ts';
 import type { InstalledPackage } from './bundled-packages.ts';
-
-/** The version of `@graphql-yoga/render-graphiql` that `inGraphiql` describes. */
-const describedGraphiql = '5.24.1';
+import { storedNotices } from './stored-notices.ts';
 
 /**
- * The page of GraphiQL is minified, and names few versions. The others are those of `@graphql-yoga/graphiql` 4.5.0 and
- * of the lock file of GraphQL Yoga's repository, or else the lowest that the dependent package allows.
+ * The version of `@graphql-yoga/render-graphiql` that `notices/graphiql*.txt` describe. Its page is minified, so they
+ * list the packages for browsers that `@graphql-yoga/graphiql` and Monaco depend on. Their versions are those that npm
+ * installs with `--before=2026-05-20T12:00Z`, when GraphQL Yoga renewed its lock file. The fonts name their own.
  */
-const inGraphiql = {
-  '@floating-ui/core': '1.7.3',
-  '@floating-ui/dom': '1.7.4',
-  '@floating-ui/react': '0.26.28',
-  '@floating-ui/react-dom': '2.1.6',
-  '@floating-ui/utils': '0.2.10',
-  '@graphiql/plugin-doc-explorer': '0.4.1',
-  '@graphiql/plugin-explorer': '5.1.1',
-  '@graphiql/plugin-history': '0.4.1',
-  '@graphiql/react': '0.37.2',
-  '@graphiql/toolkit': '0.11.3',
-  '@graphql-tools/url-loader': '9.0.4',
-  '@graphql-yoga/graphiql': '4.5.0',
-  '@headlessui/react': '2.2.9',
-  '@radix-ui/react-dialog': '1.1.15',
-  '@radix-ui/react-dropdown-menu': '2.1.16',
-  '@radix-ui/react-tooltip': '1.2.8',
-  '@radix-ui/react-visually-hidden': '1.2.4',
-  clsx: '1.2.1',
-  dompurify: '3.1.7',
-  entities: '4.4.0',
-  'framer-motion': '12.23.24',
-  'get-value': '3.0.1',
-  graphiql: '5.2.0',
-  'graphiql-explorer': '0.9.0',
-  'graphql-ws': '6.0.6',
-  'json-bigint-patch': '0.0.8',
-  'jsonc-parser': '3.3.1',
-  'linkify-it': '5.0.0',
-  'markdown-it': '14.1.0',
-  marked: '14.0.0',
-  mdurl: '2.0.0',
-  meros: '1.3.2',
-  'punycode.js': '2.3.1',
-  react: '19.2.0',
-  'react-compiler-runtime': '19.1.0-rc.1',
-  'react-dom': '19.2.0',
-  scheduler: '0.27.0',
-  'set-value': '4.1.0',
-  'uc.micro': '2.1.0',
-  zustand: '5.0.8',
-};
-
-/** GraphiQL's workers, with Monaco, name their sources by paths such as `.pnpm/@scope+name@1.2.3_peer@4.5.6/`. */
-const pnpmPath = /node_modules\/\.pnpm\/(@?[^@/]+)@([^_/]+)/g;
+const describedGraphiql = '5.24.1';
 
 /** Returns what is inside `owner`. Throws for a version of GraphiQL whose parts are not recorded. */
 export function prebuiltPartsOf(owner: InstalledPackage): Component[] {
   if (owner.name === '@graphql-yoga/render-graphiql') return graphiqlParts(owner);
   if (owner.name === 'lmdb') return lmdbParts(owner);
-  // As WebAssembly, which does not name its version.
-  if (owner.name === 'undici') return [{ name: 'llhttp', license: 'MIT', isNative: true }];
+  if (owner.name === 'undici') return undiciParts(owner);
   return [];
 }
 
-function graphiqlParts({ name, version, folder }: InstalledPackage): Component[] {
+function graphiqlParts({ name, version }: InstalledPackage): Component[] {
   if (version !== describedGraphiql) {
-    throw new Error(`bin/package/prebuilt-parts.ts lists the parts of ${name} ${describedGraphiql}, not ${version}.`);
+    throw new Error(`bin/package/notices/ lists the parts of ${name} ${describedGraphiql}, not ${version}.`);
   }
-  const paths = readFileSync(join(folder, 'esm/graphiql.js'), 'utf8').matchAll(pnpmPath);
-  const named = [...paths].map(([, part = '', version]) => ({ name: part.replace('+', '/'), version }));
-  return [...named, ...Object.entries(inGraphiql).map(([name, version]) => ({ name, version }))];
+  const partsIn = (file: string, isGeneric: boolean): Component[] =>
+    Array.from(storedNotices(file), ([heading, notice]) => {
+      const [, name = heading, version, license] = /^(.+) (\d\S*) \((.+)\)$/.exec(heading) ?? [];
+      return { name, version, license, notice, isGeneric };
+    });
+  return [...partsIn('graphiql.txt', false), ...partsIn('graphiql-fonts.txt', true)];
+}
+
+/** As WebAssembly, which does not name its version. */
+function undiciParts({ folder }: InstalledPackage): Component[] {
+  const milo = { name: 'milo', license: 'ISC', folder: join(folder, 'lib/milo'), isGeneric: true };
+  return [{ name: 'llhttp', license: 'MIT', isGeneric: true }, milo];
 }
 
 /** The C libraries in lmdb's native code. The package has their sources. */
 function lmdbParts({ folder }: InstalledPackage): Component[] {
-  const versionIn = (header: string): string => {
-    const source = readFileSync(join(folder, 'dependencies', header), 'utf8');
-    const numbers = source.matchAll(/^#define \w+_VERSION_(?:MAJOR|MINOR|PATCH|RELEASE)\s+(\d+)/gm);
-    return [...numbers].map(([, number]) => number).join('.');
+  const partOf = (name: string, license: string, path: string): Component => {
+    const header = join(folder, 'dependencies', path);
+    const numbers = readFileSync(header, 'utf8').matchAll(
+      /^#define \w+_VERSION_(?:MAJOR|MINOR|PATCH|RELEASE)\s+(\d+)/gm,
+    );
+    const version = [...numbers].map(([, number]) => number).join('.');
+    return { name, version, license, folder: dirname(header), isGeneric: true };
   };
   return [
-    { name: 'liblmdb', version: versionIn('lmdb/libraries/liblmdb/lmdb.h'), license: 'OLDAP-2.8', isNative: true },
-    { name: 'lz4', version: versionIn('lz4/lib/lz4.h'), license: 'BSD-2-Clause', isNative: true },
+    partOf('liblmdb', 'OLDAP-2.8', 'lmdb/libraries/liblmdb/lmdb.h'),
+    partOf('lz4', 'BSD-2-Clause', 'lz4/lib/lz4.h'),
   ];
 }
