@@ -131,13 +131,14 @@ export async function sendJson(
 
 function resultOf(url: string, response: FetchResponse, text: string): unknown {
   const { ok, status } = response;
-  const target = response.headers.get('location');
-  const hint = target ? ` It redirects to ${target}.` : unroutedStatuses.includes(status) ? ` ${routeHint}` : '';
+  const hint = unroutedStatuses.includes(status) ? ` ${routeHint}` : '';
   let result: { readonly errors?: readonly unknown[] } | null;
   try {
     result = JSON.parse(text);
   } catch {
-    const message = `${url} responded with status ${status} and without JSON.${hint}`;
+    const target = response.headers.get('location');
+    const advice = target ? ` It redirects to ${target}.` : hint;
+    const message = `${url} responded with status ${status} and without JSON.${advice}`;
     throw new TransportError('no JSON', message, { url, response });
   }
   if (ok) return result;

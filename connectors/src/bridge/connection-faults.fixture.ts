@@ -101,7 +101,7 @@ async function outgoing(stream: TestStream, relay: Relay, beforeEach: () => void
   for (const body of bodies) {
     beforeEach();
     const job = jobOf(body, { topic: stream.topic });
-    await until(`${body} is stored`, () => target.store(job, []).then(() => true));
+    await until(`${body} is stored`, () => target.store(job, [], 'test').then(() => true));
   }
   assert.deepEqual(await stream.bodies(), bodies);
 }
