@@ -136,7 +136,9 @@ function resultOf(url: string, response: FetchResponse, text: string): unknown {
   try {
     result = JSON.parse(text);
   } catch {
-    const message = `${url} responded with status ${status} and without JSON.${hint}`;
+    const target = response.headers.get('location');
+    const advice = target ? ` It redirects to ${target}.` : hint;
+    const message = `${url} responded with status ${status} and without JSON.${advice}`;
     throw new TransportError('no JSON', message, { url, response });
   }
   if (ok) return result;
