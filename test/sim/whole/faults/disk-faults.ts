@@ -44,12 +44,13 @@ export const emptyDisk: Fault = {
   },
 };
 
-/** Any node, even a sole voter, starts with an empty folder at a moment when the others have all that it has. */
+/** A voter, even the only one, starts with an empty folder at a moment when the others have all that it has. */
 export const replacement: Fault = {
   fits: ({ nodes }) => nodes >= 2,
   isAlone: true,
-  async occur({ world, node }) {
+  async occur({ world }) {
     const { nodes, random, story, excuses } = world;
+    const node = world.pick(nodes.filter(({ name, config }) => config.node.queues.voters.includes(name)));
     const sizesOf = () => node.running?.node.replica.flushed.vector;
     if (excuses.had('damage') || excuses.had('wrong rule')) return;
     if (!(await becomes(world, () => haveCopied(nodes, sizesOf())))) return;
