@@ -88,6 +88,28 @@ test('a voter that has started claims nothing before it has heard from all other
   assert.deepEqual([await availableAfterReview(), driver.isAboutToVote], [voters, false]);
 });
 
+test('a voter is not the first owner of a group while requests to it fail, even if no other voter knows', async (t) => {
+  const vote = { requestId: 0, agreed: [], vector: new Map(), isRecovering: false, doubts: [] };
+  let failing: string | undefined;
+  const askVoter = async ({ name }) => (name === failing ? Promise.reject(new Error('refused')) : vote);
+  const { driver } = await startDriver(t, ['node-1', 'node-2', 'node-3'], {
+    members: [record(2), record(3)],
+    askVoter,
+  });
+  const firstOwnersLater = async () => {
+    for (let i = 0; i < 5; i++) {
+      driver.clock.advance(1_000);
+      driver.review();
+      await eventLoopRound();
+    }
+    return new Set(Array.from({ length: 16 }, (_, slot) => driver.firstOwnerOf(slot)));
+  };
+  await until('it has read the records', () => driver.hasStarted);
+  assert.ok((await firstOwnersLater()).has('node-2'));
+  failing = 'node-2';
+  assert.ok(!(await firstOwnersLater()).has('node-2'));
+});
+
 test('a voter that adopts a shorter branch of a forked log learns its records, and reports only what it has', async (t) => {
   const { log, driver } = await startDriver(t, ['node-1']);
   await until('it has read the records', () => !driver.isAboutToVote);

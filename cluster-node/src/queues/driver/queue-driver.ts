@@ -237,7 +237,9 @@ export class QueueDriver implements Stoppable {
   /** Returns the voter that should claim a slot without an owner. From now on, this node watches the other voters. */
   firstOwnerOf(slot: number): string | undefined {
     this.#isWanted = true;
-    return preferredOwner(slot, this.#owners);
+    const owner = preferredOwner(slot, this.#owners);
+    // The other voters may not be watching yet, and so would never share this doubt. A claim makes them watch.
+    return owner !== undefined && this.#voters.standing().doubts.includes(owner) ? undefined : owner;
   }
 
   /** Whether this node reaches enough voters that do not abstain. */
