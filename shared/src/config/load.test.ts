@@ -238,3 +238,12 @@ test('an underscore in a variable stands for the hyphen in a name that exists', 
   assert.equal(config.bridge.routes['orders-eu-2'].redis.password, 'hush');
   assert.equal(checkConfig({ text, environment: { [variable]: '[]' } }).problems[0].place, variable);
 });
+
+test('a subject with an empty part is refused, because all its copies would be dead letters', () => {
+  const problemsOf = (subject) => {
+    const route = { direction: 'out', topics: ['a'], nats: { servers: ['a:4222'], stream: 'A', subject } };
+    return checkConfig({ text: JSON.stringify({ bridge: { routes: { a: route } } }), environment: {} }).problems;
+  };
+  assert.deepEqual(problemsOf('a.{topic}'), []);
+  for (const subject of ['a..{topic}', '.a', '{topic}.']) assert.match(JSON.stringify(problemsOf(subject)), /empty/);
+});

@@ -117,6 +117,7 @@ const outgoing = z
         subject: z
           .string()
           .regex(/^[^\s*>]{1,255}$/, 'expected a subject without spaces and wildcards')
+          .refine((text) => !text.split('.').includes(''), 'expected a subject in which no part is empty')
           .default('{topic}')
           .describe('Subject of the copies. {topic} stands for the topic, with dots instead of slashes.'),
       })
