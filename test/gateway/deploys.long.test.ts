@@ -119,7 +119,7 @@ test('an instance that has restarted at its address must pass a check again', as
   await shop.reaches('sound', 'sound');
   await until('it has an open connection', async () => (await shop.post()) === 'restarted');
   await restarted.stop();
-  await shop.reaches('sound', 'unreachable');
+  await until('its stop is logged', () => shop.changesOf(restarted).some(({ state }) => state === 'unreachable'));
   restarted.isReady = false;
   await restarted.start();
   await shop.reaches('sound', 'starting');
@@ -158,3 +158,18 @@ for (const [cause, ttlSeconds] of [
     await until('the new instance is used', async () => (await shop.post()) === 'new');
   });
 }
+
+test('DNS is asked again when one of several instances stops between two requests', async (t) => {
+  await using dns = await DnsServer.open();
+  const old = await instance(t, 'old');
+  await instance(t, 'other', { host: '127.0.0.2', port: old.port });
+  await instance(t, 'new', { host: '127.0.0.3', port: old.port });
+  Object.assign(dns, { ttlSeconds: 3_600, zone: new Map([['shop.test', ['127.0.0.1', '127.0.0.2']]]) });
+  const instances = { kind: 'dns', name: 'shop.test', port: old.port, servers: [dns.address], intervalMs: 3_600_000 };
+  const shop = await start(t, { shop: { instances, slowStartMs: 0 } });
+  await shop.reaches('sound', 'sound');
+  dns.zone = new Map([['shop.test', ['127.0.0.2', '127.0.0.3']]]);
+  await old.stop();
+  await shop.reaches('unreachable', 'sound');
+  await until('the new instance is used', async () => (await shop.post()) === 'new');
+});

@@ -21,14 +21,15 @@ class OpenResponse extends ListEntry {
   }
 
   get isStalled(): boolean {
-    return !this.context.finished && this.response.writableLength > 0 && this.response.bytesWritten === this.waitedAt;
+    const isUnread = this.response.writableLength > 0 && this.response.bytesWritten === this.waitedAt;
+    return !this.context.finished && (isUnread || this.context.longUpload?.complete === false);
   }
 }
 
 /**
  * Keeps one address from taking all places of a limit with responses that it does not read. Refusing its requests would
  * not do, because it can send all of them before the first one stalls. So its downloads are broken off, but only when
- * another address needs their places.
+ * another address needs their places. The same holds for uploads that have outlasted the timeout of a request.
  */
 export class StalledDownloads {
   readonly #clock: Clock;

@@ -7,7 +7,9 @@ const minBytesPerSecond = 1_000;
  * Whether an incomplete request deserves another period: enough of its body has arrived in the last one, or it is the
  * upstream that does not read, which has its own timeout. Call it once at the end of each period.
  */
-export function keepsUploading({ context, body }: EdgeRequest, periodMs: number): boolean {
+export function keepsUploading(request: EdgeRequest, periodMs: number): boolean {
+  const { context, body } = request;
+  context.longUpload = request;
   const bytes = context.recentBodyBytes;
   context.recentBodyBytes = 0;
   return !context.finished && (bytes >= (minBytesPerSecond * periodMs) / 1_000 || body.isPaused());

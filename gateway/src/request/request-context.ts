@@ -58,6 +58,8 @@ export class RequestContext {
   maxBodyBytes = 0;
   /** Bytes of the body that were read for the upstream since its progress was last checked. */
   recentBodyBytes = 0;
+  /** The request, once its upload has outlasted the timeout. */
+  longUpload: { readonly complete: boolean } | undefined = undefined;
   /** Charges the caller's rate limit with the cost that the upstream reported. */
   chargeCost: ((context: RequestContext, cost: number) => Promise<void>) | undefined = undefined;
   /** What the cache did for the request, on routes with a cache. */

@@ -11,7 +11,8 @@ type ConnectResult = 'accepted' | 'refused' | 'no-reaction';
 export interface HostWatchOptions {
   /** Resolves names; must be the same as for the connections of requests. */
   readonly lookup?: LookupFunction;
-  /** Called when the server accepts connections again. */
+  /** Called when a test finds that the server accepts no connections, and when it accepts them again. */
+  readonly onAway?: () => void;
   readonly onBack?: () => void;
 }
 
@@ -99,7 +100,7 @@ export class HostWatch {
     if (result === 'refused') this.#state = 'refusing';
     // A server whose queue of new connections is full still responds on existing ones.
     else this.#state = result === 'accepted' || this.#heard ? 'present' : 'vanished';
-    if (wasAway && !this.away) this.#options.onBack?.();
+    if (wasAway !== this.away) (wasAway ? this.#options.onBack : this.#options.onAway)?.();
     if (this.vanished) {
       for (const listener of this.#waiting) listener();
       this.#waiting.clear();

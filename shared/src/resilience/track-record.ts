@@ -12,7 +12,7 @@ const shareMemory = { calls: 200, ms: 10_000 };
 /** What a long memory needs besides time: successes in a row to forget failures, and calls for the share. */
 const longMemory = { successes: 5, calls: 50 };
 /** A peer is small, or tiny, beside one that is meant to get over so many times its calls. */
-const sizeGaps = { small: 2, tiny: 16 };
+const sizeGaps = { small: 2, tiny: 8 };
 /** Successes in a row with which a small peer shows that it is better. */
 const proofCalls = 8;
 /**

@@ -4,6 +4,7 @@ import { createServer, request } from 'node:http';
 import { connect } from 'node:http2';
 import { test } from 'node:test';
 import { engines, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { until } from '../../fixtures/until.ts';
 
 const requestTimeoutMs = 2_000;
 
@@ -69,3 +70,26 @@ for (const engine of engines) {
     assert.equal(await status, 200);
   });
 }
+
+test('an address cannot keep all places with uploads that outlast the timeout', async (t) => {
+  const gateway = await startRunningGateway({
+    requestTimeoutMs,
+    ipAccess: { trustedProxies: ['127.0.0.1'] },
+    extraRoutes: [
+      { name: 'files', path: '/file', upstream: 'web', scopes: 'public', maxBodyBytes: 2 ** 40, maxInFlight: 2 },
+    ],
+  });
+  t.after(() => gateway.stop());
+  for (let count = 0; count < 2; count++) {
+    const body = request(`${gateway.url}/file`, { method: 'PUT', headers: { 'x-forwarded-for': '192.0.2.1' } });
+    body.on('error', () => {}).write(Buffer.alloc(100_000));
+    t.after(() => body.destroy());
+    sendSlowly(t, body, 20_000, Infinity);
+  }
+  await until('both uploads have their places', () => gateway.web.started() === 2);
+  await until('another address is admitted', async () => {
+    gateway.clock.advance(1_000);
+    return (await fetch(`${gateway.url}/file`, { headers: { 'x-forwarded-for': '192.0.2.2' } })).status === 200;
+  });
+  await until('one upload has ended', () => gateway.web.aborted() === 1);
+});

@@ -325,3 +325,89 @@ for (const name of ['fails every call', 'hangs', 'takes 1.5 s']) {
       assertAtMost(1, upstream.ejections());
     }));
 }
+
+test('at one request a second, a cold instance has its even share within 90 s', (t) =>
+  afterChange(t, [good], (upstream) => {
+    let calls = 0;
+    upstream.add(() => (++calls <= 20 ? { ms: 2_500 } : good()));
+    upstream.run({ seconds: 70, perSecond: 1 });
+    assertAtMost(20, calls);
+    assertAtMost(40, upstream.run({ seconds: 100, perSecond: 1 }).shares[1]);
+  }));
+
+for (const [weights, most] of [
+  [[1, 0], 0],
+  [[98, 2], 4],
+  [[49, 49, 2], 4],
+]) {
+  const changes = {
+    'the hosts of the large instances are being tested': ({ host }) => Object.assign(host, { doubtful: true }),
+    'the large instances warm up': ({ health }) => health.beginWarmUp(),
+  };
+  for (const [name, change] of Object.entries(changes)) {
+    test(`the weights ${weights} hold while ${name}`, (t) =>
+      afterChange(t, Array(weights.length).fill(good), (upstream) => {
+        upstream.rank(...byWeight(...weights));
+        for (const instance of upstream.instances.slice(0, -1)) change(instance);
+        assertAtMost(upstream.run({ seconds: 5, perSecond: 100 }).shares.at(-1), most);
+      }));
+  }
+}
+
+test('at a service without the path of the check, an instance whose checks hang is not preferred', (t) =>
+  afterChange(t, [good, takes(Infinity)], (upstream) => {
+    const [rejecting, silent] = upstream.instances.map(({ health }) => health);
+    [rejecting.readiness, silent.readiness] = ['unready', 'unknown'];
+    assertAtMost(upstream.run({ ...load, seconds: 10 }).bad, 10);
+  }));
+
+describe('a sticky page that used to work', () => {
+  const afterUse = (t, second, check) => {
+    const use = (upstream) => {
+      upstream.run({ ...load, seconds: 2, shape: (index) => ({ at: index % 2, path: '/report' }) });
+      upstream.behaviours[1] = second;
+      check(upstream);
+    };
+    afterChange(t, [good, good], use, true);
+  };
+  const failsReports = (_random, { path }) => (path === '/report' ? failure : good());
+  const visits = (pages) => ({ ...load, callers: 31, shape: (index) => pages[index % pages.length] });
+  const report = { at: 1, path: '/report' };
+
+  test('moves no client while no other instance has shown that it serves it', (t) =>
+    afterUse(t, failsReports, (upstream) => {
+      upstream.run(visits([report, { at: 0 }, report, { at: 1 }]));
+      assert.equal(upstream.ejections(), 0);
+    }));
+
+  test('ejects the instance at which it fails while another one serves it', (t) =>
+    afterUse(t, failsReports, (upstream) => {
+      upstream.run({ ...visits([report, { ...report, at: 0 }, { at: 1 }]), seconds: 2 });
+      assert.equal(upstream.ejections(), 1);
+    }));
+
+  test('ejects an instance that fails every call, even if the others have no clients', (t) =>
+    afterUse(t, fails(1), (upstream) => {
+      upstream.run({ seconds: 30, perSecond: 1, shape: () => ({ at: 1, outcome: good() }) });
+      upstream.run({ ...visits([report]), seconds: 2 });
+      assert.equal(upstream.ejections(), 1);
+    }));
+});
+
+test('a canary with a tenth of the weight that fails half of its calls is ejected within 30 of them', (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  for (let seed = 1; seed <= 30; seed++) {
+    using upstream = simulateUpstream(t, [fails(0.05), fails(0.5)], seed);
+    upstream.rank(...byWeight(90, 10));
+    for (let calls = 0; upstream.instances[1].health.ejections === 0; assertAtMost(calls, 30)) {
+      calls += upstream.run({ seconds: 1, perSecond: 10, callers: 30 }).shares[1] / 10;
+    }
+  }
+});
+
+test('an instance that warms up gets no more than its share where many requests are open', (t) =>
+  afterChange(t, [takes(400)], (upstream) => {
+    upstream.add(takes(400));
+    upstream.run({ seconds: 24, perSecond: 20 });
+    assertAtMost(upstream.run({ seconds: 6, perSecond: 20 }).shares[1], 52);
+  }));

@@ -22,12 +22,14 @@ const suspicionPenalty = 27;
 /** Limits of what suspicion and slowness take away. The remaining requests show when an instance has recovered. */
 const maxSuspicion = 2;
 const maxSlowness = 16;
-/** An instance that is warming up needs requests to become quick. Its open ones lower its share enough. */
-const maxColdSlowness = 1.5;
+/** An instance that is warming up needs requests to become quick. So many open ones make no difference. */
+const coldLoad = 3;
 /** The suspicion from which the instance with the largest weight gets fewer requests. */
 const yieldsAt = 2 / 3;
 /** A standby is meant to get next to nothing. */
 const standbySize = 1e-9;
+/** An instance with less than this part of the largest weight does not stand in for one that is warming up. */
+const standInShare = 1 / 4;
 
 export function noPeers(isSticky: boolean, slowStartMs: number): Peers {
   const servedKinds = isSticky ? new ServedKinds() : undefined;
@@ -62,20 +64,27 @@ export function chooseInstance<Instance extends Candidate>(
   nowMs: number,
 ): Instance | undefined {
   if (instances.length <= 1) return instances[0];
-  const preferred = lowest(instances, tierOf);
+  const best = lowest(instances, tierOf);
+  const sizeOf = ({ health }: Instance): number => peers.sizes.get(health) ?? 1;
+  // Its host is being tested, which also happens for every quiet long poll. That sends nothing to a canary or standby.
+  const preferred = best.filter(
+    (one) => !one.host.doubtful || best.every((other) => other.host.doubtful || sizeOf(other) < sizeOf(one)),
+  );
   // Before the priority: only another instance can show whether the caller's requests fail everywhere.
-  const untried = lowest(preferred, ({ health }) => {
-    if (!peers.failedCallers.hasFailed(request.caller, health, nowMs)) return 0;
-    const isEven = preferred.every((other) => peers.sizes.get(other.health) === peers.sizes.get(health));
-    return Number(isEven || health.keepsFailingAt(nowMs));
+  const untried = lowest(preferred, (one) => {
+    if (!peers.failedCallers.hasFailed(request.caller, one.health, nowMs)) return 0;
+    return Number(preferred.every((other) => sizeOf(other) === sizeOf(one)) || one.health.keepsFailingAt(nowMs));
   });
   const candidates = lowest(untried, (instance) => rankOf(instance).priority);
   const onTrial = request.isTimed ? candidates.find(({ health }) => health.awaitsTrial) : undefined;
   if (onTrial !== undefined || candidates.length === 1) return onTrial ?? candidates[0];
   const byWeight = chooseByWeight(candidates, rankOf, random, ({ health }, weight, largest) => {
     const suspicion = health.suspicionOf(request.route, nowMs);
+    const ramp = health.rampAt(peers, nowMs);
+    const canStandIn = (other: Instance): boolean =>
+      rankOf(other).weight >= largest * standInShare && other.health.rampAt(peers, nowMs) > ramp;
     // A canary's share is small enough to begin with.
-    const ramped = Math.min(weight, largest * health.rampAt(peers, nowMs));
+    const ramped = ramp < 1 && candidates.some(canStandIn) ? Math.min(weight, largest * ramp) : weight;
     // The others get too few requests to show whether they are better, unless the largest yields before its limit.
     return suspicion >= (weight === largest ? yieldsAt : 1) ? ramped / penaltyFor(suspicion) : ramped;
   });
@@ -90,31 +99,29 @@ export function chooseInstance<Instance extends Candidate>(
 
 /** Returns when an instance is used: only if there is none with a lower number. */
 export function tierOf({ health, host }: Candidate): number {
-  if (health.refuses) return 6;
-  if (host.away) return 5;
+  if (health.refuses) return 5;
+  if (host.away) return 4;
   const isPaused = health.breaker.state !== 'closed' && !health.awaitsTrial;
   // An ejection counts even if all instances fail their checks.
-  if (isPaused && (!health.passesChecks || health.readiness === 'unready')) return 4;
+  if (isPaused && (!health.passesChecks || health.readiness !== 'ready')) return 3;
   // One that has served before is a better last resort than one that is still starting.
-  if (health.readiness === 'unready') return 3;
-  if (isPaused || !health.passesChecks) return 2;
-  // Its host is being tested, which also happens for every quiet long poll.
-  return host.doubtful ? 1 : 0;
+  if (health.readiness !== 'ready') return 2;
+  return isPaused || !health.passesChecks ? 1 : 0;
 }
 
 /** Returns how many times worse `a` is than `b`. Load counts squared, so requests do not pile up where they hang. */
 function costRatio(a: Candidate, b: Candidate, request: JudgedRequest, peers: Peers, nowMs: number): number {
   const { route } = request;
-  const loadCost = (one: Candidate): number => {
-    // A small share has few open requests, which must not attract more.
-    const ramp = one.health.rampAt(peers, nowMs);
-    return (one.loadFor(request) / ramp + 1) ** 2 / ramp;
-  };
+  const [rampA, rampB] = [a.health.rampAt(peers, nowMs), b.health.rampAt(peers, nowMs)];
+  // A small share has few open requests, which must not attract more.
+  const [loadA, loadB] = [a.loadFor(request) / rampA, b.loadFor(request) / rampB];
+  const ignored = a.health.isWarmingUp || b.health.isWarmingUp ? clamp(loadA - loadB, -coldLoad, coldLoad) : 0;
+  const load = ((loadA - Math.max(0, ignored) + 1) / (loadB + Math.min(0, ignored) + 1)) ** 2 * (rampB / rampA);
   const slowness = a.health.recordOf(route).slownessAgainst(b.health.recordOf(route));
   const suspicion = a.health.suspicionOf(route, nowMs) - b.health.suspicionOf(route, nowMs);
-  return (loadCost(a) / loadCost(b)) * clamp(slowness, 1 / slownessLimit(b), slownessLimit(a)) * penaltyFor(suspicion);
+  return load * clamp(slowness, 1 / slownessLimit(b), slownessLimit(a)) * penaltyFor(suspicion);
 }
 
-const slownessLimit = ({ health }: Candidate): number => (health.isWarmingUp ? maxColdSlowness : maxSlowness);
+const slownessLimit = ({ health }: Candidate): number => (health.isWarmingUp ? 1 : maxSlowness);
 const penaltyFor = (suspicion: number): number => suspicionPenalty ** clamp(suspicion, -maxSuspicion, maxSuspicion);
 const clamp = (value: number, least: number, most: number): number => Math.min(most, Math.max(least, value));

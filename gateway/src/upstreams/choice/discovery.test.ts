@@ -16,6 +16,7 @@ function byDns(name: string, server: DnsServer): ReturnType<typeof upstream.pars
   return upstream.parse({ kind: 'dns', name, port: 8080, servers: [server.address] });
 }
 
+const urlsOf = ({ instances }) => instances.list().map(({ url }) => url);
 const named = (upstreams) => Object.entries(upstreams).map(([name, config]) => ({ name, config }));
 
 test('several names are resolved in parallel', async () => {
@@ -28,8 +29,8 @@ test('several names are resolved in parallel', async () => {
   using leases = new DisposableStack();
   const upstreams = { web: byDns('web.test', dns), mobile: byDns('mobile.test', dns) };
   const sources = await new Discovery(log).acquireAll(named(upstreams), leases);
-  assert.deepEqual(sources[0]?.instances.urls(), ['http://127.0.0.1:8080']);
-  assert.deepEqual(sources[1]?.instances.urls(), ['http://127.0.0.2:8080']);
+  assert.deepEqual(urlsOf(sources[0]), ['http://127.0.0.1:8080']);
+  assert.deepEqual(urlsOf(sources[1]), ['http://127.0.0.2:8080']);
 });
 
 test('an invalid file is rejected, whatever the others contain', async () => {
@@ -60,7 +61,7 @@ describe('a list with a link-local address changes nothing', () => {
     await writeFile(`${path}.new`, `127.0.0.2:8080\n${linkLocal}\n`);
     await rename(`${path}.new`, path);
     await until('the list is refused', () => isRefused(lines), 60_000);
-    assert.deepEqual(sources[0]?.instances.urls(), ['http://127.0.0.1:8080']);
+    assert.deepEqual(urlsOf(sources[0]), ['http://127.0.0.1:8080']);
   });
 
   test('in SRV records', async () => {
@@ -73,6 +74,6 @@ describe('a list with a link-local address changes nothing', () => {
     const sources = await new Discovery(log).acquireAll(named({ web }), leases);
     dns.zone = new Map([[name, ['127.0.0.2:8080', linkLocal]]]);
     await until('the list is refused', () => isRefused(lines), 60_000);
-    assert.deepEqual(sources[0]?.instances.urls(), ['http://127.0.0.1:8080']);
+    assert.deepEqual(urlsOf(sources[0]), ['http://127.0.0.1:8080']);
   });
 });

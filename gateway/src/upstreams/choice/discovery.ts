@@ -11,14 +11,14 @@ import type { PeerAddress } from '@grapevine/shared/registry/peer-address.ts';
 import type { PeerRegistry } from '@grapevine/shared/registry/peer-registry.ts';
 import type { Logger } from 'pino';
 import { RefCountedMap, type Reference } from '../../collections/ref-counted.ts';
-import { type Rank, rankByWeight, unranked } from './ranked-choice.ts';
+import { type Rank, rankByWeight } from './ranked-choice.ts';
+
+/** An instance's base URL, with its priority and weight. */
+type Listed = Rank & { readonly url: string };
 
 /** The current instances of an upstream. */
 export interface InstanceSource {
-  /** Base URLs. */
-  urls(): readonly string[];
-  /** Returns the priority and weight of an instance. */
-  rankOf(url: string): Rank;
+  list(): readonly Listed[];
   /** Calls `listener` after every change until the returned function is called. */
   onChange(listener: () => void): () => void;
   readonly refresh?: PeerRegistry['refresh'];
@@ -71,11 +71,7 @@ export class Discovery {
 
 function staticSource(list: Exclude<InstancesConfig, Discovered>): InstanceSource {
   const entries = list.map((entry) => (typeof entry === 'string' ? { url: entry, weight: undefined } : entry));
-  return {
-    urls: () => entries.map(({ url }) => url),
-    rankOf: (url) => rankByWeight(entries.find((entry) => entry.url === url)?.weight),
-    onChange: () => () => {},
-  };
+  return { list: () => entries.map(({ url, weight }) => ({ url, ...rankByWeight(weight) })), onChange: () => () => {} };
 }
 
 async function discover(config: Discovered, logger: Logger): Promise<DiscoveredInstances> {
@@ -93,7 +89,7 @@ class DiscoveredInstances implements InstanceSource {
   readonly #scheme: string;
   readonly #logger: Logger;
   readonly #listeners = new Set<() => void>();
-  #ranks: ReadonlyMap<string, Rank> = new Map();
+  #list: readonly Listed[] = [];
 
   constructor(registry: PeerRegistry, scheme: string, logger: Logger) {
     this.#registry = registry;
@@ -103,12 +99,8 @@ class DiscoveredInstances implements InstanceSource {
     registry.onChange((peers) => this.#update(peers));
   }
 
-  urls(): readonly string[] {
-    return [...this.#ranks.keys()];
-  }
-
-  rankOf(url: string): Rank {
-    return this.#ranks.get(url) ?? unranked;
+  list(): readonly Listed[] {
+    return this.#list;
   }
 
   onChange(listener: () => void): () => void {
@@ -131,12 +123,7 @@ class DiscoveredInstances implements InstanceSource {
       this.#logger.error({ reason }, 'cannot use the instances that were found; the previous ones remain in use');
       return;
     }
-    this.#ranks = new Map(
-      peers.map((peer) => {
-        const { priority, weight } = { ...rankByWeight(peer.weight), ...peer };
-        return [urlOf(peer, this.#scheme), { priority, weight }];
-      }),
-    );
+    this.#list = peers.map((peer) => ({ url: urlOf(peer, this.#scheme), ...rankByWeight(peer.weight), ...peer }));
     for (const listener of this.#listeners) listener();
   }
 }

@@ -21,7 +21,7 @@ function instance(t, name, { healthy = true, isTested = false }) {
 /** Returns the names of the instances that get some of many requests. */
 async function chosenOf(...instances) {
   const group = new UpstreamGroup('service', config, { clock: systemClock, random: new SeededRandom(1) });
-  group.setInstances(instances, new Map());
+  group.setInstances(instances, []);
   const responses = await Promise.all(Array.from({ length: 20 }, () => group.send({ tried: [], options: {} })));
   return [...new Set(responses.map(({ name }) => name))];
 }
@@ -48,7 +48,7 @@ test('the client gets the error of a running instance, even if the retries reach
   });
   const dead = [1, 2].map(() => sending(() => Promise.reject(unreachable()), { healthy: false }));
   const group = new UpstreamGroup('service', config, { clock: systemClock, random: new SeededRandom(1) });
-  group.setInstances([sending(async () => noQuorum, {}), ...dead], new Map());
+  group.setInstances([sending(async () => noQuorum, {}), ...dead], []);
   const exchange = { tried: [], options: { method: 'GET', deadlineMs: Infinity } };
   assert.equal(await group.send(exchange), noQuorum);
   assert.equal(exchange.tried.length, 3);
@@ -65,7 +65,7 @@ test('a hedge that reaches no instance does not hide the error of the first atte
   const group = new UpstreamGroup('service', config, { clock: systemClock, random: new SeededRandom(1) });
   group.setInstances(
     [1, 2, 3].map(() => ({ ...instance(t, '', {}), send })),
-    new Map(),
+    [],
   );
   const options = { method: 'GET', deadlineMs: Infinity, hedgeAfterMs: 1 };
   assert.equal(await group.send({ tried: [], options, cancelOthers() {} }), noQuorum);
@@ -81,9 +81,25 @@ test('a request that no instance takes is refused once, and uses up no retries',
     [full, 'OVERLOADED', { instanceId: 'full' }],
   ]) {
     const group = new UpstreamGroup('service', config, { clock: systemClock, random: new SeededRandom(1) });
-    group.setInstances([only], new Map());
+    group.setInstances([only], []);
     await assert.rejects(group.send({ tried: [], options: { affinity, deadlineMs: Infinity } }), { code });
     assert.deepEqual(group.counts, { retries: 0, hedges: 0, withheld: 0 }, code);
   }
   assert.equal(broken.health.breaker.window.refused, 1);
 });
+
+for (const [own, other] of [
+  ['unknown', 'ready'],
+  ['unready', 'unknown'],
+]) {
+  test(`a cookie keeps its client at an instance that is ${own}, beside one that is ${other}`, async (t) => {
+    const instances = [own, other].map((readiness) => {
+      const one = { ...instance(t, readiness, {}), id: readiness };
+      one.health.readiness = readiness;
+      return one;
+    });
+    const group = new UpstreamGroup('service', config, { clock: systemClock, random: new SeededRandom(1) }, 'cookie');
+    group.setInstances(instances, []);
+    assert.equal((await group.send({ tried: [], options: { affinity: { instanceId: own } } })).name, own);
+  });
+}

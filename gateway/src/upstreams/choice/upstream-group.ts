@@ -70,10 +70,10 @@ export class UpstreamGroup {
     return this.#instances;
   }
 
-  /** Replaces the instances, after they were discovered. */
-  setInstances(instances: readonly UpstreamInstance[], ranks: ReadonlyMap<UpstreamInstance, Rank>): void {
+  /** Replaces the instances, after they were discovered. `ranks` has the same order. */
+  setInstances(instances: readonly UpstreamInstance[], ranks: readonly Rank[]): void {
     this.#instances = instances;
-    this.#ranks = ranks;
+    this.#ranks = new Map(instances.map((instance, index) => [instance, ranks[index] ?? unranked]));
     setPeers(instances, this.#choice);
   }
 
@@ -83,6 +83,8 @@ export class UpstreamGroup {
    */
   async send(exchange: Exchange): Promise<UpstreamResponse> {
     this.#budget.deposit();
+    // An unreachable instance may have been replaced, and all others with it.
+    if (this.instances.some(({ host }) => host.away)) void this.#options.refresh?.();
     /** An instance's own error, such as `NO_QUORUM`, tells the client more than that another one is unreachable. */
     let earlier: UpstreamResponse | undefined;
     for (;;) {
@@ -97,7 +99,9 @@ export class UpstreamGroup {
         if ('cancel' in response.body) response.body.cancel();
         else earlier = response;
       } catch (error) {
-        if (instance.host.away) await this.#refresh(exchange);
+        const refreshing = instance.host.away ? this.#options.refresh?.() : undefined;
+        if (refreshing !== undefined && exchange.tried.length === this.#options.retry.attempts - 1)
+          await Promise.race([refreshing, delay(refreshMs, undefined, { ref: false })]);
         retryTarget = this.#retryTarget(exchange, { error });
         if (retryTarget === 'none' && earlier !== undefined && error instanceof RequestNotSent) return earlier;
         if (retryTarget === 'none') throw error;
@@ -107,13 +111,6 @@ export class UpstreamGroup {
       const { body } = exchange.options;
       if (body instanceof StreamedBody && body.errored !== null) throw body.errored;
     }
-  }
-
-  /** An unreachable instance may have been replaced, and all others with it. */
-  async #refresh({ tried }: Exchange): Promise<void> {
-    const refreshing = this.#options.refresh?.();
-    if (refreshing === undefined || tried.length !== this.#options.retry.attempts - 1) return;
-    await Promise.race([refreshing, delay(refreshMs, undefined, { ref: false })]);
   }
 
   /** Rejects like `UpstreamInstance.send`. */
@@ -192,12 +189,11 @@ export class UpstreamGroup {
   /** Returns the instance to which the request is tied, among the best that can be reached. */
   #stickyInstance({ options: { affinity } }: Exchange): UpstreamInstance | undefined {
     if (affinity === undefined) return undefined;
+    const reachable = admitted(this.instances).filter(({ host, health }) => !host.away && !health.refuses);
     // A cookie shows that its instance has served, even if this process has not checked it yet.
-    const instances = 'instanceId' in affinity ? this.instances : admitted(this.instances);
-    const reachable = instances.filter(({ host, health }) => !host.away && !health.refuses);
-    // A test of its host moves no client.
-    const best = lowest(reachable, (instance) => Math.max(1, tierOf(instance)));
-    return instanceFor(affinity, best, this.#choice.rankOf);
+    const isUnchecked = ({ health }: UpstreamInstance): boolean => health.readiness === 'unknown' && health.isInUse;
+    const unchecked = 'instanceId' in affinity ? this.instances.filter(isUnchecked) : [];
+    return instanceFor(affinity, [...lowest(reachable, tierOf), ...unchecked], this.#choice.rankOf);
   }
 
   /**

@@ -50,15 +50,7 @@ export class UpstreamPool implements Disposable {
         const speaksHttp2 = http2Upstreams.includes(nameInRoutes) || (probe !== 'none' && 'grpc' in probe);
         const hasMutualTls = tlsUpstreams.includes(nameInRoutes);
         const identity = isBff ? ports.identityFor(cell) : undefined;
-        const ofInstances: FleetOptions = {
-          ...common,
-          healthCheck,
-          ejection,
-          probe,
-          speaksHttp2,
-          hasMutualTls,
-          identity,
-        };
+        const ofInstances = { ...common, healthCheck, ejection, probe, speaksHttp2, hasMutualTls, identity } as const;
         this.#trackSource(instances, group, ofInstances, fleet);
         return [name, group];
       }),
@@ -71,9 +63,9 @@ export class UpstreamPool implements Disposable {
     const update = (): void => {
       const previous = acquired;
       acquired = new DisposableStack();
-      const urls = source.urls();
-      const instances = urls.map((url) => acquired.use(fleet.acquire(group.name, url, options)).value);
-      group.setInstances(instances, new Map(instances.map((instance, i) => [instance, source.rankOf(urls[i] ?? '')])));
+      const listed = source.list();
+      const instances = listed.map(({ url }) => acquired.use(fleet.acquire(group.name, url, options)).value);
+      group.setInstances(instances, listed);
       // Released after the new references were acquired, so that instances in both lists stay open.
       previous.dispose();
     };

@@ -72,6 +72,8 @@ const maxEjectionMs = 30_000;
 const callersToEject = ({ peers }: Call): number => (peers.isPredictable ? 3 : 1);
 /** So many failures in a row overrule stated weights for a while, which grows with each further one. */
 const failingRow = { failures: 4, ms: 500, growth: 8 };
+/** After so many failures in a row, the clients of a sticky instance have nothing to lose by a move. */
+const servesNobodyAfter = 10;
 /** Reloads can rename routes without end. */
 const maxRoutes = 1_024;
 
@@ -222,7 +224,8 @@ export class InstanceHealth implements Disposable {
     if (this.#warmUp !== undefined) this.#warmUp.calls++;
     if (call.isLate) return;
     this.#failuresInARow = 0;
-    if (nowMs - call.startedMs < hangsMs && !this.#isOverdue(call, nowMs)) call.peers.servedKinds?.add(call.request);
+    const { servedKinds } = call.peers;
+    if (nowMs - call.startedMs < hangsMs && !this.#isOverdue(call, nowMs)) servedKinds?.served(call.request, this);
     // A caller who can aim could otherwise alternate between good and bad requests, and count as several.
     if (!call.peers.isPredictable) call.peers.failedCallers.succeeded(caller);
     this.#beginProbation(call, nowMs);
@@ -320,11 +323,12 @@ export class InstanceHealth implements Disposable {
   /** Counts a failed or late call against the other instances, and ejects this one if it is much worse. */
   #compare(call: Call, nowMs: number): void {
     const { route, caller } = call.request;
-    const { failedCallers, sizes } = call.peers;
+    const { failedCallers, servedKinds, sizes } = call.peers;
     this.#failuresInARow++;
     this.#failedMs = nowMs;
-    if (call.peers.servedKinds?.has(call.request) === false) return;
     if (this.breaker.state === 'open' || failedCallers.hasFailed(caller, this, nowMs)) return;
+    const served = servedKinds?.failed(call.request, this);
+    if (served === 'never' || (served === 'earlier' && this.#failuresInARow < servesNobodyAfter)) return;
     failedCallers.failed(caller, this, nowMs);
     if (!this.#beginProbation(call, nowMs) && this.#record.isCleanAt(nowMs)) this.#ejectionsInARow = 0;
     const others = this.#othersIn(call);

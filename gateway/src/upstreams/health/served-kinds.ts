@@ -6,18 +6,26 @@ type Request = Readonly<Record<'route' | 'method' | 'path', string>>;
 
 /**
  * The kinds of requests that an upstream has served in time. Sticky instances have different users with different
- * requests, so only the failure of such a request says anything about an instance.
+ * requests, so a failure only shows that an instance is worse if another one serves a like request.
  */
 export class ServedKinds {
-  readonly #kinds = new Set<string>();
+  /** The successes of each kind. Each instance has seen its own, and all before its last failure. */
+  readonly #kinds = new Map<string, { served: number; readonly seen: WeakMap<object, number> }>();
 
-  add(request: Request): void {
+  served(request: Request, instance: object): void {
     if (this.#kinds.size >= maxKinds) this.#kinds.clear();
-    this.#kinds.add(kindOf(request));
+    const kind = this.#kinds.getOrInsertComputed(kindOf(request), () => ({ served: 0, seen: new WeakMap() }));
+    kind.served++;
+    kind.seen.set(instance, (kind.seen.get(instance) ?? 0) + 1);
   }
 
-  has(request: Request): boolean {
-    return this.#kinds.has(kindOf(request));
+  /** Returns whether another instance has served a like request since this one last failed it, or else ever. */
+  failed(request: Request, instance: object): 'elsewhere' | 'earlier' | 'never' {
+    const kind = this.#kinds.get(kindOf(request));
+    if (kind === undefined) return 'never';
+    const seen = kind.seen.get(instance) ?? 0;
+    kind.seen.set(instance, kind.served);
+    return kind.served > seen ? 'elsewhere' : 'earlier';
   }
 }
 

@@ -134,7 +134,8 @@ export class UpstreamInstance implements AttemptOwner {
     this.#load = load;
     this.url = url;
     this.id = hash('sha256', new URL(url).origin).slice(0, 16);
-    this.host = new HostWatch(url, { lookup: guardedLookup, onBack: () => this.#restarted() });
+    const onAway = (): void => this.logState();
+    this.host = new HostWatch(url, { lookup: guardedLookup, onAway, onBack: () => this.#restarted() });
     this.#options = options;
     this.#clock = clock;
     this.idleTimeouts = idleTimeouts;
@@ -308,17 +309,17 @@ export class UpstreamInstance implements AttemptOwner {
     // After a start, thousands of clients may connect before the next health check.
     if (response.body instanceof Duplex) this.links?.learnFrom(response.headers);
     const status = outcomeOf(response);
-    if (status < 500 && hasFailedInside(response)) this.#failed(call, false);
+    if (status < 500 && hasFailedInside(response)) void this.#failed(call, false);
     else if (status < 500 || isPartialFailure(response)) this.health.succeeded(call, nowMs);
     else if (isStatusCausedByClient(status, request, nowMs)) this.health.abandoned(call, nowMs);
-    else this.#failed(call, true);
+    else void this.#failed(call, true);
     this.logState();
   }
 
   #onError(error: Error, request: ExchangeOptions, call: Call): void {
     if (error instanceof RequestNotSent) this.host.refused();
     if (isErrorCausedByClient(error, request)) this.health.abandoned(call, this.#clock.monotonicMs());
-    else this.#failed(call, true);
+    else void this.#failed(call, true);
     this.logState();
   }
 
@@ -326,14 +327,9 @@ export class UpstreamInstance implements AttemptOwner {
    * `mayBreak` is false for errors inside a response. An instance that still explains its errors is better than a
    * refusal: while the nodes are down, bff-web also serves the console.
    */
-  #failed(call: Call, mayBreak: boolean): void {
+  async #failed(call: Call, mayBreak: boolean): Promise<void> {
     if (!this.health.failed(call, this.#clock.monotonicMs())) return;
-    if (this.host.away || !mayBreak) this.health.confirm(mayBreak);
-    else void this.#confirmByCheck();
-  }
-
-  async #confirmByCheck(): Promise<void> {
-    this.health.confirm(await this.isBroken());
+    this.health.confirm(mayBreak && (this.host.away || (await this.isBroken())));
     this.logState();
   }
 }
