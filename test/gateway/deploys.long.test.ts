@@ -173,3 +173,9 @@ test('DNS is asked again when one of several instances stops between two request
   await shop.reaches('unreachable', 'sound');
   await until('the new instance is used', async () => (await shop.post()) === 'new');
 });
+
+test('an instance that refuses its checks is unreachable, even without requests', async (t) => {
+  const running = await instance(t, 'running');
+  const shop = await start(t, { shop: [running.url, `http://127.0.0.1:${await lastingPort()}`] });
+  await shop.reaches('sound', 'unreachable');
+});

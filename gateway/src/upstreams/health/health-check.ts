@@ -208,6 +208,7 @@ export class HealthCheck {
       return response.status < 400 ? 'passed' : 'rejected';
     } catch (error) {
       if (error instanceof RequestNotSent && !this.#areRare) this.#instance.health.stopped();
+      if (error instanceof RequestNotSent && identity === undefined) this.#instance.host.suspect();
       // The gateway does not accept the certificate of the instance.
       const isDistrust = error instanceof GrapevineError && error.code === 'INTERNAL_AUTH_FAILED';
       this.#instance.distrust = isDistrust ? error.message : undefined;
