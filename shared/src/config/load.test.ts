@@ -241,7 +241,7 @@ test('an underscore in a variable stands for the hyphen in a name that exists', 
 
 test('a subject with an empty part is refused, because all its copies would be dead letters', () => {
   const problemsOf = (subject) => {
-    const route = { direction: 'out', topics: ['a'], nats: { servers: ['a:4222'], stream: 'A', subject } };
+    const route = { direction: 'out', topics: ['a'], nats: { servers: ['nats://a'], stream: 'A', subject } };
     return checkConfig({ text: JSON.stringify({ bridge: { routes: { a: route } } }), environment: {} }).problems;
   };
   assert.deepEqual(problemsOf('a.{topic}'), []);

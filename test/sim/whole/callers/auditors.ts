@@ -25,7 +25,7 @@ export const auditors: StartActivity = (world, ledger) => {
     (kind === 'lost' && !excuses.had('lost disk'));
   let state: AuditState | undefined;
   const audit = async (): Promise<void> => {
-    const report = await world.call('audit', () => runAudit(source, { state }, ports));
+    const report = await world.call('audit', () => runAudit(source, { state, nowMs: time.nowMs }, ports));
     if (report === 'failed') return;
     state = report.state;
     const found = report.findings.find(isAccusation);

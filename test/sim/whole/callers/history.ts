@@ -6,8 +6,8 @@ import { erase, readBack } from './messages.ts';
 import { publish, recentIn } from './publish.ts';
 
 /**
- * An import of many messages, or of large ones. Only complete blocks of 256 entries are archived and pruned, and indexes
- * go to disk after 4,096. The ledger follows one message of each batch, and a room gets another.
+ * An import of many messages, or of large ones. Only complete blocks of 256 entries are archived and pruned, and
+ * indexes go to disk after 4,096. The ledger follows one message of each batch, and a room gets another.
  */
 export const history: StartActivity = (world, ledger) => {
   const { random } = world;

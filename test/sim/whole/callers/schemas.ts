@@ -41,7 +41,7 @@ const order = {
 };
 const mistakes = [{ code: 'de' }, { mail: 'ada' }, { tags: ['tea', 'tea'] }, { pay: {} }, { name: '?' }, { other: 1 }];
 
-/** An operator widens a schema again and again. It "applies at each node when it arrives there", and in the end at all. */
+/** An operator widens a schema again and again. In the end, its last version applies at every node. */
 export const schemas: StartActivity = (world) => {
   const { story } = world;
   const acks = Math.min(2, world.nodes.length);

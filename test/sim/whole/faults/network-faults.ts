@@ -17,7 +17,7 @@ export const partition: Fault = {
   },
 };
 
-/** Some packets are lost, some datagrams come twice, and some packets are so late that their requests have been repeated. */
+/** Some packets are lost, some come twice, and some so late that their requests have been repeated. */
 export const badNetwork: Fault = {
   async occur(occurrence) {
     const { random, datagrams } = occurrence.world;
