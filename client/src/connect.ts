@@ -42,13 +42,19 @@ import { readProof } from './reading/proofs.ts';
 import { documents } from './documents/documents.ts';
 import { Audit, type AuditNode, type LogHead } from './audit.ts';
 import type { Session, SignInOptions, SignOutOptions } from './transport/cookie-session.ts';
-import { type Copies, type PublishAllOptions, type Published, publishDrafts } from './publishing/publishing.ts';
+import {
+  itemError,
+  type Copies,
+  type PublishAllOptions,
+  type Published,
+  publishDrafts,
+} from './publishing/publishing.ts';
 import { publishDraftIf, updateKey } from './publishing/conditional.ts';
 import type { Job } from './queues/job.ts';
 import { Publisher } from './publishing/publisher.ts';
 import type { Topics } from './reading/selection.ts';
 import { type FoundMessage, messageIn } from './reading/by-id.ts';
-import { errorFrom, type GrapevineError } from './client-error.ts';
+import type { GrapevineError } from './client-error.ts';
 import { JobWatcher } from './queues/job-watcher.ts';
 import { type SocketSource, Streams } from './transport/streams.ts';
 import type { Transports } from './presence/resubscribe.ts';
@@ -346,9 +352,7 @@ export class Grapevine {
     );
     const results = await publishDrafts(this.#api, drafts, rest, { signal, retryForMs });
     return results.map((result) =>
-      result.id === undefined
-        ? { error: errorFrom(result.error, 'The message was refused.') }
-        : { id: result.id, idMayChange: result.idMayChange },
+      result.id === undefined ? { error: itemError(result.error) } : { id: result.id, idMayChange: result.idMayChange },
     );
   }
 

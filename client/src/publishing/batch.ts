@@ -1,4 +1,4 @@
-import { errorFrom, type GrapevineError } from '../client-error.ts';
+import type { GrapevineError } from '../client-error.ts';
 import type { Draft } from '../message.ts';
 import type { Api, Call, Start } from '../transport/api.ts';
 import { endsWithin } from '../transport/ends-within.ts';
@@ -7,7 +7,7 @@ import { pause, reasonOf, retryForMs } from '../transport/retry.ts';
 import { uncompressed } from '../transport/uncompressed.ts';
 import { whenAborted } from '../transport/when-aborted.ts';
 import { FullTopics } from './full-topics.ts';
-import { charactersPerRequest, itemsPerRequest, type Published, resultsIn } from './publishing.ts';
+import { charactersPerRequest, itemError, itemsPerRequest, type Published, resultsIn } from './publishing.ts';
 
 /**
  * How long a batch keeps its order while a subscription to some of its topics finds its start, in milliseconds. That
@@ -129,20 +129,15 @@ export class Batch {
       await this.#api.call(call, { signal: stop.signal, retryForMs });
     } catch (error) {
       if (stop.signal.aborted) return;
-      if (isTooLarge(error) && sent.length > 1) return this.#requestHalves(sent);
+      // An operator or a proxy on the way may have set a lower limit than the default.
+      if (isTooLarge(error) && sent.length > 1) {
+        const half = Math.ceil(sent.length / 2);
+        await this.#request(sent.slice(0, half));
+        return this.#request(sent.slice(half));
+      }
       if (!isTooLarge(error) && error !== messageError) throw error;
       for (const publish of this.#stillOpen(sent)) this.#fail(publish, error);
     }
-  }
-
-  /**
-   * Sends the calls in two requests, after one was too large: an operator or a proxy on the way may have set a lower
-   * limit than the default.
-   */
-  async #requestHalves(publishes: readonly Publish[]): Promise<void> {
-    const half = Math.ceil(publishes.length / 2);
-    await this.#request(publishes.slice(0, half));
-    await this.#request(publishes.slice(half));
   }
 
   /**
@@ -161,7 +156,7 @@ export class Batch {
         publish.resolve({ id: result.id, heldBy: result.heldBy, idMayChange: result.idMayChange });
         continue;
       }
-      const error = errorFrom(result?.error, 'The response has no result.');
+      const error = itemError(result?.error);
       if (error.code === 'FORBIDDEN' && mayRenew) unfinished = error;
       else if (error.code === 'QUEUE_FULL') full.push([publish, error]);
       else if (error.retryable) unfinished ??= error;

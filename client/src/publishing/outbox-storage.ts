@@ -41,14 +41,10 @@ function run<Result>(
       const database = opening.result;
       const transaction = database.transaction(store, mode, { durability: 'strict' });
       const made = request(transaction.objectStore(store));
-      transaction.oncomplete = () => {
-        database.close();
-        resolve(made.result);
-      };
-      transaction.onabort = () => {
-        database.close();
-        reject(transaction.error);
-      };
+      transaction.oncomplete = () => resolve(made.result);
+      transaction.onabort = () => reject(transaction.error);
+      // This takes effect when the transaction has ended.
+      database.close();
     };
   });
 }

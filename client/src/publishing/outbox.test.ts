@@ -78,3 +78,53 @@ test('an outbox keeps its order if the clock is set back between two starts', as
   await pass(1);
   assert.deepEqual(gateway.stored, ['ada: 0', 'ada: 1', 'ada: 2']);
 });
+
+test('an outbox refuses a body that no cluster accepts at once, also offline, and does not store it', async (t) => {
+  const { clientWith, pass } = startGateway(t);
+  const [storage, told] = [memoryStorage(), []];
+  const outbox = clientWith({ token: 'api-key' }).outbox({ storage, onRefused: ({ error }) => told.push(error.code) });
+  outbox.close();
+  outbox.watch(({ state }) => told.push(state));
+  await outbox.publish('room', 'x'.repeat(2 ** 20 + 1));
+  await pass(1);
+  assert.deepEqual([told, await storage.getAllKeys()], [['PAYLOAD_TOO_LARGE', 'refused'], []]);
+  await outbox.publish('room', 'x'.repeat(2 ** 20));
+  assert.equal(await outbox.size(), 1);
+});
+
+/** Stores a, b and c, and starts an outbox whose storage returns `read(text)` for b. */
+async function outboxReading(t, read) {
+  const { gateway, clientWith, pass } = startGateway(t);
+  const [memory, refused] = [memoryStorage(), []];
+  const offline = clientWith({ token: jwt('ada') }).outbox({ storage: memory });
+  offline.close();
+  for (const letter of 'abc') await offline.publish('room', letter, { idempotencyKey: `key/${letter}` });
+  const getItem = async (key) => (key.endsWith('/b') ? read(await memory.getItem(key)) : memory.getItem(key));
+  const onRefused = ({ idempotencyKey, error }) => void refused.push(`${idempotencyKey} ${error.code}`);
+  const outbox = clientWith({ token: jwt('ada') }).outbox({ storage: { ...memory, getItem }, onRefused });
+  return { gateway, pass, outbox, refused };
+}
+
+for (const [what, read] of Object.entries({
+  'cannot be read': () => Promise.reject(new Error('The row is too large.')),
+  'is cut off': (text) => text.slice(0, 9),
+  'is no message': () => 'null',
+})) {
+  test(`an outbox gets past an item that ${what}`, async (t) => {
+    const { gateway, pass, outbox, refused } = await outboxReading(t, read);
+    assert.deepEqual(
+      (await outbox.waiting()).map(({ body }) => body),
+      ['a', '', 'c'],
+    );
+    await pass(60);
+    assert.deepEqual([gateway.stored, refused, await outbox.size()], [['ada: a', 'ada: c'], ['key/b DATA_DAMAGED'], 0]);
+  });
+}
+
+test('an outbox loses nothing and keeps its order if its storage fails briefly', async (t) => {
+  let failures = 4;
+  const read = (text) => (failures-- > 0 ? Promise.reject(new Error('The database is locked.')) : text);
+  const { gateway, pass, refused } = await outboxReading(t, read);
+  await pass(60);
+  assert.deepEqual([gateway.stored, refused], [['ada: a', 'ada: b', 'ada: c'], []]);
+});

@@ -1,4 +1,4 @@
-import { errorFrom, GrapevineError } from '../client-error.ts';
+import { GrapevineError } from '../client-error.ts';
 import type { BodyFor } from '../declared-types.ts';
 import { type Draft, type PublishOptions, readDraft, type UnsentMessage, unsentFrom } from '../message.ts';
 import type { Api } from '../transport/api.ts';
@@ -8,9 +8,12 @@ import { isBriefAttempt, pause, pauseMs } from '../transport/retry.ts';
 import { whenAwake } from '../transport/waking.ts';
 import { FullTopics } from './full-topics.ts';
 import { defaultStorage, type OutboxStorage } from './outbox-storage.ts';
-import { charactersPerRequest, itemsPerRequest, publishDrafts } from './publishing.ts';
+import { charactersPerRequest, itemError, itemsPerRequest, publishDrafts } from './publishing.ts';
 
-/** A message that the cluster refused for good, and why. */
+/**
+ * A message that can never be sent, and why. If the storage cannot read it any more, the code is `DATA_DAMAGED`, and
+ * `topic` and `body` are empty.
+ */
 export interface RefusedMessage {
   readonly topic: string;
   readonly body: string;
@@ -50,6 +53,11 @@ const placePattern = /^\d{16}[@/]/;
  */
 const firstTokenMs = 1_000;
 
+/** No cluster accepts a body of more characters, and Android's storage could write a larger item but not read it. */
+const maxBodyLength = 2 ** 20;
+/** Attempts to read an item, with growing pauses, before it counts as lost. A storage can fail for a moment. */
+const maxReads = 8;
+
 interface Stored {
   readonly key: string;
   readonly draft: Draft;
@@ -77,6 +85,7 @@ export class Outbox {
   /** Ends the wait for room after `QUEUE_FULL`. */
   #waiting: AbortController | undefined;
   #lastPlace = 0;
+  #failedReads = 0;
   /** Resolves when all calls of `publish` so far have ended. */
   #storing: Promise<void> | undefined;
   #sending: Promise<void> | undefined;
@@ -112,16 +121,22 @@ export class Outbox {
   }
 
   /**
-   * The messages that wait to be sent, oldest first, including those of other tabs.
+   * The messages that wait to be sent, oldest first, including those of other tabs. One that the storage cannot read
+   * has an empty `topic` and `body`.
    *
    * @example
    * for (const { topic, body } of await outbox.waiting()) show({ topic, body });
    */
   async waiting(): Promise<readonly UnsentMessage[]> {
-    const texts = await Promise.all((await this.#keys()).map((key) => this.#storage.getItem(key)));
-    return Promise.all(
-      texts.filter((text) => text !== null).map(async (text) => unsentFrom(await this.#plain(JSON.parse(text)))),
-    );
+    const read = async (key: string): Promise<UnsentMessage | []> => {
+      try {
+        const text = await this.#storage.getItem(key);
+        return text === null ? [] : unsentFrom(await this.#plain(JSON.parse(text)));
+      } catch {
+        return unsentFrom(unreadable(key));
+      }
+    };
+    return (await Promise.all((await this.#keys()).map(read))).flat();
   }
 
   /**
@@ -178,7 +193,11 @@ export class Outbox {
     await this.#learnUser();
     const plain = await this.#plain(draft);
     // The key at the end tells apart what two tabs store in the same moment.
-    await this.#storage.setItem(`${prefix}${place}${this.#author}/${draft.idempotencyKey}`, JSON.stringify(draft));
+    const key = `${prefix}${place}${this.#author}/${draft.idempotencyKey}`;
+    if (draft.body.length > maxBodyLength) {
+      return this.#remove(key, draft, new GrapevineError('PAYLOAD_TOO_LARGE', 'The message is too large.'));
+    }
+    await this.#storage.setItem(key, JSON.stringify(draft));
     this.#report('waiting', plain);
     void this.#send();
   }
@@ -241,17 +260,10 @@ export class Outbox {
     let failure: GrapevineError | undefined;
     for (const [i, { key, draft }] of stored.entries()) {
       const { id, error } = results[i] ?? {};
-      if (id === undefined && error?.retryable !== false) {
-        const reason = errorFrom(error, 'The message could not be sent.');
-        if (reason.code === 'QUEUE_FULL') this.#full.add(draft.topic, reason);
-        else failure = reason;
-        continue;
-      }
-      const refusal = error && errorFrom(error, 'The message was refused.');
-      const plain = await this.#plain(draft);
-      if (refusal) await this.#refuse(plain, refusal);
-      await this.#storage.removeItem(key);
-      this.#report(refusal ? 'refused' : 'sent', plain, refusal);
+      const reason = itemError(error);
+      if (id !== undefined || error?.retryable === false) await this.#remove(key, draft, error && reason);
+      else if (reason.code === 'QUEUE_FULL') this.#full.add(draft.topic, reason);
+      else failure = reason;
     }
     if (failure) throw failure;
     return true;
@@ -268,15 +280,20 @@ export class Outbox {
       queueMicrotask(() => listener({ state, message: unsentFrom(draft), error }));
   }
 
-  /** An error of the application's function becomes an uncaught one, and does not stop the outbox. */
-  async #refuse({ topic, body, idempotencyKey }: Draft, error: GrapevineError): Promise<void> {
+  /** Removes a message that was sent, or refused with `error`. */
+  async #remove(key: string, draft: Draft, error: GrapevineError | undefined): Promise<void> {
+    const plain = await this.#plain(draft);
+    const { topic, body, idempotencyKey } = plain;
     try {
-      await this.#onRefused({ topic, body, idempotencyKey, error });
+      if (error) await this.#onRefused({ topic, body, idempotencyKey, error });
     } catch (thrown) {
+      // An error of the application's function becomes an uncaught one, and does not stop the outbox.
       setTimeout(() => {
         throw thrown;
       });
     }
+    await this.#storage.removeItem(key);
+    this.#report(error ? 'refused' : 'sent', plain, error);
   }
 
   /** The oldest messages that are not waiting for room after `QUEUE_FULL`, as many as one request takes. */
@@ -288,17 +305,24 @@ export class Outbox {
       const topic = this.#passed.get(key);
       if (topic !== undefined && this.#full.has(topic)) continue;
       this.#passed.delete(key);
-      const text = await this.#storage.getItem(key);
-      if (text === null) continue;
-      const draft: Draft = JSON.parse(text);
-      if (this.#full.has(draft.topic)) {
-        this.#passed.set(key, draft.topic);
-        continue;
+      try {
+        const text = await this.#storage.getItem(key);
+        if (text === null) continue;
+        const draft: Draft = JSON.parse(text);
+        if (this.#full.has(draft.topic)) {
+          this.#passed.set(key, draft.topic);
+          continue;
+        }
+        characters += text.length;
+        if (next.length > 0 && characters > charactersPerRequest) break;
+        if (next.push({ key, draft }) === maxItems) break;
+      } catch (error) {
+        if (++this.#failedReads < maxReads) throw error;
+        this.#failedReads = 0;
+        await this.#remove(key, unreadable(key), new GrapevineError('DATA_DAMAGED', `${error}`));
       }
-      characters += text.length;
-      if (next.length > 0 && characters > charactersPerRequest) break;
-      if (next.push({ key, draft }) === maxItems) break;
     }
+    this.#failedReads = 0;
     return next;
   }
 
@@ -345,6 +369,11 @@ export class Outbox {
     const owner = await session.owner();
     return owner && `${this.#name}@${owner}/`;
   }
+}
+
+/** What the key of an item says about its message. */
+function unreadable(key: string): Draft {
+  return { topic: '', body: '', idempotencyKey: key.replace(/.*?\/\d{16}.*?\//, '') };
 }
 
 function markOf(claim: unknown): string {

@@ -58,7 +58,7 @@ export async function publishDrafts(
 ): Promise<readonly ItemResult[]> {
   const errorIn = (response: unknown, mayRenew: boolean): GrapevineError | undefined => {
     const forbidden = mayRenew ? resultsIn(api, response).find(({ error }) => error?.code === 'FORBIDDEN') : undefined;
-    return forbidden && errorFrom(forbidden.error, 'The message was refused.');
+    return forbidden && itemError(forbidden.error);
   };
   const headers = { ...(inOrder && { 'grapevine-in-order': 'true' }), ...(atomic && { 'grapevine-atomic': 'true' }) };
   const call: Call = {
@@ -72,11 +72,16 @@ export async function publishDrafts(
   return resultsIn(api, await api.call(call, options));
 }
 
+/** Returns why a message was not stored. `error` is absent if the response has no result for it. */
+export function itemError(error: unknown): GrapevineError {
+  return errorFrom(error, 'The response has no result.');
+}
+
 export function outboxPath({ acks, requireAcks }: Copies): string {
-  const query = [];
-  if (acks !== undefined && acks !== null) query.push(`acks=${encodeURIComponent(acks)}`);
-  if (requireAcks === true) query.push('requireAcks=true');
-  return query.length === 0 ? '/mobile/v1/outbox' : `/mobile/v1/outbox?${query.join('&')}`;
+  let query = '';
+  if (acks !== undefined && acks !== null) query += `&acks=${encodeURIComponent(acks)}`;
+  if (requireAcks === true) query += '&requireAcks=true';
+  return `/mobile/v1/outbox${query.replace('&', '?')}`;
 }
 
 /** Returns the results of a response, and makes later reads of this client include its messages. */
