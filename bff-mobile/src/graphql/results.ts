@@ -4,7 +4,7 @@ import { defaultContentType } from '@grapevine/shared/contracts/messages/media-t
 import type { z } from 'zod';
 import type { messageSchema } from '../contract/message.ts';
 import { maxOutboxItems, type outboxSchema } from '../routes/outbox.ts';
-import type { overviewSchema } from '../routes/overview.ts';
+import { incompleteText, type overviewSchema } from '../routes/overview.ts';
 import type { syncSchema } from '../routes/sync.ts';
 import type { messagePageSchema, statePageSchema } from '../routes/topic-messages.ts';
 import { builder } from './builder.ts';
@@ -38,9 +38,14 @@ const message = builder.objectRef<z.output<typeof messageSchema>>('Message').imp
 const topicOverview = builder.objectRef<Overview['items'][number]>('TopicOverview').implement({
   fields: (t) => ({
     topic: t.exposeString('topic'),
-    last: t.expose('last', { type: message, ...nullable, description: 'Null if it is being erased.' }),
+    last: t.expose('last', {
+      type: message,
+      ...nullable,
+      description: 'Null if it is being erased or cannot be read.',
+    }),
     unread: t.exposeInt('unread', { description: 'Messages of others after the position, up to 99.' }),
     exact: t.exposeBoolean('exact', { description: 'False if the node stopped counting, so that there can be more.' }),
+    incomplete: t.boolean({ description: incompleteText, resolve: ({ incomplete = false }) => incomplete }),
   }),
 });
 

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { damageTopic } from '@grapevine/test/fixtures/nodes/damage-topic.ts';
 import { type MobileUnderTest, post, startMobile } from '../mobile.fixture.ts';
 import { overviewSchema } from './overview.ts';
 
@@ -130,4 +132,63 @@ test('a sync starts at the token of a page, and errors tell it from the cursor',
     const { code, detail } = await json(path, init);
     assert.deepEqual([code, detail.slice(0, expected.length)], ['INVALID_CURSOR', expected], path);
   }
+});
+
+/** Lets the node find the last message of `topic` without its body, for which the archive returns `fetch()`. */
+function archiveTopic(t, { service: { views, bodies } }, topic, fetch) {
+  const [page, complete] = [views.page.bind(views), bodies.complete.bind(bodies)];
+  const bodiless = ({ id, entry }) => ({ id, entry: { ...entry, body: undefined } });
+  t.mock.method(views, 'page', (query) => {
+    const found = page(query);
+    return query.topic === topic ? { ...found, items: found.items.map(bodiless) } : found;
+  });
+  t.mock.method(bodies, 'complete', (items) =>
+    items.some(({ entry }) => entry.topic === topic) ? fetch() : complete(items),
+  );
+}
+
+const down = () => Promise.reject(new GrapevineError('ARCHIVE_UNAVAILABLE', 'It is down.'));
+const silent = () => new Promise(() => {});
+for (const [name, fault, expected] of [
+  ['archive-down', (...place) => archiveTopic(...place, down), 'undefined 1 true'],
+  ['archive-silent', (...place) => archiveTopic(...place, silent), 'undefined 1 true'],
+  ['damaged-last', (...place) => damageTopic(...place, 'page'), 'undefined 1 true'],
+  ['damaged-count', (...place) => damageTopic(...place, 'since'), 'x 0 false'],
+]) {
+  test(`${name}: only that topic is incomplete, by REST and GraphQL`, async (t) => {
+    const topics = ['a', 'b', 'c'].map((room) => `${name}/${room}`);
+    for (const topic of topics) await mobile.publish(topic, 'x');
+    fault(t, mobile.cluster.nodes[0], topics[1]);
+    const query = `{ overview(topics: ["${name}/*"]) { items { last { body } unread exact incomplete } } }`;
+    const [byRest, { data }] = await Promise.all([
+      overview({ topics }),
+      json('/../graphql', post({ query }, as('bob'))),
+    ]);
+    for (const { items } of [byRest, data.overview]) {
+      assert.deepEqual(
+        items.map(({ last, unread, exact, incomplete = false }) => [`${last?.body} ${unread} ${exact}`, incomplete]),
+        [
+          ['x 1 true', false],
+          [expected, true],
+          ['x 1 true', false],
+        ],
+      );
+    }
+  });
+}
+
+test('a node reports its damaged data, and another one sends the whole screen', async (t) => {
+  const two = await startMobile(2);
+  t.after(() => two.stop());
+  await two.publish('room', 'x');
+  const reporters = [];
+  for (const node of two.cluster.nodes) {
+    // Only the node that is asked first has the damage.
+    damageTopic(t, node, 'room', 'page', () => {
+      reporters.push(node.name);
+      t.mock.restoreAll();
+    });
+  }
+  const { items } = await (await two.call('/overview', post({ topics: ['room'] }))).json();
+  assert.deepEqual([items[0].last?.body, items[0].incomplete, reporters.length], ['x', undefined, 1]);
 });

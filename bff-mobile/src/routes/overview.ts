@@ -16,13 +16,17 @@ import { next } from '../contract/responses.ts';
 import { endpoint } from '../endpoint.ts';
 import { positionSchema, unreadCountSchema } from './unread.ts';
 
+export const incompleteText =
+  'True if the last message or the count cannot be read now. Keep what the app shows for the topic, and ask again later.';
+
 export const overviewSchema = z.object({
   items: z.array(
     z.object({
       topic: z.string(),
-      last: messageSchema.optional().describe('The newest message. Absent if it is being erased.'),
+      last: messageSchema.optional().describe('The newest message. Absent if it is being erased or cannot be read.'),
       unread: unreadCountSchema.shape.count,
       exact: unreadCountSchema.shape.exact,
+      incomplete: z.boolean().optional().describe(incompleteText),
     }),
   ),
   next,
@@ -80,11 +84,12 @@ export const overviewEndpoints = [
         positions,
         consistency: requiredConsistency(request),
       });
-      const items = overview.items.map(({ topic, last, unread: { count, exact } }) => ({
+      const items = overview.items.map(({ topic, last, unread: { count, exact }, lacks }) => ({
         topic,
         last: last && messageView(last),
         unread: count,
         exact,
+        incomplete: lacks && true,
       }));
       return { headers: { [consistencyHeader]: overview.token }, body: { ...overview, items } };
     },

@@ -1,40 +1,68 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { requireTopicPattern } from '@grapevine/shared/contracts/messages/topic-pattern.ts';
 import { encodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { NodeFacade } from '../../node/node-facade.ts';
+import { archiveFailure, isArchiveFailure } from '../../storage/archive/archive-failure.ts';
+import { DataDamage } from '../../storage/store/damage.ts';
 import { messageJson } from '../../storage/views/reading/message-json.ts';
 import { readableViews } from '../../storage/views/reading/readable-views.ts';
+import { isComplete } from '../../storage/views/stored-entry.ts';
 import { resumeVector } from '../consistency.ts';
 import { type Handler, responded } from '../dispatcher.ts';
 import { countThatFits } from './response-size.ts';
-import { stillWorking } from './still-working.ts';
 import { countUnreadMessages } from './unread-messages.ts';
 
+/** How long a first screen waits for the archive, in milliseconds. The fetches go on, so a later one can have more. */
+const archiveWaitMs = 2_000;
+
 export function overviewHandler(service: NodeFacade): Handler<'readOverview'> {
-  return async ({ topics, positions, limit, after }, { identity, request, response, clock }) => {
+  return async ({ topics, positions, limit, after }, { identity, request, clock }) => {
     const access = topicAccess(identity, 'messages:read').within(topics.map(requireTopicPattern));
     const views = readableViews(service.views, access);
     const read = new Map<string, Vector | undefined>();
     for (const { topic, since } of positions) read.set(topic, await resumeVector(service, since));
 
+    const lacks = new Map<string, 'archived' | 'damaged'>();
+    /** Resolves to undefined if the data of this topic cannot be read now, which must not hide the other topics. */
+    const attempt = async <Part>(topic: string, readPart: () => Part | Promise<Part>): Promise<Part | undefined> => {
+      try {
+        return await readPart();
+      } catch (error) {
+        if (error instanceof DataDamage) service.suspect(error);
+        else if (!isArchiveFailure(error)) throw error;
+        lacks.set(topic, error instanceof DataDamage ? 'damaged' : 'archived');
+        return undefined;
+      }
+    };
+    const late = Promise.withResolvers<never>();
+    const lastOf = async (topic: string): Promise<Message | undefined> => {
+      const { items } = views.page({ topic, limit: 1, direction: 'backward' });
+      const fetched = service.bodies.complete(items);
+      const [last] = await (items.every(isComplete) ? fetched : Promise.race([fetched, late.promise]));
+      return last && messageJson(last);
+    };
+
     // Nothing waits between these reads, so topics, last messages and vector are of one moment.
     const found = views.topics(limit + 1, after === undefined ? undefined : requireTopicName(after));
     const names = found.slice(0, limit).map(({ name }) => name);
-    const newest = names.flatMap((topic) => views.page({ topic, limit: 1, direction: 'backward' }).items);
+    const newest = Promise.all(names.map(async (topic) => (await attempt(topic, () => lastOf(topic))) ?? null));
     const vector = views.vector();
     const until = service.views.expand(vector);
 
-    const messages = (await service.bodies.complete(newest, stillWorking(response, clock))).map(messageJson);
-    const lasts = names.map((name) => messages.find(({ topic }) => topic === name) ?? null);
+    late.promise.catch(() => undefined);
+    const timer = clock.setTimer(() => late.reject(archiveFailure('it is slow')), archiveWaitMs);
+    const lasts = await newest.finally(() => timer.close());
     const items = [];
     for (const [index, topic] of names.slice(0, countThatFits(identity, lasts)).entries()) {
       // One count can take as long as ten pages. Other requests get their turn in between.
       await nextTurn();
       if (request.socket.destroyed) return responded;
-      const unread = countUnreadMessages(views, topic, read.get(topic) ?? new Map(), identity.subject, until);
-      items.push({ topic, last: lasts[index] ?? undefined, unread });
+      const count = () => countUnreadMessages(views, topic, read.get(topic) ?? new Map(), identity.subject, until);
+      const unread = (await attempt(topic, count)) ?? { count: 0, exact: false, examined: 0 };
+      items.push({ topic, last: lasts[index] ?? undefined, unread, lacks: lacks.get(topic) });
     }
     const next = found.length > items.length ? (items.at(-1)?.topic ?? null) : null;
     return { items, next, token: encodeToken(vector) };
