@@ -18,7 +18,7 @@ const patternParameter: Parameter = {
   name: 'pattern',
   in: 'path',
   schema: patternSegmentSchema,
-  description: 'A topic name, or a prefix followed by *, as one path segment: write a slash in it as %2F.',
+  description: 'A topic name, or a prefix followed by *, as one path segment: in the URL, a slash in it becomes %2F.',
 };
 
 const setSchemaQuerySchema = writeQuerySchema.extend({

@@ -38,7 +38,7 @@ const syncQuerySchema = z.strictObject({
   filter: jsonParameter
     .optional()
     .describe(
-      'Only messages that have all of these values, as JSON: `{"key":"…","author":"…","headers":{"name":"…"}}`. The token also covers the others. It does not apply to erasures.',
+      'Only messages that have all of these values, as JSON: `{"key":"…","author":"…","headers":{"name":"…"}}`. The token also covers the others. It does not apply to erasures. The key of an end user has its stored form here, such as `~ada~status`.',
     ),
   newestPerKey: flagSchema
     .optional()

@@ -1,10 +1,13 @@
+import { hash } from 'node:crypto';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { messageFilterSchema } from '@grapevine/shared/contracts/messages/message-filter.ts';
 import { topicOfSegment, topicPathSegmentSchema } from '@grapevine/shared/contracts/messages/topic-name.ts';
+import { userKey } from '@grapevine/shared/contracts/messages/user-key.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
+import { getsAuthor } from '@grapevine/shared/identity/publish-rules.ts';
 import { z } from 'zod';
 import { sharedPage } from '../cache-headers.ts';
 import { requiredConsistency, tokenParameter } from '../contract/consistency-header.ts';
@@ -26,14 +29,14 @@ export const topicParameter: Parameter = {
   in: 'path',
   schema: topicPathSegmentSchema,
   description:
-    'The topic name as one path segment: write a slash in it as %2F. URLs cannot contain the topics . and ..; send them as ~. and ~..',
+    'The topic name as one path segment: in the URL, a slash in it becomes %2F. URLs cannot contain the topics . and ..; send them as ~. and ~..',
 };
 
 const messagesQuerySchema = z
   .strictObject({
     limit: limitSchema,
     key: messageFilterSchema.shape.key.describe(
-      'Only messages with this key: its history, or in a state its newest message.',
+      'Only messages with this key: its history, or in a state its newest message. An end user can name an own key as it wrote it, unless the topic has that key without an author.',
     ),
     after: cursorSchema.optional().describe('`next` or `resume` of a page that was read forward.'),
     before: cursorSchema
@@ -118,11 +121,20 @@ async function readPage<Body>(
   bodyOf: (page: Page) => Body,
 ): Promise<Reply<Body>> {
   const consistency = requiredConsistency(request);
-  const unchanged = pages.find(caller.identity, request, consistency);
+  const topic = topicOf(request);
+  const { limit, after, before } = query;
+  let { key } = query;
+  if (key !== undefined && getsAuthor(caller.identity, topic, key)) {
+    // A key that a service has written comes first, because it has no other name.
+    const { items } = await cluster.messages(caller, topic, { limit: 1, key, direction: 'backward', consistency });
+    const own = userKey(caller.identity.subject, key);
+    if (items.length === 0 && messageFilterSchema.shape.key.safeParse(own).success) key = own;
+  }
+  // Other callers get another page at this URL, so no cache may share it.
+  const isPersonal = key !== query.key;
+  const unchanged = isPersonal ? undefined : pages.find(caller.identity, request, consistency);
   if (unchanged !== undefined) return { status: 304, headers: { ...unchanged, ...sharedPage(request) } };
 
-  const topic = topicOf(request);
-  const { limit, key, after, before } = query;
   const isBackward = before !== undefined;
   const { writes } = cluster;
   const page = await cluster.messages(caller, topic, {
@@ -144,12 +156,13 @@ async function readPage<Body>(
   const headers = {
     // The digest identifies the topic's messages, and the URL the part of them on this page. So the ETag needs no hash
     // of the body.
-    etag: `W/"${digest}"`,
+    etag: `W/"${digest}${isPersonal ? `.${hash('sha256', caller.identity.subject, 'base64url')}` : ''}"`,
     [consistencyHeader]: token,
     ...nextLink(request, isBackward ? 'before' : 'after', next),
   };
-  pages.keep(caller.identity, request, { state: { topic, digest, vector: decodeToken(token), writes }, headers });
   const body = bodyOf({ items: items.map(messageView), next, resume: hasNext ? undefined : end, token });
+  if (isPersonal) return { headers, body };
+  pages.keep(caller.identity, request, { state: { topic, digest, vector: decodeToken(token), writes }, headers });
   return { headers: { ...headers, ...sharedPage(request) }, body };
 }
 

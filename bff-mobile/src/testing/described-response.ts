@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import type { z } from 'zod';
-import { commonErrors } from '../contract/errors.ts';
+import { commonErrors, describedProblemSchema } from '../contract/errors.ts';
 import type { Endpoint } from '../endpoint.ts';
 
 /** Fails unless the document describes this response of `operation`. */
@@ -11,7 +10,7 @@ export async function checkResponse(operation: Endpoint, response: Response): Pr
   const described = operation.responses.find(({ status }) => status === response.status);
   if (described === undefined) {
     assert.equal(response.headers.get('content-type'), 'application/problem+json', where);
-    const { code, status } = problemSchema.parse(await response.json());
+    const { code, status } = describedProblemSchema.strict().parse(await response.json());
     assert.equal(status, response.status);
     assert.ok([...commonErrors, ...operation.errors].includes(code as ErrorCode), `${where} ${code}`);
     return;

@@ -71,6 +71,13 @@ export function isSharedKey(identity: Identity, topic: string, key: string): boo
   return shares && !isUserKey(key) && !topicAccess(identity, 'messages:write').allows(topic);
 }
 
+/** Whether the caller's name is put before `key` when it publishes to `topic`. */
+export function getsAuthor(identity: Identity, topic: string, key: string): boolean {
+  return (
+    !isUserKey(key) && !mayWrite(identity, topic) && mayPost(identity, topic) && !isSharedKey(identity, topic, key)
+  );
+}
+
 function storedKey(identity: Identity, topic: string, key: string, place: Place): string {
   if (isSharedKey(identity, topic, key)) return key;
   const author = identity.subject;
