@@ -8,6 +8,7 @@
 import { cpSync, existsSync, globSync, renameSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import process from 'node:process';
+import { explorerScript } from '../../bff-mobile/src/openapi/explorer-script.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { commitOf } from '../../shared/src/process/release.ts';
 import { writeBillOfMaterials } from './bill-of-materials.ts';
@@ -43,7 +44,9 @@ const inPrograms = await bundle({
   maps: 'positions',
   define: { GRAPEVINE_COMMIT: JSON.stringify(commit) },
   relocate: (code, path) =>
-    code.replaceAll('import.meta.url', `new URL('../../${relative(root, path)}', import.meta.url)`),
+    path.endsWith('/explorer-script.ts')
+      ? `export const explorerScript = ${JSON.stringify(explorerScript)};`
+      : code.replaceAll('import.meta.url', `new URL('../../${relative(root, path)}', import.meta.url)`),
 });
 const inLibraries = await buildLibraries(output, 'grapevine');
 // Unlike the other programs, it runs on the application's own Node, and so shares no code with them.
@@ -53,7 +56,7 @@ const inKeeper = await bundle({
   platform: 'node',
   shared: 'testing/[name]-[hash].js',
 });
-const bundled = packagesOf([...inPrograms, ...inLibraries, ...inKeeper]);
+const bundled = packagesOf([...inPrograms, ...inLibraries, ...inKeeper, join(root, 'node_modules/rapidoc')]);
 writeLicenses(output, bundled);
 const inConsole = packagesOfConsole(join(root, 'bff-web/console/dist'));
 writeBillOfMaterials(output, manifest, [...bundled.flatMap(prebuiltPartsOf), ...bundled, ...inConsole]);

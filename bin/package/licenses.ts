@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { InstalledPackage } from './bundled-packages.ts';
+import { rapidocNotices } from './prebuilt-parts.ts';
 
 const licenseFile = /^(licen[cs]e|notice|copying)/i;
 
@@ -16,5 +17,6 @@ export function writeLicenses(dist: string, packages: readonly InstalledPackage[
 function noticeOf({ name, version, license = 'see below', folder }: InstalledPackage): string {
   const read = (file: string): string => readFileSync(join(folder, file), 'utf8').trim();
   const files = readdirSync(folder).filter((file) => licenseFile.test(file));
+  if (name === 'rapidoc') files.push(rapidocNotices);
   return [`${name} ${version} (${license})`, ...files.map(read)].join('\n\n');
 }

@@ -8,17 +8,24 @@ import { packagesOf } from './bundled-packages.ts';
 import { prebuiltPartsOf } from './prebuilt-parts.ts';
 
 const owners = packagesOf(
-  ['@graphql-yoga/render-graphiql', 'lmdb', 'undici'].map((name) =>
+  ['@graphql-yoga/render-graphiql', 'lmdb', 'undici', 'rapidoc'].map((name) =>
     join(import.meta.dirname, '../../node_modules', name, 'index.js'),
   ),
 );
 
-test('the bill of materials names what is inside GraphiQL, lmdb and undici', async () => {
+test('the bill of materials names what is inside GraphiQL, RapiDoc, lmdb and undici', async () => {
   await using folder = await temporaryFolder();
   writeBillOfMaterials(folder.path, { name: 'product', version: '1.0.0' }, owners.flatMap(prebuiltPartsOf));
   const { components } = JSON.parse(readFileSync(join(folder.path, 'sbom.cdx.json'), 'utf8'));
   const urls = components.map(({ purl }) => purl).join('\n');
-  for (const name of ['npm/monaco-editor', 'npm/monaco-graphql', 'npm/react-dom', 'generic/liblmdb', 'generic/lz4']) {
+  for (const name of [
+    'npm/monaco-editor',
+    'npm/monaco-graphql',
+    'npm/react-dom',
+    'npm/lit',
+    'generic/liblmdb',
+    'generic/lz4',
+  ]) {
     assert.match(urls, new RegExp(`^pkg:${name}@\\d+\\.\\d+\\.\\d+$`, 'm'));
   }
   assert.match(urls, /^pkg:generic\/llhttp$/m);

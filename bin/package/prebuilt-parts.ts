@@ -60,6 +60,7 @@ const pnpmPath = /node_modules\/\.pnpm\/(@?[^@/]+)@([^_/]+)/g;
 /** Returns what is inside `owner`. Throws for a version of GraphiQL whose parts are not recorded. */
 export function prebuiltPartsOf(owner: InstalledPackage): Component[] {
   if (owner.name === '@graphql-yoga/render-graphiql') return graphiqlParts(owner);
+  if (owner.name === 'rapidoc') return rapidocParts(owner);
   if (owner.name === 'lmdb') return lmdbParts(owner);
   // As WebAssembly, which does not name its version.
   if (owner.name === 'undici') return [{ name: 'llhttp', license: 'MIT', isNative: true }];
@@ -73,6 +74,14 @@ function graphiqlParts({ name, version, folder }: InstalledPackage): Component[]
   const paths = readFileSync(join(folder, 'esm/graphiql.js'), 'utf8').matchAll(pnpmPath);
   const named = [...paths].map(([, part = '', version]) => ({ name: part.replace('+', '/'), version }));
   return [...named, ...Object.entries(inGraphiql).map(([name, version]) => ({ name, version }))];
+}
+
+/** The file in which RapiDoc lists its parts, in lines such as `- lit 3.3.3 (BSD-3-Clause)`, and has their licences. */
+export const rapidocNotices = 'dist/rapidoc-min.js.LICENSE.txt';
+
+function rapidocParts({ folder }: InstalledPackage): Component[] {
+  const lines = readFileSync(join(folder, rapidocNotices), 'utf8').matchAll(/^- (\S+) (\d\S*) \((.+)\)$/gm);
+  return [...lines].map(([, name = '', version, license]) => ({ name, version, license }));
 }
 
 /** The C libraries in lmdb's native code. The package has their sources. */

@@ -234,14 +234,13 @@ test('the document describes the errors for invalid requests', async () => {
   }
 });
 
-test('document and page need no authentication, and the page may load nothing', async () => {
+test('document and page need no authentication, and the page may run only its own script', async () => {
   const open = (path: string): Promise<Response> => fetch(`http://127.0.0.1:${mobile.port}/mobile/v1${path}`);
   const document = await open('/openapi.json');
   assert.equal(document.headers.get('content-type'), 'application/json; charset=utf-8');
   assert.deepEqual(await document.json(), JSON.parse(JSON.stringify(openApiDocument())));
   const page = await open('/docs');
-  assert.match(String(page.headers.get('content-security-policy')), /^default-src 'none'; style-src 'sha256-/);
-  const html = await page.text();
-  for (const { path, summary } of allEndpoints) assert.ok(html.includes(path) && html.includes(summary), path);
+  assert.match(String(page.headers.get('content-security-policy')), /^default-src 'none'; script-src 'sha256-[^ ]+'; /);
+  assert.match(await page.text(), /<rapi-doc spec-url="openapi.json"/);
   assert.equal((await fetch(page.url, { method: 'POST' })).status, 405);
 });

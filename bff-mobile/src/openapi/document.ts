@@ -1,7 +1,7 @@
-import { problemContentType, problemSchema } from '@grapevine/shared/contracts/problem.ts';
+import { problemContentType } from '@grapevine/shared/contracts/problem.ts';
 import { catalogue, type ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { z } from 'zod';
-import { commonErrors } from '../contract/errors.ts';
+import { commonErrors, describedProblemSchema } from '../contract/errors.ts';
 import { type Endpoint, type RequestBody, type ResponseDescription, responseHeaders } from '../endpoint.ts';
 import { endpoints } from '../endpoints.ts';
 import { reference, withNamedParts } from './named-schemas.ts';
@@ -21,13 +21,13 @@ const tags = [
 ];
 
 /** Version of the API. The first number is part of the path; the second one increases with every addition. */
-const apiVersion = '1.3';
+const apiVersion = '1.4';
 
 /**
  * Returns the OpenAPI 3.1 document of the mobile API, generated from the schemas that validate requests and responses.
  */
 export function openApiDocument(): Json {
-  const schemas = new Map<string, z.ZodType>([['Problem', problemSchema]]);
+  const schemas = new Map<string, z.ZodType>([['Problem', describedProblemSchema]]);
   for (const { body, responses } of endpoints) {
     if (body !== undefined) schemas.set(body.name, body.documented ?? body.of);
     for (const { schema } of responses) if (schema !== undefined) schemas.set(schema.name, schema.of);
@@ -38,7 +38,7 @@ export function openApiDocument(): Json {
       title: 'Grapevine for mobile clients',
       version: apiVersion,
       description:
-        'Publish at any node, read at any other. Errors are problem documents (RFC 9457) with a `code`; the list of errors says which ones are retryable. In requests, null stands for an absent field, unless the field gives null a meaning.',
+        'Publish at any node, read at any other. Errors are problem documents (RFC 9457) with a `code`; the list of errors says which ones are retryable. In requests, null stands for an absent field, unless the field gives null a meaning. A topic, group or pattern can also be in the query, with `~` in its place in the path: `/topics/~/messages?topic=rooms/lobby`.',
       license: { name: 'MIT', identifier: 'MIT' },
       contact: { name: 'The operators of this cluster' },
     },
@@ -93,9 +93,12 @@ function operationObject(operation: Endpoint): Json {
   };
 }
 
-/** A body without declared fields gets no example, because openapi-generator-plus fails on it. */
+/**
+ * A body without declared fields gets no example, because openapi-generator-plus fails on it. The explorer ignores an
+ * object in the shorter form, `example`.
+ */
 function exampleOf({ of, example }: RequestBody<unknown>): Json {
-  return jsonSchema(of, 'input')['properties'] === undefined ? {} : { example };
+  return jsonSchema(of, 'input')['properties'] === undefined ? {} : { examples: { example: { value: example } } };
 }
 
 function parameters({ parameters: described }: Endpoint): readonly Json[] {

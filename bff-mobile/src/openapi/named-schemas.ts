@@ -19,6 +19,7 @@ const placesByName: Readonly<Record<string, readonly string[]>> = {
   ItemError: ['OutboxResult.error'],
   Signal: ['Signals.items'],
   PresenceMember: ['Presence.members'],
+  ViolatedSchema: ['Problem.schema'],
   SchemaInfo: ['SchemaList.items'],
   Group: ['GroupList.items'],
   Filter: ['Group.filter', 'GroupReport.filter'],

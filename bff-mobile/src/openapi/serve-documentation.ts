@@ -1,7 +1,6 @@
 import type { Middleware } from '@grapevine/shared/bff/http/bff-server.ts';
 import { sendText } from '../reply.ts';
 import { openApiDocument } from './document.ts';
-import { openApiPage, pagePolicy } from './page.ts';
 
 /** The documentation changes only with the version of the service. */
 const cacheHeaders = { 'cache-control': 'public, max-age=300', vary: 'accept-encoding' };
@@ -15,12 +14,11 @@ export function serveDocument(): Middleware {
   };
 }
 
-/** Serves the API reference as a web page, which is also generated for the first request. */
+/** Serves the API explorer, which is also loaded for the first request. */
 export function servePage(): Middleware {
-  let text: string | undefined;
-  const headers = { ...cacheHeaders, 'content-security-policy': pagePolicy };
-  return (request, response) => {
-    text ??= openApiPage();
+  return async (request, response) => {
+    const { page: text, policy } = await import('./explorer.ts');
+    const headers = { ...cacheHeaders, 'content-security-policy': policy };
     return sendText(request, response, { status: 200, headers, type: 'text/html', text });
   };
 }

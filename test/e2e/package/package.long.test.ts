@@ -61,6 +61,7 @@ test('the tarball runs a cluster for the libraries of both packages, and leaves 
     for (const one of [project, libraryProject]) {
       assert.deepEqual(await one.publishAndRead(cluster), { body: { crates: 4 }, valid: true });
     }
+    assert.match(await (await fetch(`${cluster.gateway}/mobile/v1/docs`)).text(), /\* rapidoc v\d/);
   }
   assert.deepEqual(await readdir(packages, { recursive: true }), before, 'nothing is written below node_modules');
   assert.ok(!before.includes(join('.bin', 'node')), "the host project keeps the machine's Node");
@@ -141,6 +142,7 @@ test('each package has the licences of the code that it bundles', async () => {
   const read = ({ path }: HostProject, file: string) =>
     readFile(join(path, 'node_modules/grapevine/dist', file), 'utf8');
   assert.match(await read(project, 'licenses.txt'), /^express [\d.]+ \(MIT\)\n\n.*?Copyright/ms);
+  assert.match(await read(project, 'licenses.txt'), /^rapidoc [\d.]+ \(MIT\)\n\n.*?^lit-html [\d.]+\nLicense: /ms);
   assert.match(await read(project, 'bff-web/console/dist/licenses.txt'), /preact/);
   assert.match(await read(libraryProject, 'licenses.txt'), /^@noble\/hashes [\d.]+ \(MIT\)\n\n.*?Copyright/ms);
 });
@@ -151,7 +153,7 @@ test('each package has a bill of materials, with the packages of the console and
     return components.map(({ purl }) => purl).join('\n');
   };
   const complete = await bundledIn(project);
-  for (const name of ['express', 'opossum', 'preact', 'monaco-editor', 'markdown-it']) {
+  for (const name of ['express', 'opossum', 'preact', 'monaco-editor', 'markdown-it', 'rapidoc', 'lit']) {
     assert.match(complete, new RegExp(`^pkg:npm/${name}@\\d`, 'm'));
   }
   assert.match(await bundledIn(libraryProject), /^pkg:npm\/%40noble\/hashes@\d/m);
@@ -281,7 +283,7 @@ test('the client library is small in a bundle', async (t) => {
   await project.run(node, bundler, 'page.js', '--platform', 'browser', '--minify', '--file', 'bundle.js');
   const { length } = gzipSync(await readFile(join(project.path, 'bundle.js')));
   t.diagnostic(`${length} bytes compressed`);
-  assert.ok(length > 1_000 && length <= 23_500, `${length} bytes compressed`);
+  assert.ok(length > 1_000 && length <= 23_600, `${length} bytes compressed`);
   assert.doesNotMatch(await readFile(join(project.path, 'bundle.js'), 'utf8'), /AES-GCM/);
   // Servers such as that of docs/examples/web send the file that Node resolves to browsers.
   const forNode = await readFile(join(project.path, 'node_modules/grapevine/dist/client-for-node.js'), 'utf8');

@@ -1,0 +1,32 @@
+import { hash } from 'node:crypto';
+import { explorerScript } from './explorer-script.ts';
+
+/** The page can run only its own script, and send requests only to this server. */
+export const policy = [
+  "default-src 'none'",
+  `script-src 'sha256-${hash('sha256', explorerScript, 'base64')}'`,
+  "style-src 'unsafe-inline'",
+  'img-src data:',
+  "connect-src 'self'",
+  "base-uri 'none'",
+  "form-action 'none'",
+  "frame-ancestors 'none'",
+].join('; ');
+
+/**
+ * The API explorer. It contains its script, so that a gateway needs only one public route for it. `match-paths` hides
+ * the second form of each operation, which has a `~` in its path.
+ */
+export const page = `<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width">
+<title>Grapevine for mobile clients</title>
+<link rel="icon" href="data:,">
+<body style="margin: 0; height: 100dvh">
+<style>rapi-doc::part(section-overview) { margin-top: 1.5rem }</style>
+<rapi-doc spec-url="openapi.json" match-type="regex" match-paths="^[^~]*$" render-style="view" sort-endpoints-by="none"
+  theme="indigo" color-scheme="system" show-header="false" allow-server-selection="false"></rapi-doc>
+<script type="module">${explorerScript}</script>
+</html>
+`;
