@@ -103,6 +103,11 @@ export function errorFrom(
   return code === 'KEY_CHANGED' ? Object.assign(error, { key, consistencyToken }) : error;
 }
 
+/** Returns why a message was not stored. `error` is absent if the response has no result for it. */
+export function itemError(error: unknown): GrapevineError {
+  return errorFrom(error, 'The response has no result.');
+}
+
 /** Any other value has none of these members, or members without a code. */
 interface Said {
   readonly extensions?: object;

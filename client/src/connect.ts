@@ -42,19 +42,13 @@ import { readProof } from './reading/proofs.ts';
 import { documents } from './documents/documents.ts';
 import { Audit, type AuditNode, type LogHead } from './audit.ts';
 import type { Session, SignInOptions, SignOutOptions } from './transport/cookie-session.ts';
-import {
-  itemError,
-  type Copies,
-  type PublishAllOptions,
-  type Published,
-  publishDrafts,
-} from './publishing/publishing.ts';
+import { type Copies, type PublishAllOptions, type Published, publishDrafts } from './publishing/publishing.ts';
 import { publishDraftIf, updateKey } from './publishing/conditional.ts';
 import type { Job } from './queues/job.ts';
 import { Publisher } from './publishing/publisher.ts';
 import type { Topics } from './reading/selection.ts';
 import { type FoundMessage, messageIn } from './reading/by-id.ts';
-import type { GrapevineError } from './client-error.ts';
+import { type GrapevineError, itemError } from './client-error.ts';
 import { JobWatcher } from './queues/job-watcher.ts';
 import { type SocketSource, Streams } from './transport/streams.ts';
 import type { Transports } from './presence/resubscribe.ts';

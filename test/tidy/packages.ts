@@ -61,7 +61,12 @@ function packagesUsedBy(workspace: string, tree: SourceTree): ReadonlyMap<string
       (workspace !== 'test' && /\.(test|fixture)\.ts$|\/testing\//.test(file.path))
     )
       continue;
-    for (const { specifier, line } of file.imports) {
+    // Code also uses a package if it reads one of its files.
+    const resolved = file.text.split('\n').flatMap((text, i) => {
+      const [, specifier] = /import\.meta\.resolve\('([^']+)'\)/.exec(text) ?? [];
+      return specifier === undefined ? [] : [{ specifier, line: i + 1 }];
+    });
+    for (const { specifier, line } of [...file.imports, ...resolved]) {
       const [, name] = /^((?:@[\w.-]+\/)?[a-z][\w.-]*)(\/|$)/.exec(specifier) ?? [];
       if (name !== undefined && !used.has(name)) used.set(name, `${file.path}:${line}`);
     }

@@ -38,11 +38,7 @@ const message = builder.objectRef<z.output<typeof messageSchema>>('Message').imp
 const topicOverview = builder.objectRef<Overview['items'][number]>('TopicOverview').implement({
   fields: (t) => ({
     topic: t.exposeString('topic'),
-    last: t.expose('last', {
-      type: message,
-      ...nullable,
-      description: 'Null if it is being erased or cannot be read.',
-    }),
+    last: t.expose('last', { type: message, ...nullable, description: 'Null if it is being erased or unreadable.' }),
     unread: t.exposeInt('unread', { description: 'Messages of others after the position, up to 99.' }),
     exact: t.exposeBoolean('exact', { description: 'False if the node stopped counting, so that there can be more.' }),
     incomplete: t.boolean({ description: incompleteText, resolve: ({ incomplete = false }) => incomplete }),

@@ -93,10 +93,7 @@ function operationObject(operation: Endpoint): Json {
   };
 }
 
-/**
- * A body without declared fields gets no example, because openapi-generator-plus fails on it. The explorer ignores an
- * object in the shorter form, `example`.
- */
+/** openapi-generator-plus fails on an example without declared fields. The explorer ignores the form `example`. */
 function exampleOf({ of, example }: RequestBody<unknown>): Json {
   return jsonSchema(of, 'input')['properties'] === undefined ? {} : { examples: { example: { value: example } } };
 }

@@ -1,5 +1,4 @@
 /** RapiDoc, as a module for browsers. The build of the package replaces this file by the text that it exports. */
 import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 
-export const explorerScript = readFileSync(createRequire(import.meta.url).resolve('rapidoc'), 'utf8');
+export const explorerScript = readFileSync(new URL(import.meta.resolve('rapidoc')), 'utf8');

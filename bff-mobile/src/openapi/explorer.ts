@@ -2,16 +2,9 @@ import { hash } from 'node:crypto';
 import { explorerScript } from './explorer-script.ts';
 
 /** The page can run only its own script, and send requests only to this server. */
-export const policy = [
-  "default-src 'none'",
-  `script-src 'sha256-${hash('sha256', explorerScript, 'base64')}'`,
-  "style-src 'unsafe-inline'",
-  'img-src data:',
-  "connect-src 'self'",
-  "base-uri 'none'",
-  "form-action 'none'",
-  "frame-ancestors 'none'",
-].join('; ');
+export const policy =
+  `default-src 'none'; script-src 'sha256-${hash('sha256', explorerScript, 'base64')}'; style-src 'unsafe-inline'; ` +
+  "img-src data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 /**
  * The API explorer. It contains its script, so that a gateway needs only one public route for it. `match-paths` hides

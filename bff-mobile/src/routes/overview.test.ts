@@ -153,7 +153,7 @@ for (const [name, fault, expected] of [
   ['archive-down', (...place) => archiveTopic(...place, down), 'undefined 1 true'],
   ['archive-silent', (...place) => archiveTopic(...place, silent), 'undefined 1 true'],
   ['damaged-last', (...place) => damageTopic(...place, 'page'), 'undefined 1 true'],
-  ['damaged-count', (...place) => damageTopic(...place, 'since'), 'x 0 false'],
+  ['damaged-count', (...place) => damageTopic(...place, 'newestSince'), 'x 0 false'],
 ]) {
   test(`${name}: only that topic is incomplete, by REST and GraphQL`, async (t) => {
     const topics = ['a', 'b', 'c'].map((room) => `${name}/${room}`);

@@ -1,4 +1,4 @@
-import type { GrapevineError } from '../client-error.ts';
+import { type GrapevineError, itemError } from '../client-error.ts';
 import type { Draft } from '../message.ts';
 import type { Api, Call, Start } from '../transport/api.ts';
 import { endsWithin } from '../transport/ends-within.ts';
@@ -7,7 +7,7 @@ import { pause, reasonOf, retryForMs } from '../transport/retry.ts';
 import { uncompressed } from '../transport/uncompressed.ts';
 import { whenAborted } from '../transport/when-aborted.ts';
 import { FullTopics } from './full-topics.ts';
-import { charactersPerRequest, itemError, itemsPerRequest, type Published, resultsIn } from './publishing.ts';
+import { charactersPerRequest, itemsPerRequest, type Published, resultsIn } from './publishing.ts';
 
 /**
  * How long a batch keeps its order while a subscription to some of its topics finds its start, in milliseconds. That

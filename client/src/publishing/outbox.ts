@@ -1,4 +1,4 @@
-import { GrapevineError } from '../client-error.ts';
+import { GrapevineError, itemError } from '../client-error.ts';
 import type { BodyFor } from '../declared-types.ts';
 import { type Draft, type PublishOptions, readDraft, type UnsentMessage, unsentFrom } from '../message.ts';
 import type { Api } from '../transport/api.ts';
@@ -8,7 +8,7 @@ import { isBriefAttempt, pause, pauseMs } from '../transport/retry.ts';
 import { whenAwake } from '../transport/waking.ts';
 import { FullTopics } from './full-topics.ts';
 import { defaultStorage, type OutboxStorage } from './outbox-storage.ts';
-import { charactersPerRequest, itemError, itemsPerRequest, publishDrafts } from './publishing.ts';
+import { charactersPerRequest, itemsPerRequest, publishDrafts } from './publishing.ts';
 
 /**
  * A message that can never be sent, and why. If the storage cannot read it any more, the code is `DATA_DAMAGED`, and

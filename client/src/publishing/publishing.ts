@@ -1,6 +1,6 @@
 /** The one request by which the library publishes: the REST API's outbox, which has a result for each message. */
 
-import { errorFrom, type GrapevineError } from '../client-error.ts';
+import { type GrapevineError, itemError } from '../client-error.ts';
 import type { Draft } from '../message.ts';
 import type { Api, Call, CallOptions } from '../transport/api.ts';
 
@@ -70,11 +70,6 @@ export async function publishDrafts(
     after: [...api.starting].filter(({ selects }) => items.some(selects)),
   };
   return resultsIn(api, await api.call(call, options));
-}
-
-/** Returns why a message was not stored. `error` is absent if the response has no result for it. */
-export function itemError(error: unknown): GrapevineError {
-  return errorFrom(error, 'The response has no result.');
 }
 
 export function outboxPath({ acks, requireAcks }: Copies): string {

@@ -5,7 +5,7 @@ import { requireTopicPattern } from '@grapevine/shared/contracts/messages/topic-
 import { encodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { NodeFacade } from '../../node/node-facade.ts';
-import { archiveFailure, isArchiveFailure } from '../../storage/archive/archive-failure.ts';
+import { isArchiveFailure } from '../../storage/archive/archive-failure.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
 import { messageJson } from '../../storage/views/reading/message-json.ts';
 import { readableViews } from '../../storage/views/reading/readable-views.ts';
@@ -37,12 +37,13 @@ export function overviewHandler(service: NodeFacade): Handler<'readOverview'> {
         return undefined;
       }
     };
-    const late = Promise.withResolvers<never>();
+    const late = Promise.withResolvers<undefined>();
     const lastOf = async (topic: string): Promise<Message | undefined> => {
       const { items } = views.page({ topic, limit: 1, direction: 'backward' });
       const fetched = service.bodies.complete(items);
-      const [last] = await (items.every(isComplete) ? fetched : Promise.race([fetched, late.promise]));
-      return last && messageJson(last);
+      const found = await (items.every(isComplete) ? fetched : Promise.race([fetched, late.promise]));
+      if (found === undefined) lacks.set(topic, 'archived');
+      return found?.map(messageJson)[0];
     };
 
     // Nothing waits between these reads, so topics, last messages and vector are of one moment.
@@ -52,8 +53,7 @@ export function overviewHandler(service: NodeFacade): Handler<'readOverview'> {
     const vector = views.vector();
     const until = service.views.expand(vector);
 
-    late.promise.catch(() => undefined);
-    const timer = clock.setTimer(() => late.reject(archiveFailure('it is slow')), archiveWaitMs);
+    const timer = clock.setTimer(() => late.resolve(undefined), archiveWaitMs);
     const lasts = await newest.finally(() => timer.close());
     const items = [];
     for (const [index, topic] of names.slice(0, countThatFits(identity, lasts)).entries()) {

@@ -19,17 +19,17 @@ export const overviewRequestSchema = z.strictObject({
   ),
 });
 
+const itemSchema = z.object({
+  topic: z.string(),
+  /** Absent if the message was erased while the node read it, or could not be read. */
+  last: messageSchema.optional(),
+  unread: examinedCountSchema,
+  /** Why the node could not read the last message or count the unread ones. */
+  lacks: z.enum(['archived', 'damaged']).optional(),
+});
+
 export const overviewResponseSchema = z.object({
-  items: z.array(
-    z.object({
-      topic: z.string(),
-      /** Absent if the message was erased while the node read it, or could not be read. */
-      last: messageSchema.optional(),
-      unread: examinedCountSchema,
-      /** Why the node could not read the last message or count the unread ones. */
-      lacks: z.enum(['archived', 'damaged']).optional(),
-    }),
-  ),
+  items: z.array(itemSchema),
   next: z.string().nullable(),
   /** The moment that the response shows: no later message is a last one, or is counted. */
   token: tokenSchema,
