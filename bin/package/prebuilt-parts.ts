@@ -15,6 +15,7 @@ const describedGraphiql = '5.24.1';
 /** Returns what is inside `owner`. Throws for a version of GraphiQL whose parts are not recorded. */
 export function prebuiltPartsOf(owner: InstalledPackage): Component[] {
   if (owner.name === '@graphql-yoga/render-graphiql') return graphiqlParts(owner);
+  if (owner.name === 'rapidoc') return rapidocParts(owner);
   if (owner.name === 'lmdb') return lmdbParts(owner);
   if (owner.name === 'undici') return undiciParts(owner);
   return [];
@@ -36,6 +37,16 @@ function graphiqlParts({ name, version }: InstalledPackage): Component[] {
 function undiciParts({ folder }: InstalledPackage): Component[] {
   const milo = { name: 'milo', license: 'ISC', folder: join(folder, 'lib/milo'), isGeneric: true };
   return [{ name: 'llhttp', license: 'MIT', isGeneric: true }, milo];
+}
+
+/** RapiDoc has a section for each part, with its name, version, licence and address above the licence's text. */
+function rapidocParts({ folder }: InstalledPackage): Component[] {
+  const sections = readFileSync(join(folder, 'dist/rapidoc-min.js.LICENSE.txt'), 'utf8').split(/^={72}$/m);
+  return sections.flatMap((section) => {
+    const [, name, version, license, notice = ''] =
+      /^\s*(\S+) (\S+)\nLicense: (.+?)\n.*?-{72}\n(.+)/s.exec(section) ?? [];
+    return name === undefined ? [] : { name, version, license, notice: notice.trim() };
+  });
 }
 
 /** The C libraries in lmdb's native code. The package has their sources. */

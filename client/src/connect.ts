@@ -48,7 +48,7 @@ import type { Job } from './queues/job.ts';
 import { Publisher } from './publishing/publisher.ts';
 import type { Topics } from './reading/selection.ts';
 import { type FoundMessage, messageIn } from './reading/by-id.ts';
-import { errorFrom, type GrapevineError } from './client-error.ts';
+import { type GrapevineError, itemError } from './client-error.ts';
 import { JobWatcher } from './queues/job-watcher.ts';
 import { type SocketSource, Streams } from './transport/streams.ts';
 import type { Transports } from './presence/resubscribe.ts';
@@ -346,9 +346,7 @@ export class Grapevine {
     );
     const results = await publishDrafts(this.#api, drafts, rest, { signal, retryForMs });
     return results.map((result) =>
-      result.id === undefined
-        ? { error: errorFrom(result.error, 'The message was refused.') }
-        : { id: result.id, idMayChange: result.idMayChange },
+      result.id === undefined ? { error: itemError(result.error) } : { id: result.id, idMayChange: result.idMayChange },
     );
   }
 
