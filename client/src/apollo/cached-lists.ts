@@ -1,7 +1,16 @@
 import type { DocumentNode } from 'graphql';
 import { combineTokens, covers } from '../reading/consistency.ts';
 import type { Operation } from './link-types.ts';
-import { type ByKind, objectAt, type Request, type ResumableSubscription, withPageField } from './position-fields.ts';
+import {
+  type ByKind,
+  objectAt,
+  type PageField,
+  type Request,
+  type ResumableSubscription,
+  withFields,
+  withPageField,
+} from './position-fields.ts';
+import { queryOf, stopSharing, type Watch } from './watched-queries.ts';
 
 interface Write extends Request {
   readonly dataId?: string;
@@ -10,10 +19,9 @@ interface Write extends Request {
 
 /** What the link uses of Apollo's `InMemoryCache`. */
 interface Cache {
-  /** The queries that components show. Apollo has no public way from a link to them. */
-  readonly watches?: Iterable<Request>;
+  readonly watches?: Iterable<Watch>;
   diff(options: Request & object): { readonly result?: unknown };
-  watch(options: Request): unknown;
+  watch(options: Watch): unknown;
   write(options: Write): unknown;
 }
 
@@ -26,6 +34,8 @@ interface Added {
   isNext(list: string, position: string): boolean;
 }
 
+type Listener = (selections: Partial<ByKind>, positions: ByKind | null | undefined, isNewPage: boolean) => void;
+
 const byCache = new WeakMap<Cache, CachedLists>();
 
 /**
@@ -34,8 +44,8 @@ const byCache = new WeakMap<Cache, CachedLists>();
  */
 export class CachedLists {
   readonly #cache: Cache;
-  readonly #listeners = new Set<(selections: ByKind, positions: ByKind, isNewPage: boolean) => void>();
-  /** By document and the paths of its pages. The cache reuses results only for the same document object. */
+  readonly #listeners = new Set<Listener>();
+  /** The changed documents are kept, because the cache reuses its results only for the same document object. */
   readonly #documents = new WeakMap<DocumentNode, Record<string, DocumentNode>>();
   #added: Added | undefined;
 
@@ -49,30 +59,34 @@ export class CachedLists {
   private constructor(cache: Cache) {
     this.#cache = cache;
     byCache.set(cache, this);
+    for (const watch of cache.watches ?? []) stopSharing(watch);
     const [write, watch] = [cache.write.bind(cache), cache.watch.bind(cache)];
     cache.write = (options) => this.#write(options, write);
     cache.watch = (options) => {
-      for (const { selections, positions } of this.#read(options).lists) this.#report(selections, positions, false);
+      stopSharing(options);
+      for (const { isStored, selections, positions } of this.#read(options).lists) {
+        if (isStored) for (const listener of this.#listeners) listener(selections, positions, false);
+      }
       return watch(options);
     };
   }
 
-  /** The positions of the watched lists that a subscription fits; undefined for one that is not in the cache. */
-  watched({ kind, selection }: ResumableSubscription): (string | undefined)[] {
-    const lists = [...(this.#cache.watches ?? [])].flatMap((watch) => this.#read(watch).lists);
-    return lists.filter(({ selections }) => selections[kind] === selection).map(({ positions }) => positions?.[kind]);
+  /** The watched lists that a subscription may update. */
+  watched({ kind, selection }: ResumableSubscription) {
+    return [...(this.#cache.watches ?? [])].flatMap((watch) =>
+      this.#read(watch)
+        .lists.filter(({ selections }) => selections[kind] === selection)
+        .map(({ isStored, positions }) => ({ isStored, position: positions?.[kind], query: queryOf(watch) })),
+    );
   }
 
-  /** Calls `listener` when such a list gets a watcher or a new page, until the returned function is called. */
-  onList({ kind, selection }: ResumableSubscription, listener: (position: string, isNewPage: boolean) => void) {
-    const ifFitting = (selections: ByKind, positions: ByKind, isNewPage: boolean): void => {
-      if (selections[kind] === selection) listener(positions[kind], isNewPage);
-    };
-    this.#listeners.add(ifFitting);
-    return (): void => void this.#listeners.delete(ifFitting);
+  /** Calls `listener` when a stored list gets a watcher or a new page, until the returned function is called. */
+  onList(listener: Listener): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
   }
 
-  /** While `deliver` runs, a write moves a list past the event. It is dropped if the event is not next for the list. */
+  /** While `deliver` runs, a write changes a list only if the event is the next one that the list lacks. */
   during(added: Added, deliver: () => void): void {
     this.#added = added;
     try {
@@ -85,22 +99,34 @@ export class CachedLists {
   #write(options: Write, write: (options: Write) => unknown): unknown {
     const { query, stored, lists } = this.#read(options, options.dataId);
     const added = this.#added;
+    const edgesAt = (data: unknown, { path }: PageField): string => JSON.stringify(objectAt(data, path).edges);
+    const fitting = lists.filter(({ selections }) => added && selections.messageAdded === added.selection);
+    // Each of several lists in one query can have its own `subscribeToMore`, which leaves the others as they are.
+    const updated = fitting.filter(
+      (list) => fitting.length === 1 || edgesAt(options.result, list) !== edgesAt(stored, list),
+    );
     let { result } = options;
-    for (const { path, selections, positions: before } of lists) {
+    let refused = 0;
+    for (const list of lists) {
+      const { path, positions } = list;
       const ofPage = objectAt(options.result, path).grapevinePositions;
-      let positions = ofPage ?? before ?? null;
-      if (ofPage) this.#report(selections, ofPage, true);
-      else if (before && selections.messageAdded === added?.selection) {
-        const { messageAdded: position } = before;
-        const list = JSON.stringify([path, options.variables]);
-        if (!added.isNext(list, position) || covers(position, added.token)) return undefined;
-        // A token also covers skipped messages of other nodes, so it can be ahead of a page that has its message.
-        if (added.id && objectAt(stored, path).edges?.some(({ node }) => node?.id === added.id)) result = stored;
-        positions = { ...before, messageAdded: combineTokens(position, added.token) };
+      let fields = { grapevinePositions: ofPage ?? positions ?? null };
+      if (ofPage) for (const listener of this.#listeners) listener(list.selections, ofPage, true);
+      else if (added && positions && updated.includes(list)) {
+        const [position, old] = [positions.messageAdded, objectAt(stored, path)];
+        const isNext =
+          added.isNext(JSON.stringify([path, options.variables]), position) && !covers(position, added.token);
+        // The message can be there already: from a mutation's `update`, or from a page that another node has sent.
+        if (!isNext || (added.id && old.edges?.some(({ node }) => node?.id === added.id)))
+          fields = { ...old, ...fields };
+        if (isNext) fields.grapevinePositions = { ...positions, messageAdded: combineTokens(position, added.token) };
+        else if (++refused === updated.length) return undefined;
       }
-      result = withPositions(result, path, positions);
+      result = withFields(result, path, fields);
     }
-    return write({ ...options, query, result });
+    // Without any positions, the field may belong to another schema.
+    const hasPositions = lists.some(({ path }) => objectAt(result, path).grapevinePositions);
+    return write(hasPositions ? { ...options, query, result } : options);
   }
 
   /** Returns the document with a field for the positions of its lists, and what the cache has for it. */
@@ -114,18 +140,10 @@ export class CachedLists {
     documents[paths] = query;
     const options = { query, variables, id, optimistic: false, returnPartialData: true };
     const stored = this.#cache.diff(options).result;
-    const lists = pages.map((page) => ({ ...page, positions: objectAt(stored, page.path).grapevinePositions }));
+    const lists = pages.map((page) => {
+      const list = objectAt(stored, page.path);
+      return { ...page, isStored: Object.keys(list).length > 0, positions: list.grapevinePositions };
+    });
     return { query, stored, lists };
   }
-
-  #report(selections: ByKind, positions: ByKind | null | undefined, isNewPage: boolean): void {
-    if (positions) for (const listener of this.#listeners) listener(selections, positions, isNewPage);
-  }
-}
-
-/** Returns a copy of `data`, which can be frozen, in which the list at `path` has these positions. */
-function withPositions(data: unknown, [key, ...rest]: readonly string[], positions: ByKind | null): unknown {
-  if (data == null) return data;
-  if (key === undefined) return { ...data, grapevinePositions: positions };
-  return { ...data, [key]: withPositions(Object(data)[key], rest, positions) };
 }

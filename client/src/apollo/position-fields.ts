@@ -22,7 +22,7 @@ export interface PageField {
   /** Its place in the result. */
   readonly path: readonly string[];
   /** Equal to the `selection` of the subscriptions that continue it. */
-  readonly selections: ByKind;
+  readonly selections: Partial<ByKind>;
 }
 
 /** What the link uses of a page or an event. */
@@ -45,10 +45,10 @@ export interface ResumableSubscription {
   readonly since: unknown;
 }
 
-/** Returns a query whose pages have the field `added`. Those with `before` have only older messages, and do not. */
+/** Returns a query whose pages have the field `added`. */
 export function withPageField(
   { query, variables }: Request,
-  added: string,
+  added: 'consistencyToken' | 'grapevinePositions',
 ): { query: DocumentNode; pages: PageField[] } {
   const pages: PageField[] = [];
   const parents: FieldNode[] = [];
@@ -64,9 +64,11 @@ export function withPageField(
         const [parent] = parents;
         const ofParent = parent?.name.value === 'topic' ? argumentsOf(parent, variables)['name'] : undefined;
         const { topic = ofParent, before, ...others } = argumentsOf(field, variables);
-        if (topic === undefined || before != null) return undefined;
+        // Older messages do not move a list, but a `merge` function may replace its other fields with theirs.
+        if (topic === undefined || (before != null && added === 'consistencyToken')) return undefined;
         const messageAdded = selectionOf('messageAdded', { topic, ...others });
-        pages.push({ path, selections: { messageAdded, messageErased: selectionOf('messageErased', { topic }) } });
+        const messageErased = selectionOf('messageErased', { topic });
+        pages.push({ path, selections: before == null ? { messageAdded, messageErased } : {} });
         return withField(field, added);
       },
     },
@@ -105,6 +107,12 @@ export function withEventTokens({ query, variables }: Operation): ResumableSubsc
 /** Returns the page or event at `path` in the data of a result; an empty object if there is none. */
 export function objectAt(data: unknown, path: readonly string[]): Found {
   return path.reduce((parent, key) => Object(parent[key]), Object(data));
+}
+
+/** Returns a copy of `data`, which can be frozen, in which the page at `path` has these fields. */
+export function withFields(data: unknown, [key, ...rest]: readonly string[], fields: Found): unknown {
+  if (data == null) return data;
+  return { ...data, ...(key === undefined ? fields : { [key]: withFields(Object(data)[key], rest, fields) }) };
 }
 
 /** A field with only `totalCount` or `pageInfo` shows no messages. Fragments are not inspected. */

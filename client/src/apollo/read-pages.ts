@@ -1,5 +1,5 @@
 import type { Forward, Observer, Operation } from './link-types.ts';
-import { objectAt, type PageField, type ResumableSubscription, withPageField } from './position-fields.ts';
+import { objectAt, type PageField, type ResumableSubscription, withFields, withPageField } from './position-fields.ts';
 
 /** Tokens to remember, about three for each room: more rooms than a user opens in one visit. */
 const maxTokens = 3_000;
@@ -24,8 +24,8 @@ export class ReadPages {
     this.#underWay.add(reading);
     const subscription = results.subscribe({
       next: (result) => {
-        for (const page of pages) this.#note(page, result.data);
-        observer.next(result);
+        const data = pages.reduce((noted, page) => this.#note(page, noted), result.data);
+        observer.next(data === result.data ? result : { ...result, data });
       },
       error: (error) => observer.error(error),
       complete: () => observer.complete(),
@@ -55,12 +55,11 @@ export class ReadPages {
     if (this.#tokens.size > maxTokens) this.#tokens.delete(oldest);
   }
 
-  #note({ path, selections }: PageField, data: unknown): void {
-    const page = objectAt(data, path);
-    const token = page.consistencyToken;
-    if (token === undefined) return;
-    Reflect.set(page, 'grapevinePositions', { messageAdded: token, messageErased: token });
+  #note({ path, selections }: PageField, data: unknown): unknown {
+    const token = objectAt(data, path).consistencyToken;
+    if (token === undefined) return data;
     for (const selection of Object.values(selections)) this.remember(selection, token);
+    return withFields(data, path, { grapevinePositions: { messageAdded: token, messageErased: token } });
   }
 }
 

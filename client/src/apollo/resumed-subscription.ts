@@ -37,11 +37,11 @@ export class ResumedSubscription {
   #failures = 0;
   /** The token after its last event. Undefined until it has begun, and if it has its own `since`. */
   #position: string | undefined;
-  /** Its document, its variables and the token at which it has begun. */
-  #key = '';
+  /** With this, a later equal subscription finds out what this one has delivered. Undefined while it is beginning. */
+  #key: string | undefined;
   /** Whether the application writes its events to lists of the cache. Undefined until an event has shown it. */
   #updatesLists: boolean | undefined;
-  /** By list, the position from which events were repeated. What it still lacks then, `updateQuery` leaves out. */
+  /** By list, the position from which events were repeated. If the list stays there, `updateQuery` ignores them. */
   readonly #repeatedFrom = new Map<string, string>();
 
   constructor(parts: Parts) {
@@ -56,12 +56,14 @@ export class ResumedSubscription {
     if (resumable === undefined) this.#subscribe();
     else if (resumable.since != null) this.#continueAt(resumable.since);
     else {
-      // Apollo lets a new component share a subscription that is under way, without telling the link.
-      this.#stopListening = this.#parts.lists?.onList(resumable, (position, isNewPage) => {
-        if (isNewPage || this.#updatesLists !== false) this.#goBackTo(position);
+      const { kind, selection } = resumable;
+      this.#stopListening = this.#parts.lists?.onList((selections, positions, isNewPage) => {
+        if (selections[kind] !== selection || (!isNewPage && this.#updatesLists === false)) return;
+        if (positions) this.#goBackTo(positions[kind]);
+        else if (this.#position !== undefined) this.#beginSoon(resumable);
       });
       // A component starts its query and its subscription in the same turn, in any order.
-      this.#after(0, () => this.#afterQueries(resumable, () => this.#begin(resumable)));
+      this.#beginSoon(resumable);
     }
   }
 
@@ -70,23 +72,34 @@ export class ResumedSubscription {
     this.#stopListening?.();
   }
 
-  #afterQueries(resumable: ResumableSubscription, step: () => void): void {
-    let isCancelled = false;
-    this.#cancel();
-    this.#cancel = () => {
-      isCancelled = true;
-    };
-    void Promise.all(this.#parts.pages.underWay(resumable)).then(() => isCancelled || step());
+  #beginSoon(resumable: ResumableSubscription): void {
+    this.#key = undefined;
+    this.#after(0, () => this.#afterAll(this.#parts.pages.underWay(resumable), () => this.#placeLists(resumable)));
+  }
+
+  /** A list that did not come through the link, as from an old saved cache, gets its position by being read again. */
+  #placeLists(resumable: ResumableSubscription, present?: string): void {
+    const unplaced = this.#parts.lists?.watched(resumable).filter((list) => list.isStored && !list.position) ?? [];
+    // Asking for the present waits for the network, so an application that starts offline keeps showing its lists.
+    if (unplaced.length === 0) this.#begin(resumable, present);
+    else if (present === undefined) this.#askForPresent(resumable);
+    else {
+      const refetches = unplaced.map(({ query }) => query?.refetch());
+      const retry = (): void => this.#retryLater(() => this.#beginSoon(resumable), 0);
+      this.#afterAll(refetches, () => this.#begin(resumable, present), retry);
+    }
   }
 
   /** Apollo does not say which lists a subscription updates, so it begins where none of them misses an event. */
   #begin(resumable: ResumableSubscription, present?: string): void {
     const { lists, pages, operation } = this.#parts;
-    const positions = lists?.watched(resumable).filter((position) => position !== undefined) ?? [];
+    const positions = lists?.watched(resumable).flatMap(({ position }) => position ?? []) ?? [];
+    if (this.#position !== undefined) positions.push(this.#position);
     const start = positions.length > 0 ? positions.reduce(commonToken) : (pages.recall(resumable.selection) ?? present);
     if (start === undefined) this.#askForPresent(resumable);
     else {
-      this.#key = this.#query + JSON.stringify(operation.variables) + start;
+      const isUnshared = Object(operation).getContext?.().queryDeduplication === false;
+      this.#key = JSON.stringify([this.#query, operation.variables, isUnshared, start]);
       this.#position = pages.recall(this.#key) ?? start;
       this.#continueAt(this.#position);
     }
@@ -96,8 +109,7 @@ export class ResumedSubscription {
   #goBackTo(position: string): void {
     if (this.#position === undefined || covers(position, this.#position)) return;
     this.#position = commonToken(position, this.#position);
-    this.#cancel();
-    this.#continueAt(this.#position);
+    if (this.#key !== undefined) this.#continueAt(this.#position);
   }
 
   /** Without a token, a connection that is lost before the first event would skip what is published meanwhile. */
@@ -105,7 +117,7 @@ export class ResumedSubscription {
     const query = { query: parse(present), variables: { topic: presentTopic }, extensions: {} };
     const asking = changed(this.#parts.operation, { ...query, operationName: undefined, operationType: 'query' });
     // A query that failed at first may have read its page meanwhile.
-    const retry = (): void => this.#afterQueries(resumable, () => this.#begin(resumable));
+    const retry = (): void => this.#beginSoon(resumable);
     let isOpen = true;
     // The next step replaces `#cancel`, even if a link responds at once.
     const later = (step: () => void): void => queueMicrotask(() => isOpen && step());
@@ -113,7 +125,7 @@ export class ResumedSubscription {
       next: (result) => {
         const token = objectAt(result.data, ['messages']).consistencyToken;
         if (token === undefined) later(() => this.#onErrors(result, retry));
-        else later(() => this.#begin(resumable, token));
+        else later(() => this.#placeLists(resumable, token));
       },
       error: (error) => later(() => this.#onFailure(error, retry)),
       complete: () => {},
@@ -125,6 +137,7 @@ export class ResumedSubscription {
   }
 
   #continueAt(token: unknown): void {
+    this.#cancel();
     if (this.#resumable !== undefined) this.#variables[this.#resumable.sinceName] = token;
     this.#subscribe();
   }
@@ -152,25 +165,25 @@ export class ResumedSubscription {
     const { pages, lists, observer, erased } = this.#parts;
     const { consistencyToken: token, id, message } = objectAt(result.data, resumable?.path ?? []);
     const previous = this.#position;
-    const isListMissing = (): boolean => !!resumable && !!lists?.watched(resumable).includes(undefined);
+    const isListMissing = (): boolean => !!resumable && !!lists?.watched(resumable).some((list) => !list.position);
     if (resumable === undefined || token === undefined) return void observer.next(result);
-    // As during `resetStore`, when `updateQuery` would get no list.
+    // While a list is loading, as after `resetStore`, `updateQuery` would get no list. So the event is fetched again.
     const mustWait = previous !== undefined && pages.underWay(resumable).length > 0 && isListMissing();
-    if (mustWait) return void this.#afterQueries(resumable, () => this.#subscribe());
+    if (mustWait) return void this.#afterAll(pages.underWay(resumable), () => this.#subscribe());
     this.#variables[resumable.sinceName] = token;
     this.#position &&= token;
     if (id !== undefined) erased.add(id);
-    // Erasures may be repeated, so each list keeps the position of its page for them.
+    // A repeated erasure does no harm, so only `messageAdded` moves the position of a list.
     if (previous === undefined || resumable.kind === 'messageErased' || !lists) return void observer.next(result);
     if (erased.has(message?.id ?? '')) return;
     const isNext = (list: string, position: string): boolean => this.#isNext(list, position, previous, token);
     lists.during({ selection: resumable.selection, token, id: message?.id, isNext }, () => observer.next(result));
     if (this.#updatesLists === undefined && !isListMissing()) this.#updatesLists = false;
     // The application keeps the events elsewhere, so a component that is shown again continues here.
-    if (this.#updatesLists === false) pages.remember(this.#key, token);
+    if (this.#updatesLists === false && this.#key) pages.remember(this.#key, token);
   }
 
-  /** Whether a list at `position` has all events before the one from `previous` to `token`. If not, repeats them. */
+  /** Whether a list at `position` has all events up to `previous`, the token before `token`. If not, repeats them. */
   #isNext(list: string, position: string, previous: string, token: string): boolean {
     this.#updatesLists = true;
     const wasRepeated = this.#repeatedFrom.get(list) === position && this.#position === token;
@@ -200,11 +213,23 @@ export class ResumedSubscription {
   }
 
   #retryLater(retry: () => void, retryAfterSeconds: number): void {
-    this.#cancel();
     this.#after(pauseMs(this.#failures++, { retryAfterSeconds }), retry);
   }
 
+  #afterAll(promises: readonly unknown[], step: () => void, onFailure = step): void {
+    let isCancelled = false;
+    this.#cancel();
+    this.#cancel = () => {
+      isCancelled = true;
+    };
+    Promise.all(promises).then(
+      () => isCancelled || step(),
+      () => isCancelled || onFailure(),
+    );
+  }
+
   #after(ms: number, step: () => void): void {
+    this.#cancel();
     const timer = setTimeout(step, ms);
     this.#cancel = () => clearTimeout(timer);
   }

@@ -1,0 +1,265 @@
+/** The link with ordinary uses of Apollo's cache. The server is a list in memory behind the real schema. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { describe, test } from 'node:test';
+import * as apollo4 from '@apollo/client';
+import { relayStylePagination } from '@apollo/client/utilities';
+import { resumeSubscriptions } from '@grapevine/client/apollo/link.ts';
+import { covers, tokenOfPlace } from '@grapevine/client/reading/consistency.ts';
+import apollo3 from 'apollo-client-3/core/core.cjs';
+import { buildSchema, graphqlSync, print } from 'graphql';
+import { until } from '../../fixtures/until.ts';
+
+const schema = buildSchema(readFileSync(new URL('../../../bff-web/schema.graphql', import.meta.url), 'utf8'));
+const tokenAfter = (count) => tokenOfPlace('0'.repeat(32), count);
+const nodeOf = (id) => ({ __typename: 'Message', id });
+const edgeOf = (node) => ({ __typename: 'MessageEdge', cursor: node.id, node });
+const appended = (list, node) => ({ ...list, edges: [...list.edges, edgeOf(node)] });
+const frozen = (value) => JSON.parse(JSON.stringify(value), (_, member) => Object.freeze(member));
+
+/** One topic, whose messages have the ids 1, 2 and so on. */
+class Server {
+  count = 2;
+  failingPages = 0;
+  freezes = false;
+  readonly subscribers = new Set();
+
+  publish() {
+    this.count++;
+    for (const catchUp of [...this.subscribers]) catchUp();
+  }
+
+  subscribe({ variables }, sink) {
+    let sent = 0;
+    while (covers(variables.grapevineSince, tokenAfter(sent + 1))) sent++;
+    const catchUp = () => {
+      while (sent < this.count && this.subscribers.has(catchUp)) {
+        const event = { __typename: 'MessageEvent', message: nodeOf(`${++sent}`), consistencyToken: tokenAfter(sent) };
+        sink.next({ data: { messageAdded: event } });
+      }
+    };
+    this.subscribers.add(catchUp);
+    setImmediate(catchUp);
+    return () => this.subscribers.delete(catchUp);
+  }
+
+  respond({ query, variables }, observer) {
+    if (variables.topic === 'room' && this.failingPages-- > 0) return observer.error(new Error('offline'));
+    const messages = ({ last, before }) => {
+      const ids = Array.from({ length: before ? before - 1 : this.count }, (_, i) => `${i + 1}`).slice(-last);
+      return { edges: ids.map(nodeOf).map(edgeOf), consistencyToken: tokenAfter(this.count) };
+    };
+    const result = graphqlSync({ schema, source: print(query), variableValues: variables, rootValue: { messages } });
+    observer.next(this.freezes ? { data: frozen(result.data) } : JSON.parse(JSON.stringify(result)));
+    observer.complete();
+  }
+}
+
+for (const [version, apollo] of Object.entries({ 3: apollo3, 4: apollo4 })) {
+  const { ApolloClient, ApolloLink, gql, InMemoryCache, Observable } = apollo;
+  const edges = 'edges { cursor node { id } }';
+  const page = gql`query ($topic: String!, $last: Int, $before: String) {
+    messages(topic: $topic, last: $last, before: $before) { ${edges} } }`;
+  const added = gql`subscription { messageAdded(topic: "room") { message { id } } }`;
+  const variables = { topic: 'room', last: 9 };
+  const oldPage = { messages: { __typename: 'MessageConnection', edges: [edgeOf(nodeOf('1'))] } };
+
+  function start(t, { policy = {}, ...options } = {}) {
+    const server = new Server();
+    const respond = (operation) =>
+      new Observable((observer) => void setImmediate(() => server.respond(operation, observer)));
+    const link = ApolloLink.from([new ApolloLink(resumeSubscriptions(server, Observable)), new ApolloLink(respond)]);
+    const cache = new InMemoryCache({ typePolicies: { Query: { fields: { messages: policy } } } });
+    const client = new ApolloClient({ cache, link, ...options });
+
+    function open(watched = {}) {
+      const query = client.watchQuery({ query: page, variables, ...watched });
+      const watching = query.subscribe({ next: () => {}, error: () => {} });
+      const stops = [() => watching.unsubscribe()];
+      const close = () => stops.map((stop) => stop());
+      t.after(close);
+      const follow = (keys = ['messages']) => {
+        const updateQuery = (previous, { subscriptionData: { data } }) => ({
+          ...previous,
+          ...Object.fromEntries(keys.map((key) => [key, appended(previous[key], data.messageAdded.message)])),
+        });
+        stops.push(query.subscribeToMore({ document: added, updateQuery }));
+      };
+      const shows = (expected, key = 'messages') => {
+        const shown = () => client.readQuery({ query: query.query, variables: query.variables })[key].edges;
+        const check = () =>
+          assert.equal(
+            shown()
+              .map(({ node }) => node.id)
+              .join(' '),
+            expected,
+          ) ?? true;
+        return until(`the list ${expected}`, check);
+      };
+      return { query, follow, shows, close };
+    }
+
+    async function following(watched, expected = '1 2') {
+      const room = open(watched);
+      room.follow();
+      await room.shows(expected);
+      await until('the subscription', () => server.subscribers.size > 0);
+      return room;
+    }
+    return { server, client, cache, open, following };
+  }
+
+  describe(`Apollo Client ${version}`, () => {
+    // In version 3, an error ends the query and its subscriptions.
+    for (const failingPages of version === '3' ? [0] : [0, 1]) {
+      test(`reads a list without a position again, after ${failingPages} failures`, async (t) => {
+        const { server, cache, following } = start(t);
+        server.failingPages = failingPages;
+        cache.writeQuery({ query: page, variables, data: oldPage });
+        const room = await following();
+        server.publish();
+        await room.shows('1 2 3');
+      });
+    }
+
+    test('reads a list without a position again when a query changes to it', async (t) => {
+      const { cache, following } = start(t);
+      cache.writeQuery({ query: page, variables, data: oldPage });
+      const room = await following({ variables: { ...variables, last: 1 } }, '2');
+      await room.query.setVariables(variables);
+      await room.shows('1 2');
+    });
+
+    test('a late subscribeToMore catches up at once, and repeats nothing for others', async (t) => {
+      const { server, client, open } = start(t);
+      const room = open();
+      await room.shows('1 2');
+      const seen = [];
+      const badge = client.subscribe({ query: added }).subscribe(({ data }) => seen.push(data.messageAdded.message.id));
+      t.after(() => badge.unsubscribe());
+      server.publish();
+      await until('the event', () => seen.length === 1);
+      room.follow();
+      await room.shows('1 2 3');
+      server.publish();
+      await room.shows('1 2 3 4');
+      assert.deepEqual(seen, ['3', '4']);
+    });
+
+    const twoLists = gql`query ($topic: String!) {
+      a: messages(topic: $topic, last: 9) { ${edges} } b: messages(topic: $topic, last: 1) { ${edges} } }`;
+
+    test('two lists of one query each have their own subscribeToMore', async (t) => {
+      const { server, open } = start(t);
+      const room = open({ query: twoLists });
+      for (const key of ['a', 'b']) room.follow([key]);
+      await room.shows('1 2', 'a');
+      server.publish();
+      server.publish();
+      await room.shows('1 2 3 4', 'a');
+      await room.shows('2 3 4', 'b');
+    });
+
+    test('a list takes a message that another list of its query has', async (t) => {
+      const { server, client, open } = start(t);
+      const room = open({ query: twoLists });
+      await room.shows('1 2', 'a');
+      server.publish();
+      await client.query({ query: page, variables, fetchPolicy: 'network-only' });
+      room.follow(['a', 'b']);
+      await room.shows('2 3', 'b');
+      await room.shows('1 2 3', 'a');
+    });
+
+    const prepend = (existing, incoming, { args }) =>
+      args.before ? { ...incoming, edges: [...incoming.edges, ...existing.edges] } : incoming;
+    const updateQuery = ({ messages }, { fetchMoreResult }) => ({
+      messages: prepend(messages, fetchMoreResult.messages, { args: { before: true } }),
+    });
+    for (const [name, { policy, ...more }] of Object.entries({
+      updateQuery: { updateQuery },
+      relayStylePagination: { policy: relayStylePagination(['topic']) },
+      'a merge function': { policy: { keyArgs: ['topic'], merge: prepend } },
+    })) {
+      test(`a list keeps its position when ${name} adds older messages`, async (t) => {
+        const { server, following } = start(t, { policy });
+        const newest = { variables: { ...variables, last: 1 } };
+        const room = await following(newest, '2');
+        await room.query.fetchMore({ variables: { before: '2' }, ...more });
+        server.publish();
+        await room.shows('1 2 3');
+        room.close();
+        server.publish();
+        await following(newest, '1 2 3 4');
+      });
+    }
+
+    test('follows a list whose merge function drops the position', async (t) => {
+      const merge = t.mock.fn((_, { __typename, edges }) => ({ __typename, edges }));
+      const { server, following } = start(t, { policy: { merge } });
+      const room = await following({ fetchPolicy: 'network-only' });
+      server.publish();
+      await room.shows('1 2 3');
+      assert.ok(merge.mock.callCount() <= 3);
+    });
+
+    test('does not repeat what a mutation has added', async (t) => {
+      const { server, cache, following } = start(t);
+      const room = await following();
+      const add = (id) =>
+        cache.updateQuery({ query: page, variables }, ({ messages }) => ({ messages: appended(messages, nodeOf(id)) }));
+      cache.recordOptimisticTransaction(() => add('soon'), 'mutation');
+      server.publish();
+      cache.batch({ update: () => add('4'), removeOptimistic: 'mutation' });
+      server.publish();
+      server.publish();
+      await room.shows('1 2 3 4 5');
+    });
+
+    for (const [name, watched] of [
+      ['cache-and-network', { fetchPolicy: 'cache-and-network' }],
+      ['polling', { pollInterval: 5 }],
+      [
+        'a fragment',
+        {
+          query: gql`query ($topic: String!) { messages(topic: $topic, last: 9) { ...List @unmask } }
+        fragment List on MessageConnection { ${edges} }`,
+        },
+      ],
+    ]) {
+      test(`follows a list with ${name} after a second mount, a refetch and an eviction`, async (t) => {
+        const { server, cache, open, following } = start(t, { dataMasking: true });
+        const first = open(watched);
+        first.follow();
+        first.close();
+        const room = await following(watched);
+        const refetch = room.query.refetch();
+        server.publish();
+        await refetch;
+        await room.shows('1 2 3');
+        cache.evict({ fieldName: 'messages' });
+        cache.gc();
+        await room.shows('1 2 3');
+        server.publish();
+        await room.shows('1 2 3 4');
+        assert.doesNotMatch(JSON.stringify(room.query.getCurrentResult().data), /grapevine/);
+      });
+    }
+
+    test('stores the position of a frozen page', async (t) => {
+      const { server, client, cache } = start(t);
+      server.freezes = true;
+      await client.query({ query: page, variables });
+      assert.match(JSON.stringify(cache.extract()), /messageAdded/);
+    });
+
+    test('leaves the arrays of another schema alone', async (t) => {
+      const { client, cache } = start(t);
+      await client.query({ query: page, variables });
+      const query = gql`{ chats { messages(topic: "x") { ... on Text { text } } } }`;
+      const data = { chats: [{ __typename: 'Chat', messages: [{ __typename: 'Text', text: 'hello' }] }] };
+      cache.writeQuery({ query, data });
+      assert.deepEqual(cache.readQuery({ query }), data);
+    });
+  });
+}
