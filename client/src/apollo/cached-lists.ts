@@ -1,15 +1,7 @@
 import type { DocumentNode } from 'graphql';
-import { combineTokens, covers } from '../reading/consistency.ts';
-import type { Operation } from './link-types.ts';
-import {
-  type ByKind,
-  objectAt,
-  type PageField,
-  type Request,
-  type ResumableSubscription,
-  withFields,
-  withPageField,
-} from './position-fields.ts';
+import { combineTokens } from '../reading/consistency.ts';
+import type { ByKind, Operation } from './link-types.ts';
+import { objectAt, type Request, type ResumableSubscription, withFields, withPageField } from './position-fields.ts';
 import { queryOf, stopSharing, type Watch } from './watched-queries.ts';
 
 interface Write extends Request {
@@ -30,7 +22,7 @@ interface Added {
   readonly selection: string;
   readonly token: string;
   readonly id: string | undefined;
-  /** Whether a list at `position` has all earlier events. */
+  /** Whether it is the first event that a list at `position` lacks. */
   isNext(list: string, position: string): boolean;
 }
 
@@ -99,13 +91,11 @@ export class CachedLists {
   #write(options: Write, write: (options: Write) => unknown): unknown {
     const { query, stored, lists } = this.#read(options, options.dataId);
     const added = this.#added;
-    const edgesAt = (data: unknown, { path }: PageField): string => JSON.stringify(objectAt(data, path).edges);
-    const fitting = lists.filter(({ selections }) => added && selections.messageAdded === added.selection);
-    // Each of several lists in one query can have its own `subscribeToMore`, which leaves the others as they are.
-    const updated = fitting.filter(
-      (list) => fitting.length === 1 || edgesAt(options.result, list) !== edgesAt(stored, list),
-    );
     let { result } = options;
+    const edgesOf = (data: unknown, path: readonly string[]): string => JSON.stringify(objectAt(data, path).edges);
+    let updated = lists.filter(({ selections }) => added && selections.messageAdded === added.selection);
+    // Each of several lists in one query can have its own `subscribeToMore`, which leaves the others as they are.
+    if (updated.length > 1) updated = updated.filter(({ path }) => edgesOf(result, path) !== edgesOf(stored, path));
     let refused = 0;
     for (const list of lists) {
       const { path, positions } = list;
@@ -114,11 +104,10 @@ export class CachedLists {
       if (ofPage) for (const listener of this.#listeners) listener(list.selections, ofPage, true);
       else if (added && positions && updated.includes(list)) {
         const [position, old] = [positions.messageAdded, objectAt(stored, path)];
-        const isNext =
-          added.isNext(JSON.stringify([path, options.variables]), position) && !covers(position, added.token);
+        const isNext = added.isNext(JSON.stringify([path, options.variables]), position);
         // The message can be there already: from a mutation's `update`, or from a page that another node has sent.
-        if (!isNext || (added.id && old.edges?.some(({ node }) => node?.id === added.id)))
-          fields = { ...old, ...fields };
+        const hasMessage = added.id && old.edges?.some(({ node }) => node?.id === added.id);
+        if (!isNext || hasMessage) fields = { ...old, ...fields };
         if (isNext) fields.grapevinePositions = { ...positions, messageAdded: combineTokens(position, added.token) };
         else if (++refused === updated.length) return undefined;
       }

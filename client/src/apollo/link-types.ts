@@ -3,6 +3,9 @@ import type { DocumentNode } from 'graphql';
 
 export type Variables = Record<string, unknown>;
 
+/** A text for each kind of subscription that can continue a page. */
+export type ByKind = Readonly<Record<'messageAdded' | 'messageErased', string>>;
+
 export interface Operation {
   readonly query: DocumentNode;
   readonly variables: Variables;

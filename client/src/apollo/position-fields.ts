@@ -9,13 +9,10 @@ import {
   valueFromASTUntyped,
   visit,
 } from 'graphql';
-import type { Operation, Variables } from './link-types.ts';
+import type { ByKind, Operation, Variables } from './link-types.ts';
 
 /** A document with the values of its variables. */
 export type Request = Pick<Operation, 'query' | 'variables'>;
-
-/** A text for each kind of subscription that can continue a page. */
-export type ByKind = Readonly<Record<'messageAdded' | 'messageErased', string>>;
 
 /** A page that a query reads. */
 export interface PageField {
@@ -46,17 +43,12 @@ export interface ResumableSubscription {
 }
 
 /** Returns a query whose pages have the field `added`. */
-export function withPageField(
-  { query, variables }: Request,
-  added: 'consistencyToken' | 'grapevinePositions',
-): { query: DocumentNode; pages: PageField[] } {
+export function withPageField({ query, variables }: Request, added: 'consistencyToken' | 'grapevinePositions') {
   const pages: PageField[] = [];
   const parents: FieldNode[] = [];
   const changed = visit(query, {
     Field: {
-      enter(field) {
-        parents.push(field);
-      },
+      enter: (field) => void parents.push(field),
       leave(field) {
         const path = parents.map(keyOf);
         parents.pop();

@@ -7,21 +7,18 @@ const maxTokens = 3_000;
 /** Gives the pages of an application's queries their positions, and remembers those that no watched list has. */
 export class ReadPages {
   readonly #tokens = new Map<string, string>();
-  readonly #underWay = new Set<{ readonly pages: readonly PageField[]; readonly ended: Promise<void> }>();
+  /** The pages that queries are reading, by the end of each query. */
+  readonly #underWay = new Map<Promise<void>, readonly PageField[]>();
 
   /** Forwards a query. Returns a function that cancels it. */
   read(operation: Operation, forward: Forward, observer: Observer): () => void {
     const { query, pages } = withPageField(operation, 'consistencyToken');
     let end = (): void => {};
     const ended = new Promise<void>((resolve) => {
-      end = () => {
-        this.#underWay.delete(reading);
-        resolve();
-      };
+      end = resolve;
     });
-    const reading = { pages, ended };
     const results = forward(pages.length === 0 ? operation : changed(operation, { query }));
-    this.#underWay.add(reading);
+    this.#underWay.set(ended, pages);
     const subscription = results.subscribe({
       next: (result) => {
         const data = pages.reduce((noted, page) => this.#note(page, noted), result.data);
@@ -32,6 +29,7 @@ export class ReadPages {
     });
     // An observable also calls this after its end.
     return () => {
+      this.#underWay.delete(ended);
       end();
       subscription.unsubscribe();
     };
@@ -40,7 +38,7 @@ export class ReadPages {
   /** The ends of the queries that are reading a page for this subscription. */
   underWay({ kind, selection }: ResumableSubscription): Promise<void>[] {
     const fits = ({ selections }: PageField): boolean => selections[kind] === selection;
-    return [...this.#underWay].filter(({ pages }) => pages.some(fits)).map(({ ended }) => ended);
+    return [...this.#underWay].filter(([, pages]) => pages.some(fits)).map(([ended]) => ended);
   }
 
   /** Returns a remembered token. That of a selection is the token of its latest page. */

@@ -53,8 +53,7 @@ export class ResumedSubscription {
 
   start(): void {
     const resumable = this.#resumable;
-    if (resumable === undefined) this.#subscribe();
-    else if (resumable.since != null) this.#continueAt(resumable.since);
+    if (resumable === undefined || resumable.since != null) this.#subscribe(resumable?.since);
     else {
       const { kind, selection } = resumable;
       this.#stopListening = this.#parts.lists?.onList((selections, positions, isNewPage) => {
@@ -80,14 +79,12 @@ export class ResumedSubscription {
   /** A list that did not come through the link, as from an old saved cache, gets its position by being read again. */
   #placeLists(resumable: ResumableSubscription, present?: string): void {
     const unplaced = this.#parts.lists?.watched(resumable).filter((list) => list.isStored && !list.position) ?? [];
+    if (unplaced.length === 0) return void this.#begin(resumable, present);
     // Asking for the present waits for the network, so an application that starts offline keeps showing its lists.
-    if (unplaced.length === 0) this.#begin(resumable, present);
-    else if (present === undefined) this.#askForPresent(resumable);
-    else {
-      const refetches = unplaced.map(({ query }) => query?.refetch());
-      const retry = (): void => this.#retryLater(() => this.#beginSoon(resumable), 0);
-      this.#afterAll(refetches, () => this.#begin(resumable, present), retry);
-    }
+    if (present === undefined) return void this.#askForPresent(resumable);
+    const refetches = unplaced.map(({ query }) => query?.refetch());
+    const retry = (): void => this.#retryLater(() => this.#beginSoon(resumable), 0);
+    this.#afterAll(refetches, () => this.#begin(resumable, present), retry);
   }
 
   /** Apollo does not say which lists a subscription updates, so it begins where none of them misses an event. */
@@ -96,20 +93,19 @@ export class ResumedSubscription {
     const positions = lists?.watched(resumable).flatMap(({ position }) => position ?? []) ?? [];
     if (this.#position !== undefined) positions.push(this.#position);
     const start = positions.length > 0 ? positions.reduce(commonToken) : (pages.recall(resumable.selection) ?? present);
-    if (start === undefined) this.#askForPresent(resumable);
-    else {
-      const isUnshared = Object(operation).getContext?.().queryDeduplication === false;
-      this.#key = JSON.stringify([this.#query, operation.variables, isUnshared, start]);
-      this.#position = pages.recall(this.#key) ?? start;
-      this.#continueAt(this.#position);
-    }
+    if (start === undefined) return void this.#askForPresent(resumable);
+    // A `subscribeToMore` is not shared, and must not skip what an equal `useSubscription` has delivered.
+    const isUnshared = Object(operation).getContext?.().queryDeduplication === false;
+    this.#key = JSON.stringify([this.#query, operation.variables, isUnshared, start]);
+    this.#position = pages.recall(this.#key) ?? start;
+    this.#subscribe(this.#position);
   }
 
   /** Repeats the events that a list at `position` lacks. Lists that have them ignore them. */
   #goBackTo(position: string): void {
     if (this.#position === undefined || covers(position, this.#position)) return;
     this.#position = commonToken(position, this.#position);
-    if (this.#key !== undefined) this.#continueAt(this.#position);
+    if (this.#key !== undefined) this.#subscribe(this.#position);
   }
 
   /** Without a token, a connection that is lost before the first event would skip what is published meanwhile. */
@@ -136,13 +132,10 @@ export class ResumedSubscription {
     };
   }
 
-  #continueAt(token: unknown): void {
+  /** Without `since`, it continues after its last event. */
+  #subscribe(since?: unknown): void {
     this.#cancel();
-    if (this.#resumable !== undefined) this.#variables[this.#resumable.sinceName] = token;
-    this.#subscribe();
-  }
-
-  #subscribe(): void {
+    if (this.#resumable !== undefined && since !== undefined) this.#variables[this.#resumable.sinceName] = since;
     const { operationName, extensions } = this.#parts.operation;
     const payload = { query: this.#query, variables: this.#variables, operationName, extensions };
     const retry = (): void => this.#subscribe();
@@ -183,11 +176,11 @@ export class ResumedSubscription {
     if (this.#updatesLists === false && this.#key) pages.remember(this.#key, token);
   }
 
-  /** Whether a list at `position` has all events up to `previous`, the token before `token`. If not, repeats them. */
+  /** Whether the event from `previous` to `token` is the first that a list lacks. Repeats any earlier ones it lacks. */
   #isNext(list: string, position: string, previous: string, token: string): boolean {
     this.#updatesLists = true;
     const wasRepeated = this.#repeatedFrom.get(list) === position && this.#position === token;
-    if (wasRepeated || covers(position, previous)) return true;
+    if (wasRepeated || covers(position, previous)) return !covers(position, token);
     this.#repeatedFrom.set(list, position);
     this.#goBackTo(commonToken(position, previous));
     return false;
@@ -217,15 +210,11 @@ export class ResumedSubscription {
   }
 
   #afterAll(promises: readonly unknown[], step: () => void, onFailure = step): void {
-    let isCancelled = false;
+    const waiting = new AbortController();
     this.#cancel();
-    this.#cancel = () => {
-      isCancelled = true;
-    };
-    Promise.all(promises).then(
-      () => isCancelled || step(),
-      () => isCancelled || onFailure(),
-    );
+    this.#cancel = () => waiting.abort();
+    const unlessCancelled = (next: () => void) => () => waiting.signal.aborted || next();
+    void Promise.all(promises).then(unlessCancelled(step), unlessCancelled(onFailure));
   }
 
   #after(ms: number, step: () => void): void {

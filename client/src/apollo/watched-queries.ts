@@ -2,12 +2,8 @@
 import type { Operation } from './link-types.ts';
 import { type Request, withEventTokens } from './position-fields.ts';
 
-interface QueryManager {
-  startGraphQLSubscription(options: Operation & { readonly context?: object }): unknown;
-}
-
 interface ObservableQuery {
-  readonly queryManager?: QueryManager;
+  readonly queryManager?: { startGraphQLSubscription?(options: Operation & { readonly context?: object }): unknown };
   refetch(): Promise<unknown>;
 }
 
@@ -16,7 +12,7 @@ export interface Watch extends Request {
   readonly watcher?: ObservableQuery & { readonly observableQuery?: ObservableQuery };
 }
 
-const wrapped = new WeakSet<QueryManager>();
+const wrapped = new WeakSet<object>();
 
 export function queryOf({ watcher }: Watch): ObservableQuery | undefined {
   return watcher?.queryManager ? watcher : watcher?.observableQuery;
