@@ -2,9 +2,11 @@
 import {
   type DocumentNode,
   type FieldNode,
+  getOperationAST,
   Kind,
   type NameNode,
   parseType,
+  type SelectionSetNode,
   type VariableNode,
   valueFromASTUntyped,
   visit,
@@ -44,28 +46,42 @@ export interface ResumableSubscription {
 
 /** Returns a query whose pages have the field `added`. */
 export function withPageField({ query, variables }: Request, added: 'consistencyToken' | 'grapevinePositions') {
-  const pages: PageField[] = [];
-  const parents: FieldNode[] = [];
-  const changed = visit(query, {
-    Field: {
-      enter: (field) => void parents.push(field),
-      leave(field) {
-        const path = parents.map(keyOf);
-        parents.pop();
-        if (field.name.value !== 'messages' || !mayHaveEdges(field)) return undefined;
-        const [parent] = parents;
-        const ofParent = parent?.name.value === 'topic' ? argumentsOf(parent, variables)['name'] : undefined;
-        const { topic = ofParent, before, ...others } = argumentsOf(field, variables);
-        // Older messages do not move a list, but a `merge` function may replace its other fields with theirs.
-        if (topic === undefined || (before != null && added === 'consistencyToken')) return undefined;
-        const messageAdded = selectionOf('messageAdded', { topic, ...others });
-        const messageErased = selectionOf('messageErased', { topic });
-        pages.push({ path, selections: before == null ? { messageAdded, messageErased } : {} });
-        return withField(field, added);
-      },
-    },
-  });
-  return { query: changed, pages };
+  const pages = new Map<string, PageField>();
+  const fields = new Set<FieldNode>();
+  for (const [field, parents] of fieldsIn(query, getOperationAST(query)?.selectionSet)) {
+    if (field.name.value !== 'messages' || !mayHaveEdges(field)) continue;
+    const [parent] = parents;
+    const ofParent = parent?.name.value === 'topic' ? argumentsOf(parent, variables)['name'] : undefined;
+    const { topic = ofParent, before, ...others } = argumentsOf(field, variables);
+    // Older messages do not move a list, but a `merge` function may replace its other fields with theirs.
+    if (topic === undefined || (before != null && added === 'consistencyToken')) continue;
+    const messageAdded = selectionOf('messageAdded', { topic, ...others });
+    const messageErased = selectionOf('messageErased', { topic });
+    const path = [...parents, field].map(keyOf);
+    pages.set(path.join(), { path, selections: before == null ? { messageAdded, messageErased } : {} });
+    fields.add(field);
+  }
+  const changed = visit(query, { Field: (field) => (fields.has(field) ? withField(field, added) : undefined) });
+  return { query: changed, pages: [...pages.values()] };
+}
+
+/** Returns each field with those around it. `open` are the fragments around it, by which a cycle is noticed. */
+function* fieldsIn(
+  query: DocumentNode,
+  set: SelectionSetNode | undefined,
+  parents: readonly FieldNode[] = [],
+  open: readonly unknown[] = [],
+): Generator<[FieldNode, readonly FieldNode[]]> {
+  for (const one of set?.selections ?? []) {
+    if (one.kind === Kind.FIELD) {
+      yield [one, parents];
+      yield* fieldsIn(query, one.selectionSet, [...parents, one], open);
+    } else {
+      const fragments = query.definitions.filter((other) => other.kind === Kind.FRAGMENT_DEFINITION);
+      const fragment = 'name' in one ? fragments.find(({ name }) => name.value === one.name.value) : one;
+      if (!open.includes(fragment)) yield* fieldsIn(query, fragment?.selectionSet, parents, [...open, fragment]);
+    }
+  }
 }
 
 /** Returns a subscription whose events have tokens, and whose `since` is a variable; undefined if it has no `since`. */

@@ -49,7 +49,8 @@ class Server {
       const ids = Array.from({ length: before ? before - 1 : this.count }, (_, i) => `${i + 1}`).slice(-last);
       return { edges: ids.map(nodeOf).map(edgeOf), consistencyToken: tokenAfter(this.count) };
     };
-    const result = graphqlSync({ schema, source: print(query), variableValues: variables, rootValue: { messages } });
+    const rootValue = { messages, topic: ({ name }) => ({ name, messages }) };
+    const result = graphqlSync({ schema, source: print(query), variableValues: variables, rootValue });
     observer.next(this.freezes ? { data: frozen(result.data) } : JSON.parse(JSON.stringify(result)));
     observer.complete();
   }
@@ -112,6 +113,26 @@ for (const [version, apollo] of Object.entries({ 3: apollo3, 4: apollo4 })) {
   describe(`Apollo Client ${version}`, () => {
     // In version 3, an error ends the query and its subscriptions.
     for (const failingPages of version === '3' ? [0] : [0, 1]) {
+      test('a list in a fragment on a topic gets what was published while it was closed', async (t) => {
+        const { server, client } = start(t);
+        const query = gql`query { topic(name: "room") { ...Room } } fragment Room on Topic { messages(last: 9) { ${edges} } }`;
+        await client.query({ query });
+        server.publish();
+        await client.query({ query: page, variables });
+        const watched = client.watchQuery({ query });
+        const watching = watched.subscribe({ next: () => {} });
+        t.after(() => watching.unsubscribe());
+        const updateQuery = ({ topic }, { subscriptionData: { data } }) => ({
+          topic: { ...topic, messages: appended(topic.messages, data.messageAdded.message) },
+        });
+        watched.subscribeToMore({ document: added, updateQuery });
+        await until('the subscription', () => server.subscribers.size > 0);
+        server.publish();
+        const shown = () => client.readQuery({ query }).topic.messages.edges.map(({ node }) => node.id);
+        await until('the last message', () => shown().includes('4'));
+        assert.deepEqual(shown(), ['1', '2', '3', '4']);
+      });
+
       test(`reads a list without a position again, after ${failingPages} failures`, async (t) => {
         const { server, cache, following } = start(t);
         server.failingPages = failingPages;
