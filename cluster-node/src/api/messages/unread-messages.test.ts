@@ -2,8 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from '@grapevine/test/fixtures/fast-check.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
+import { closingRecord } from '../../replication/closed-logs/closing-record.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import { MemoryKeyValue } from '../../storage/store/memory-key-value.fixture.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
+import { StoredHeads } from '../../storage/views/stored-heads.ts';
 import { countUnreadMessages } from './unread-messages.ts';
 
 test('a key counts unless it has ended, whichever nodes have accepted its versions', async () => {
@@ -51,4 +54,36 @@ test('a count examines at most 1,000 messages', async () => {
     exact: false,
     examined: 1000,
   });
+});
+
+test('read messages that lie after an unread one count as examined, six for one', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const [late, busy] = [new OriginLog('late'), new OriginLog('busy', startHlc + 1n)];
+  await log.commit([late.segment([{}]), busy.segment(Array(240).fill({}))]);
+  const counted = countUnreadMessages(log.views, 'news', new Map([[busy.id, 240]]), 'bob');
+  assert.deepEqual(counted, { count: 1, exact: true, examined: 1 + 40 });
+});
+
+test('the work of a count does not grow with the number of logs', async (t) => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const gone = Array.from({ length: 128 }, (_, i) => new OriginLog(`gone ${i}`));
+  await log.commit(gone.map((one) => one.segment([{ topic: 'others' }])));
+  const node = new OriginLog('a');
+  for (let seq = 0; seq < 4; seq++) {
+    const previous = seq === 0 ? undefined : { origin: node.id, seq: seq - 1 };
+    const logs = gone.slice(32 * seq, 32 * (seq + 1)).map(({ id }) => ({ origin: id, size: 1 }));
+    await log.commit([node.segment([closingRecord('a', { previous, logs })])]);
+  }
+  const short = log.views.vector();
+  assert.equal(short.size, 2);
+  await log.commit([node.segment([{}])]);
+  const one = { count: 1, exact: true, examined: 1 };
+
+  const listings = t.mock.method(StoredHeads.prototype, 'all');
+  assert.deepEqual(countUnreadMessages(log.views, 'news', short, 'bob'), one);
+  assert.equal(listings.mock.callCount(), 0);
+
+  const reads = t.mock.method(MemoryKeyValue.prototype, 'range');
+  assert.deepEqual(countUnreadMessages(log.views, 'news', new Map([[node.id, 1]]), 'bob'), one);
+  assert.equal(reads.mock.callCount(), 1);
 });

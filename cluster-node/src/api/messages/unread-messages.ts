@@ -7,6 +7,8 @@ import type { Views } from '../../storage/views/views.ts';
 const editHeader = 'edit-of';
 /** Messages that one count reads: far more than a room has edits between 99 new messages. */
 const maxExamined = 1_000;
+/** Passing this many read messages in the index takes as long as examining one. Callers pay for both. */
+const readPerExamined = 6;
 
 /**
  * Counts the messages that others have written in a topic after `since`. Versions of one key count once, and not at
@@ -24,17 +26,21 @@ export function countUnreadMessages(
   const unread = new Set<string>();
   const ended = new Set<string>();
   let examined = 0;
+  let read = 0;
+  const work = (): number => examined + Math.floor(read / readPerExamined);
   for (const stored of views.newestSince(topic, since)) {
-    if (stored === 'gave up' || examined === maxExamined) return { count: unread.size, exact: false, examined };
-    examined++;
-    if (stored === undefined) continue;
+    const isOverLimit = examined === maxExamined && stored !== 'read';
+    if (stored === 'gave up' || isOverLimit) return { count: unread.size, exact: false, examined: work() };
+    if (stored === 'read') read++;
+    else examined++;
+    if (stored === 'read' || stored === undefined) continue;
     const { id, entry } = stored;
     if (until !== undefined && entry.seq >= (until.get(entry.origin) ?? 0)) continue;
     const name = entry.key === undefined ? `id ${id}` : `key ${entry.key}`;
     const bodyLength = entry.body === undefined ? entry.bodyLength : entry.body.length;
     if (entry.key !== undefined && bodyLength === 0) ended.add(name);
     if (!ended.has(name) && entry.author !== reader && entry.headers[editHeader] === undefined) unread.add(name);
-    if (unread.size > limits.unreadMessages) return { count: limits.unreadMessages, exact: false, examined };
+    if (unread.size > limits.unreadMessages) return { count: limits.unreadMessages, exact: false, examined: work() };
   }
-  return { count: unread.size, exact: true, examined };
+  return { count: unread.size, exact: true, examined: work() };
 }

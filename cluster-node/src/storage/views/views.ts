@@ -67,7 +67,7 @@ export interface Views {
    * The messages of a topic that `since` does not cover, newest first; see `walkUnread`. One that waits for its erasure
    * is undefined. Read them without an `await` in between. Throws `DataDamage`.
    */
-  newestSince(topic: string, since: Vector): Iterable<StoredEntry | undefined | 'gave up'>;
+  newestSince(topic: string, since: Vector): Iterable<StoredEntry | undefined | 'read' | 'gave up'>;
   message(id: string): StoredEntry | undefined;
   /** Finds a message by its id, even if its body has been erased. */
   locate(id: string): { readonly origin: string; readonly seq: number } | undefined;

@@ -37,7 +37,7 @@ import { FilterScan, nearer, timeBounds, upTo } from './message-filter.ts';
 import { type Clocks, ReadProgress } from './read-progress.ts';
 import type { SegmentCache } from './segment-cache.ts';
 import { TopicSeeker } from './topic-seeker.ts';
-import { countUnread, unreadAfter, unreadSince, walkUnread } from './unread-count.ts';
+import { countUnread, type Unread, unreadAfter, unreadSince, walkUnread } from './unread-count.ts';
 import { unreadFrom } from './unread-from.ts';
 
 /** The views of a store's flushed data. Each call reads one snapshot. */
@@ -125,19 +125,22 @@ export class StoredViews implements Views {
 
   unread(topic: string, read: ReadProgress | Vector): MessageCount {
     if (isInternalTopic(topic)) return { count: 0, exact: true };
-    const unread =
-      read instanceof ReadProgress
-        ? unreadAfter(this.#reader, this.#heads, read)
-        : unreadSince(this.#reader, this.#heads, this.expand(read));
+    const unread = read instanceof ReadProgress ? unreadAfter(this.#reader, this.#heads, read) : this.#unread(read);
     return countUnread(this.#reader, topic, unread);
   }
 
   *newestSince(topic: string, since: Vector): ReturnType<Views['newestSince']> {
     if (isInternalTopic(topic)) return;
-    for (const found of walkUnread(this.#reader, topic, unreadSince(this.#reader, this.#heads, this.expand(since)))) {
-      if (found === 'gave up') yield found;
+    for (const found of walkUnread(this.#reader, topic, this.#unread(since))) {
+      if (typeof found === 'string') yield found;
       else yield this.#ifReadable(this.#segments.loneEntry(found.origin, found.firstSeq, found.seq));
     }
+  }
+
+  #unread(since: Vector): Unread {
+    const short = this.#closedLogs.withNewest(since);
+    const readTo = this.#readTo(short ?? this.expand(since), short !== undefined);
+    return unreadSince(this.#reader, short === undefined ? this.#heads.all() : this.#heads.open(), readTo);
   }
 
   message(id: string): StoredEntry | undefined {

@@ -2,16 +2,18 @@
 
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { MessageCount } from '@grapevine/shared/contracts/messages/message-count.ts';
-import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { segmentFirstHlc } from '../../../replication/wire/segment.ts';
 import { unlessDamaged } from '../../store/damage.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { segmentAt } from '../../store/stored-log.ts';
 import { type PostedMessage, type TopicPlace, walkBackward } from '../postings.ts';
-import type { StoredHeads } from '../stored-heads.ts';
+import type { LogEnd, StoredHeads } from '../stored-heads.ts';
 import { maxSkipped } from './message-filter.ts';
 import type { ReadProgress } from './read-progress.ts';
 import { unreadFrom } from './unread-from.ts';
+
+/** Logs in which a count looks for the first unread entry: as many as a cluster can have nodes. */
+const maxUnreadLogs = 64;
 
 /** What a reader has not read. */
 export interface Unread {
@@ -25,43 +27,43 @@ export function unreadAfter(reader: KeyValueReader, heads: StoredHeads, progress
   return { fromHlc: unreadFrom(reader, heads, progress).hlc, includes: (message) => !progress.covers(message) };
 }
 
-/**
- * Returns which messages are unread for a subscriber that has read what `since` covers. The vector must name each log.
- */
-export function unreadSince(reader: KeyValueReader, heads: StoredHeads, since: Vector): Unread {
-  if (since.size === 0) return { fromHlc: 0n, includes: () => true };
+/** Returns which messages are unread for a subscriber that has read all but `logs`, and these as far as `readTo`. */
+export function unreadSince(reader: KeyValueReader, logs: readonly LogEnd[], readTo: (log: string) => number): Unread {
+  const unread = logs.filter(({ origin, size }) => readTo(origin) < size);
+  const includes = ({ origin, seq }: TopicPlace): boolean => seq >= readTo(origin);
+  if (unread.length > maxUnreadLogs) return { fromHlc: 0n, includes };
   let fromHlc = 2n ** 64n;
-  for (const { origin, size } of heads.all()) {
-    const seq = since.get(origin) ?? 0;
-    if (seq >= size) continue;
-    const segment = unlessDamaged(() => segmentAt(reader, origin, seq));
+  for (const { origin } of unread) {
+    const segment = unlessDamaged(() => segmentAt(reader, origin, readTo(origin)));
     // If the log cannot be read now, the walk goes further back than necessary.
     const hlc = segment === undefined ? 0n : segmentFirstHlc(segment);
     if (hlc < fromHlc) fromHlc = hlc;
   }
-  return { fromHlc, includes: ({ origin, seq }) => seq >= (since.get(origin) ?? 0) };
+  return { fromHlc, includes };
 }
 
 /**
- * Begins with the newest message, because most unread ones are there. Late ones can lie among very many that were read;
- * the walk then ends with `gave up`.
+ * Begins with the newest message, because most unread ones are there. Late ones can lie among very many that were read.
+ * Each of those is a `read`, and after too many the walk ends with `gave up`.
  */
 export function* walkUnread(
   reader: KeyValueReader,
   topic: string,
   { fromHlc, includes }: Unread,
-): Generator<PostedMessage | 'gave up'> {
+): Generator<PostedMessage | 'read' | 'gave up'> {
   let skipped = 0;
   for (const message of walkBackward(reader, topic)) {
     if (message.hlc < fromHlc) return;
     if (includes(message)) yield message;
     else if (skipped++ === maxSkipped) return yield 'gave up';
+    else yield 'read';
   }
 }
 
 export function countUnread(reader: KeyValueReader, topic: string, unread: Unread): MessageCount {
   let count = 0;
   for (const message of walkUnread(reader, topic, unread)) {
+    if (message === 'read') continue;
     if (message === 'gave up' || count === limits.countedMessages) return { count, exact: false };
     count++;
   }
