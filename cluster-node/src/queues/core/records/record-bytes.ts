@@ -29,7 +29,6 @@
  *
  * Nodes ignore kinds that they do not know.
  */
-
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
@@ -159,7 +158,7 @@ function readRecord(reader: ByteReader): QueueRecord | undefined {
   if (kind === 'claim' || kind === 'accounted') return { kind, claim: readClaim(reader) };
   if (kind === 'release') return readRelease(reader);
   if (kind === 'refusals') return readRefusals(reader);
-  const group = readText(reader, reader.u8());
+  const group = reader.utf8(reader.u8());
   switch (kind) {
     case 'change':
       return { kind, group, token: readToken(reader), hasEnded: reader.u8() !== 0 };
@@ -168,7 +167,7 @@ function readRecord(reader: ByteReader): QueueRecord | undefined {
     case 'define':
       return { kind, group, token: readToken(reader), rules: fromStoredRules(readRules(reader)) };
     case 'named define':
-      return { kind: 'define', group, token: readToken(reader), rules: parseRules(readText(reader, reader.remaining)) };
+      return { kind: 'define', group, token: readToken(reader), rules: parseRules(reader.utf8(reader.remaining)) };
     case 'settle':
       return { kind, group, replay: readToken(reader), settled: readRanges(reader) };
     case 'retry':
@@ -234,7 +233,7 @@ function readRules(reader: ByteReader): StoredRules {
     isPaused: (flag & flags.paused) !== 0,
     maxAttempts: reader.u16(),
     maxInFlight: reader.u16(),
-    topics: readList(reader, () => readText(reader, reader.u8())),
+    topics: readList(reader, () => reader.utf8(reader.u8())),
   };
 }
 
@@ -272,7 +271,7 @@ function readFailures(reader: ByteReader): Failure[] {
     runMs: reader.u48(),
     attempts: reader.u16(),
     retryAtMs: reader.u48(),
-    reason: readText(reader, reader.u16()),
+    reason: reader.utf8(reader.u16()),
   }));
 }
 
@@ -334,10 +333,6 @@ function writePlace(writer: ByteWriter, origin: string, seq: number): void {
 
 function readOrigin(reader: ByteReader): string {
   return toHex(reader.bytes(originBytes));
-}
-
-function readText(reader: ByteReader, length: number): string {
-  return reader.utf8(length);
 }
 
 function writeList<Item>(writer: ByteWriter, items: readonly Item[], write: (item: Item) => void): void {

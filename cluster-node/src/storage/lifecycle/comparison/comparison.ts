@@ -1,6 +1,5 @@
 import type { Agreement, HolesReport, LeftoversReport } from '@grapevine/shared/contracts/cluster/agreement.ts';
-import type { Holdings, PruningState } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
-import { newForms } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
+import { type Holdings, newForms, type PruningState } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Replica } from '../../../replication/core/replica.ts';
 import type { Gap } from '../../../replication/wire/segment.ts';
