@@ -371,8 +371,8 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: `${views}/reading/segment-cache.ts`,
-        find: 'if (record === undefined || !equalBytes(leafOf(this.#hash, record), kept)) {',
-        replace: 'if (record === undefined) {',
+        find: 'record !== undefined && equalBytes(leafOf(this.#hash, record), leaf)',
+        replace: 'record !== undefined',
       },
     ],
     caughtBy: { test: 'cluster-node/src/integrity/damage/scrubber.long.test.ts' },

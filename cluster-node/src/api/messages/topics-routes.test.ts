@@ -40,9 +40,9 @@ test('an overview stops counting when its caller has left', async (t) => {
   await using node = await TestNode.start();
   await node.publish({ messages: ['a', 'b', 'c'].map((topic) => ({ topic, body: 'x' })) });
   const socket = { destroyed: false };
-  const counts = t.mock.method(node.service.views, 'since', (vector) => {
+  const counts = t.mock.method(node.service.views, 'newestSince', () => {
     socket.destroyed = true;
-    return { items: [], vector, more: false };
+    return [];
   });
   const exchange = { identity: { subject: 'bob', scopes: ['messages:read'] }, request: { socket }, clock: systemClock };
   await overviewHandler(node.service)({ topics: ['*'], positions: [], limit: 3 }, exchange);
