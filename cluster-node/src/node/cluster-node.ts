@@ -87,10 +87,10 @@ export class ClusterNode implements NodeFacade, Stoppable {
   readonly integrity: Integrity;
   /** Set by the work queues, which are opened after the node. */
   admission: Admission | undefined;
-  /** These three are set once the node exists, because they need the replica. */
-  roster: Roster | undefined;
-  comparison: Comparison | undefined;
-  pruning: Pruning | undefined;
+  /** These three need the replica. `assembleNode` sets them once the node exists, before anything else can run. */
+  roster!: Roster;
+  comparison!: Comparison;
+  pruning!: Pruning;
   /** The last measurement, for the node's status. */
   diskUsage: DiskUsage | undefined;
   readonly #parts: ClusterNodeParts;
@@ -187,15 +187,15 @@ export class ClusterNode implements NodeFacade, Stoppable {
   }
 
   unlistedMember(name: string): Pick<Member, 'name' | 'origin' | 'state'> | undefined {
-    const origin = this.roster?.originOf(name);
+    const origin = this.roster.originOf(name);
     const isListed = this.replica.members().some((member) => member.name === name);
     return origin === undefined || isListed ? undefined : { name, origin, state: 'dead' };
   }
 
   async forget(name: string): Promise<void> {
     this.driver.forget(name);
-    this.roster?.forget(name);
-    await this.roster?.save();
+    this.roster.forget(name);
+    await this.roster.save();
   }
 
   /** Returns the progress of the current catch-up, or null. */
@@ -297,8 +297,8 @@ export class ClusterNode implements NodeFacade, Stoppable {
       brokenObjects: this.bodies.brokenObjects(),
       trouble: this.unready() ?? null,
       disk: this.diskUsage,
-      pruning: this.pruning?.report(),
-      agreement: this.comparison?.report(),
+      pruning: this.pruning.report(),
+      agreement: this.comparison.report(),
       voters: this.#parts.voters,
       unfitness: this.fitness.whyUnfit('own'),
     };

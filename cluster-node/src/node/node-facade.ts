@@ -30,7 +30,7 @@ export interface NodeFacade {
   readonly bodies: Bodies;
   readonly schemas: MessageSchemas;
   readonly revocations: Revocations;
-  readonly comparison?: Pick<Comparison, 'state' | 'holdings'> | undefined;
+  readonly comparison: Pick<Comparison, 'state' | 'holdings'>;
   /**
    * Publishes the messages in order, all or none. Throws `OVERLOADED` if the queue is full, `PAYLOAD_TOO_LARGE` for a
    * body over the limit, `SCHEMA_MISMATCH`, and `UNAVAILABLE` if the node does not accept writes.
@@ -59,9 +59,9 @@ export interface NodeFacade {
   /** Returns the logs of which the member that writes to `origin` has reported more entries than this node has. */
   missingFrom(origin: string): readonly MissingLog[];
   /** Returns a member that gossip no longer lists, but that this node still waits for before it destroys anything. */
-  unlistedMember?(name: string): Pick<Member, 'name' | 'origin' | 'state'> | undefined;
+  unlistedMember(name: string): Pick<Member, 'name' | 'origin' | 'state'> | undefined;
   /** Removes a member that is dead or has left from the member lists of all nodes, and from this node's roster. */
-  forget(name: string): Promise<void> | void;
+  forget(name: string): Promise<void>;
   heads(): HeadsResponse;
   /** Returns the newest flushed head of an origin. Undefined if this node has no entries of it. */
   head(origin: string): SignedHead | undefined;

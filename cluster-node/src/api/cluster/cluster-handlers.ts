@@ -27,7 +27,7 @@ export function clusterHandlers(
       return service.repair(request);
     },
     async forget({ node, dryRun }) {
-      const { name, origin, state } = service.unlistedMember?.(node) ?? requireMember(service, node);
+      const { name, origin, state } = service.unlistedMember(node) ?? requireMember(service, node);
       requireGone({ name, state }, service.name);
       const missing = [...service.missingFrom(origin)];
       if (!dryRun) await service.forget(name);

@@ -1,4 +1,3 @@
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { RequestHandler } from 'express';
 import type { NodeFacade } from '../../node/node-facade.ts';
@@ -6,13 +5,9 @@ import type { Handlers } from '../dispatcher.ts';
 
 /** What other nodes ask before they destroy anything, and when they compare their messages. */
 export function pruningHandlers(service: NodeFacade): Handlers<'pruningState' | 'holdings'> {
-  const comparison = () => {
-    if (service.comparison !== undefined) return service.comparison;
-    throw new GrapevineError('NOT_FOUND', `Node ${service.name} takes no part in pruning.`);
-  };
   return {
-    pruningState: () => comparison().state(),
-    holdings: ({ id: origin, from }) => comparison().holdings(origin, from),
+    pruningState: () => service.comparison.state(),
+    holdings: ({ id: origin, from }) => service.comparison.holdings(origin, from),
   };
 }
 

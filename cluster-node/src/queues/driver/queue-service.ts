@@ -116,7 +116,7 @@ export interface QueueService {
    * `maxDepth` would newly apply to a topic that `mayLimit` refuses.
    */
   define(group: string, settings: GroupSettings, mayLimit: TopicFilter): Promise<void>;
-  /** Ends a group. Throws `NO_GROUP` if there is none, and so do the other methods until the group is defined again. */
+  /** Ends a group; repeating that succeeds. Throws `NO_GROUP` if it never existed, as other methods do from now on. */
   remove(group: string): Promise<void>;
   /** Delivers settled messages again. */
   replay(group: string, request: ReplayRequest): Promise<void>;
