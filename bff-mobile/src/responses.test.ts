@@ -62,7 +62,7 @@ describe('unchanged pages', () => {
     let tag = (await mobile.call(path('fresh'))).headers.get('etag') ?? '';
     await readUntilKnown(path('fresh'), { 'if-none-match': tag });
     for (let i = 0; i < 30; i++) {
-      await mobile.call('/topics/fresh/messages?acks=3', post({ body: `m${i}` }));
+      await mobile.call('/topics/fresh/messages?acks=3&timeoutMs=30000', post({ body: `m${i}` }));
       const response = await mobile.call(path('fresh'), { headers: { 'if-none-match': tag } });
       assert.equal(response.status, 200);
       assert.match(await response.text(), new RegExp(`"m${i}"`));

@@ -16,6 +16,7 @@ import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
 import { presenceOf } from '@grapevine/test/fixtures/bff-parts.ts';
 import { type FrontedCluster, startFrontedCluster } from '@grapevine/test/fixtures/nodes/fronted-cluster.ts';
+import { patientClock } from '@grapevine/test/fixtures/patient-clock.ts';
 import { graphqlPath } from './graphql/yoga.ts';
 import { FigureRing } from './metric-history/figures.ts';
 import { GatewayMetrics } from './metric-history/gateway-metrics.ts';
@@ -67,12 +68,13 @@ export async function startWeb(
   const registry = createMetrics('bff-web', 'test');
   const limited = new LimitedPrincipals(registry, systemClock);
   const quotas = new Quotas({ ...configSchema.parse({}).endUsers, ...endUsers }, limited, systemClock);
+  const clientClock = patientClock();
   const client = new FairClusterClient({
     quotas,
     name: 'bff-web',
     seeds: config.seeds ?? cluster.seeds,
     signer: new IdentitySigner(nodeKeys, 'node', systemClock),
-    clock: systemClock,
+    clock: clientClock,
     random: new SeededRandom(1),
     requestTimeoutMs: config.requestTimeoutMs ?? 30_000,
     onAttempt: timeCalls(registry),
@@ -125,6 +127,7 @@ export async function startWeb(
       await changes.stop();
       await presence.stop();
       await client.stop();
+      clientClock.close();
       await cluster.stop();
     },
   };

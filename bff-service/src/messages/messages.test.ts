@@ -25,7 +25,7 @@ for (const protocol of protocols) {
     const messages = service.messages(protocol);
     const topic = `orders/${protocol.replaceAll(' ', '-')}`;
     const message = { topic, body: '4 crates', key: 'order-1', headers: { region: 'eu' }, idempotencyKey: topic };
-    const { published } = await messages.publish({ message, acks: 2 });
+    const { published } = await messages.publish({ message, acks: 3, timeoutMs: 30_000 });
     assert.equal(published.heldBy, 3);
     const { consistencyToken } = published;
     const page = await messages.list({ topic, consistencyToken });

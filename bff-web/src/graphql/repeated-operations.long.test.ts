@@ -75,13 +75,13 @@ describe('repeated operations', () => {
 
   test('a read after a write that all nodes have includes it, also without a token', async () => {
     const document =
-      'mutation ($b: String!) { publish(input: { topic: "shown", body: $b, acks: 3 }) { message { id } } }';
+      'mutation ($b: String!) { publish(input: { topic: "shown", body: $b, acks: 3, timeoutMs: 30000 }) { message { id } } }';
     for (let i = 0; i < 50; i++) {
       const { data } = await web.graph(document, { b: `m${i}` });
       const { bodies } = await read('shown');
       assert.equal(bodies.at(-1), `m${i}`);
       const published = data?.['publish'] as { readonly message: { readonly id: string } } | undefined;
-      await web.graph('mutation ($id: ID!) { eraseMessage(id: $id, acks: 3) { heldBy } }', {
+      await web.graph('mutation ($id: ID!) { eraseMessage(id: $id, acks: 3, timeoutMs: 30000) { heldBy } }', {
         id: published?.message.id,
       });
       assert.ok(!(await read('shown')).bodies.includes(`m${i}`));

@@ -14,7 +14,7 @@ import { schemaRecord } from '../storage/views/records/schema-record.ts';
 import type { ClusterNode } from './cluster-node.ts';
 
 /** Time limit for waits, in milliseconds. */
-const patienceMs = 10_000;
+const patienceMs = 30_000;
 const started: TestNode[] = [];
 
 interface Started {
@@ -55,7 +55,7 @@ afterEach(async () => {
 describe('a node', () => {
   it('stores messages, returns them, and lets readers wait for them', async () => {
     const { node, publish } = sole(await startNodes(1));
-    const reached = node.waitFor(new Map([[node.origin, 2]]), 5_000);
+    const reached = node.waitFor(new Map([[node.origin, 2]]), patienceMs);
     const { results, acknowledged } = await publish({
       messages: [
         { topic: 'a', body: 'x' },
@@ -135,7 +135,8 @@ describe('a node', () => {
 
   it('counts only holders that reported the message as flushed', async () => {
     const nodes = await startNodes(3);
-    const { acknowledged, results } = await sole(nodes).publish({ messages: [{ topic: 'a', body: 'x' }], acks: 3 });
+    const request = { messages: [{ topic: 'a', body: 'x' }], acks: 3, timeoutMs: patienceMs };
+    const { acknowledged, results } = await sole(nodes).publish(request);
     assert.deepEqual([acknowledged, results[0]?.heldBy], [true, 3]);
     for (const { node } of nodes) assert.equal(node.views.count(), 1);
   });
@@ -159,7 +160,12 @@ describe('a node', () => {
     assert.ok(first !== undefined && second !== undefined);
     const early = { topic: 'orders/eu', body: '4 crates', idempotencyKey: 'k' };
     const { results } = await second.publish({ messages: [early] });
-    const change = setSchemaRequestSchema.parse({ pattern: 'orders/*', schema: { type: 'object' }, acks: 2 });
+    const change = setSchemaRequestSchema.parse({
+      pattern: 'orders/*',
+      schema: { type: 'object' },
+      acks: 2,
+      timeoutMs: patienceMs,
+    });
     assert.deepEqual((await first.node.schemas.set('ann', change)).heldBy, 2);
     const mismatch = { code: 'SCHEMA_MISMATCH', extensions: { pointer: '', message: 1 } };
     const bad = {

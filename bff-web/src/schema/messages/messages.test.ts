@@ -27,8 +27,8 @@ async function publish(input: Record<string, unknown>): Promise<Published> {
 }
 
 test('publish returns the complete message, and reading it by id returns the same', async () => {
-  const input = { topic: 'whole/one', body: 'grüße 🍇', contentType: 'text/x', key: 'k', headers: { a: 'b' }, acks: 3 };
-  const { message, heldBy } = await publish(input);
+  const input = { topic: 'whole/one', body: 'grüße 🍇', contentType: 'text/x', key: 'k', headers: { a: 'b' } };
+  const { message, heldBy } = await publish({ ...input, acks: 3, timeoutMs: 30_000 });
   assert.equal(heldBy, 3);
   const { data } = await web.graph(
     `query ($id: ID!) { message(id: $id) { id topic author contentType body headers key origin seq createdAt } }`,

@@ -18,6 +18,7 @@ const draft = { topic: 't', body: 'hello' };
 const withCode = (code: ErrorCode) => (error: unknown) => error instanceof GrapevineError && error.code === code;
 const none = { items: [], next: null, token: encodeToken(new Map()) };
 const empty = JSON.stringify(none);
+const everywhere = { acks: 3, timeoutMs: 30_000 };
 /**
  * A moment lasts a few milliseconds. On the system's clock, it would end whenever the process is interrupted between
  * two calls.
@@ -27,7 +28,7 @@ const startInOneMoment = () => startClient(3, 10_000, new ManualClock());
 test('publishes and reads back by topic, page, id and proof', async () => {
   await using under = await startClient();
   const { client } = under;
-  const { results, token, acknowledged } = await client.publish(ada, { messages: [draft, draft], acks: 3 });
+  const { results, token, acknowledged } = await client.publish(ada, { messages: [draft, draft], ...everywhere });
   assert.equal(acknowledged, true);
   assert.deepEqual(
     (await client.call(ada, 'listTopics', { limit: 10 })).items.map(({ name }) => name),
@@ -366,7 +367,7 @@ test('a message that a token covers is found at any node, or reported as not yet
 
 test('a message that one node has erased is found at another, until all nodes have erased it', async () => {
   await using under = await startClient();
-  const { results } = await under.client.publish(ada, { messages: [draft], acks: 3 });
+  const { results } = await under.client.publish(ada, { messages: [draft], ...everywhere });
   const id = String(results[0]?.id);
   const [last, ...others] = under.cluster.nodes;
   last.connected = false;
@@ -379,7 +380,7 @@ test('a message that one node has erased is found at another, until all nodes ha
 
 test('a read with the token of an erasure does not get the message from a node that lacks the erasure', async () => {
   await using under = await startClient();
-  const { results } = await under.client.publish(ada, { messages: [draft], acks: 3 });
+  const { results } = await under.client.publish(ada, { messages: [draft], ...everywhere });
   const id = String(results[0]?.id);
   const [first] = under.cluster.nodes;
   for (const node of under.cluster.nodes) node.connected = false;

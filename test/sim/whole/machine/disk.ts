@@ -6,6 +6,7 @@ import { MemoryKeyValue } from '@grapevine/cluster-node/storage/store/memory-key
 import type { StoreObserver } from '@grapevine/cluster-node/storage/store/store-observer.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
+import { memoryFolder } from '../../../fixtures/nodes/memory-folder.ts';
 import type { SimProcess } from './sim-process.ts';
 
 export const diskBytes = 256 * 1024 * 1024;
@@ -41,31 +42,9 @@ export class Disk {
   }
 
   folder(process: SimProcess): DataFolder {
-    const { files } = this;
-    const write = (name: string, text: string): void => void (process.isAlive && files.set(name, text));
-    const existing = (name: string): string => {
-      const text = files.get(name);
-      if (text === undefined) throw new GrapevineError('DATA_DIR_UNUSABLE', `Cannot write data/${name}: ENOENT`);
-      return text;
-    };
     return {
-      pathOf: (name) => `data/${name}`,
-      read: (name) => files.get(name),
-      write,
-      create: write,
-      overwrite: (name, text) => write(name, text + existing(name).slice(text.length)),
-      rename(name, to) {
-        write(to, existing(name));
-        if (process.isAlive) files.delete(name);
-      },
-      names: () => [...new Set(files.keys().map((name) => name.replace(/\/.*/, '')))],
+      ...memoryFolder(this.files, { isAlive: () => process.isAlive, flush: () => process.wait(this.flushMs) }),
       databaseIdentity: () => this.identity,
-      open: async (name) => {
-        const append = async (content: string | Uint8Array): Promise<void> =>
-          write(name, (files.get(name) ?? '') + Buffer.from(content).toString());
-        await append('');
-        return { append, flush: () => process.wait(this.flushMs), [Symbol.asyncDispose]: async () => {} };
-      },
       space: async () => this.space,
     };
   }
