@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { scopes } from '@grapevine/shared/contracts/scopes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
 import { commonErrors } from '../contract/errors.ts';
 import type { Endpoint } from '../endpoint.ts';
 import { endpoints as allEndpoints } from '../endpoints.ts';
@@ -129,11 +130,17 @@ test('every operation responds as described, and with 304 to its own ETag', asyn
     const response = await call(operation);
     const [first] = operation.responses;
     assert.equal(response.status, first?.status, operation.id);
-    const etag = response.headers.get('etag');
+    let etag = response.headers.get('etag');
     await checkResponse(operation, response);
     if (!operation.responses.some(({ status }) => status === 304)) continue;
-    const again = await call(operation, { headers: { 'if-none-match': String(etag) } });
-    assert.equal(again.status, 304, operation.id);
+    // Reports on groups change with time, and only their owner knows some of their numbers.
+    const again = await until(`${operation.id} responds with 304`, async () => {
+      const next = await call(operation, { headers: { 'if-none-match': String(etag) } });
+      if (next.status === 304) return next;
+      etag = next.headers.get('etag');
+      await checkResponse(operation, next);
+      return false;
+    });
     await checkResponse(operation, again);
   }
 });
