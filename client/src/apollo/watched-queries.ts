@@ -2,7 +2,7 @@
 import type { Operation } from './link-types.ts';
 import { type Request, withEventTokens } from './position-fields.ts';
 
-interface ObservableQuery {
+export interface ObservableQuery {
   readonly queryManager?: { startGraphQLSubscription?(options: Operation & { readonly context?: object }): unknown };
   refetch(): Promise<unknown>;
 }
