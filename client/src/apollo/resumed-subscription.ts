@@ -37,7 +37,7 @@ export class ResumedSubscription {
   #failures = 0;
   /** The token after its last event. Undefined until it has begun, and if it has its own `since`. */
   #position: string | undefined;
-  /** With this, a later equal subscription finds out what this one has delivered. Undefined while it is beginning. */
+  /** With this, a later equal subscription finds out what this one has delivered. Undefined unless it runs. */
   #key: string | undefined;
   /** Whether the application writes its events to lists of the cache. Undefined until an event has shown it. */
   #updatesLists: boolean | undefined;
@@ -67,6 +67,7 @@ export class ResumedSubscription {
   }
 
   stop(): void {
+    this.#key = undefined;
     this.#cancel();
     this.#stopListening?.();
   }
@@ -97,7 +98,7 @@ export class ResumedSubscription {
     // A `subscribeToMore` is not shared, and must not skip what an equal `useSubscription` has delivered.
     const isUnshared = Object(operation).getContext?.().queryDeduplication === false;
     this.#key = JSON.stringify([this.#query, operation.variables, isUnshared, start]);
-    this.#position = pages.recall(this.#key) ?? start;
+    this.#position = isUnshared && positions.length > 0 ? start : (pages.recall(this.#key) ?? start);
     this.#subscribe(this.#position);
   }
 
@@ -173,7 +174,10 @@ export class ResumedSubscription {
     lists.during({ selection: resumable.selection, token, id: message?.id, isNext }, () => observer.next(result));
     if (this.#updatesLists === undefined && !isListMissing()) this.#updatesLists = false;
     // The application keeps the events elsewhere, so a component that is shown again continues here.
-    if (this.#updatesLists === false && this.#key) pages.remember(this.#key, token);
+    const remember = (): void => void (this.#updatesLists === false && this.#key && pages.remember(this.#key, token));
+    // Version 3 stops a subscription only a timer after the application has left it, and drops the events in between.
+    if ('client' in this.#parts.operation) remember();
+    else setTimeout(remember);
   }
 
   /** Whether the event from `previous` to `token` is the first that a list lacks. Repeats any earlier ones it lacks. */

@@ -113,6 +113,33 @@ for (const [version, apollo] of Object.entries({ 3: apollo3, 4: apollo4 })) {
   describe(`Apollo Client ${version}`, () => {
     // In version 3, an error ends the query and its subscriptions.
     for (const failingPages of version === '3' ? [0] : [0, 1]) {
+      test('a message that arrives just as a list is closed is shown when it opens again', async (t) => {
+        const { server, following } = start(t);
+        (await following()).close();
+        server.publish();
+        await until('the end of the subscription', () => server.subscribers.size === 0);
+        await following({}, '1 2 3');
+      });
+
+      test('a subscription that is started again gets the message that arrived just as it ended', async (t) => {
+        const { server, client } = start(t);
+        await client.query({ query: page, variables });
+        const ids = [];
+        const subscribe = () =>
+          client.subscribe({ query: added }).subscribe(({ data }) => ids.push(data.messageAdded.message.id));
+        const first = subscribe();
+        await until('the subscription', () => server.subscribers.size > 0);
+        first.unsubscribe();
+        server.publish();
+        await until('the end of the subscription', () => server.subscribers.size === 0);
+        const second = subscribe();
+        t.after(() => second.unsubscribe());
+        await until('the new subscription', () => server.subscribers.size > 0);
+        server.publish();
+        await until('the last message', () => ids.includes('4'));
+        assert.deepEqual(ids, ['3', '4']);
+      });
+
       test('a list in a fragment on a topic gets what was published while it was closed', async (t) => {
         const { server, client } = start(t);
         const query = gql`query { topic(name: "room") { ...Room } } fragment Room on Topic { messages(last: 9) { ${edges} } }`;
