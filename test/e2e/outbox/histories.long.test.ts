@@ -40,7 +40,7 @@ function startBridge(grapevine, database, stored) {
   const route = startRoute(
     'shop',
     { direction: 'in', topic: 'shop', acks: 1, postgres },
-    { ...ports, grapevine: client, metrics: new RouteMetrics(new Registry()) },
+    { ...ports, grapevine: client, routes: [], metrics: new RouteMetrics(new Registry()) },
   );
   return {
     route,
