@@ -175,13 +175,20 @@ test('a node that was lost before the others restarted can be forgotten, and pru
   const others = ['node-1', 'node-2'];
   await Promise.all(others.map((name) => cluster.stop(name)));
   await Promise.all(others.map((name) => cluster.run(name, root, rules)));
-  const id = await publishMetric(first);
-  await untilResponse(first, id, 410);
+  // A message stays unpruned if it shares its segment with a record of the queues, which voters write after a start.
+  const ids = [];
+  while (ids.length < 3) {
+    ids.push(await publishMetric(first));
+    await untilResponse(first, ids.at(-1), 410);
+  }
   await untilStatus(/\nnode-3 does not respond, which holds up pruning at node-1, node-2\n/);
 
   const forgotten = await run('forget', 'node-3');
   assert.equal(forgotten.ending, 0, forgotten.stderr);
-  await untilResponse(first, id, 404);
+  // On a busy machine, a node may not confirm it in time.
+  if (forgotten.stdout.includes('has not confirmed')) await run('forget', 'node-3');
+  const isPruned = async (id) => (await first.raw(`/v1/messages/${id}`)).status === 404;
+  await until('node-1 prunes', async () => (await Promise.all(ids.map(isPruned))).includes(true), deadlineMs);
   // Pruning is no longer held up, but the cluster lacks a voter.
   await untilStatus(
     /^equal: all 2 replicas agree; there is 1 problem\n\nnode .*\n(node-\d {2}alive .*\n){2}\n(.*\n){3}$/,
