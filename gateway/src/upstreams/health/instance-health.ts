@@ -178,7 +178,7 @@ export class InstanceHealth implements Disposable {
     return this.#cause === 'broken' && this.breaker.state !== 'closed' && !this.awaitsTrial;
   }
 
-  /** Whether all its latest calls have failed, whoever their callers were. */
+  /** Whether all its latest calls have failed, from any callers. */
   keepsFailingAt(nowMs: number): boolean {
     const further = this.#failuresInARow - failingRow.failures;
     return further >= 0 && nowMs - this.#failedMs < failingRow.ms * failingRow.growth ** further;
