@@ -11,20 +11,26 @@ export interface SeedSweep {
   readonly onOutcome?: (outcome: WholeOutcome) => void;
 }
 
+/** Node keeps the parsers of open HTTP connections, and with them about 6 MB of each run, until their thread ends. */
+const seedsPerThread = 200;
+
 /** Runs seeds on threads, because a run takes over the event loop and the reports of crashes. */
 export async function sweepSeeds({ seeds, jobs, signal, onOutcome }: SeedSweep): Promise<WholeOutcome[]> {
   const outcomes: WholeOutcome[] = [];
-  const waiting = seeds.values();
-  const work = async (): Promise<void> => {
+  const waiting = [...seeds];
+  const hasWork = (): boolean => waiting.length > 0 && signal?.aborted !== true;
+  const runThread = async (): Promise<void> => {
     await using worker = new Worker(new URL('./seed-worker.ts', import.meta.url));
-    for (const seed of waiting) {
-      if (signal?.aborted === true) return;
-      worker.postMessage(seed);
+    for (let done = 0; done < seedsPerThread && hasWork(); done++) {
+      worker.postMessage(waiting.shift());
       const [outcome] = (await once(worker, 'message')) as [WholeOutcome];
       outcomes.push(outcome);
       onOutcome?.(outcome);
     }
   };
-  await Promise.all(Array.from({ length: Math.min(jobs, seeds.length) }, work));
+  const work = async (): Promise<void> => {
+    while (hasWork()) await runThread();
+  };
+  await Promise.all(Array.from({ length: jobs }, work));
   return outcomes;
 }
