@@ -1,5 +1,7 @@
 import { segmentFirstHlc } from '@grapevine/cluster-node/log/segment.ts';
 import type { ReplicaEffect } from '@grapevine/cluster-node/replication/core/events.ts';
+import type { NodeMessage } from '@grapevine/cluster-node/replication/wire/messages.ts';
+import type { LogStore } from '@grapevine/cluster-node/storage/store/log-store.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcMs, maxAheadMs, maxForwardMs } from '@grapevine/shared/log/hlc.ts';
 import type { SimNode } from '../sim-node.ts';
@@ -8,7 +10,7 @@ import type { SituationCounts } from './situations.ts';
 import { SafetyViolation } from './violation.ts';
 
 /** Milliseconds that a hybrid clock's counter may run ahead: it has 65,536 values in each. */
-const counterMs = 10;
+export const counterMs = 10;
 
 /**
  * Each name has one process, and all use the same protocol versions. A late or replayed plain datagram of a process
@@ -22,6 +24,13 @@ interface Acknowledged {
   readonly seq: number;
   readonly id: string;
   readonly heldBy: number;
+}
+
+/** Returns how many entries of each log the sender of `message` claims to have. */
+export function advertisedSizes(message: NodeMessage, closedLogs: LogStore['closedLogs']): ReadonlyMap<string, number> {
+  if (message.type === 'members-request' || message.type === 'members-response') return new Map();
+  const sizes = 'heads' in message ? message.heads : message.vector;
+  return closedLogs.expand(new Map(sizes.map(({ origin, size }) => [origin, size])));
 }
 
 /** Checks every effect of every node against the true content of all disks. */
@@ -160,11 +169,8 @@ export class Checker {
     }
   }
 
-  #checkAdvertised(node: SimNode, message: Extract<ReplicaEffect, { type: 'send' }>['message']): void {
-    if (message.type === 'members-request' || message.type === 'members-response') return;
-    const sizes = 'heads' in message ? message.heads : message.vector;
-    const named = new Map(sizes.map(({ origin, size }) => [origin, size]));
-    for (const [origin, size] of node.disk.log.closedLogs.expand(named)) {
+  #checkAdvertised(node: SimNode, message: NodeMessage): void {
+    for (const [origin, size] of advertisedSizes(message, node.disk.log.closedLogs)) {
       const held = this.truth.held(node, origin);
       if (size > held) {
         throw new SafetyViolation('C3', `${node.name} advertised ${size} entries of ${origin}, holds ${held}`);

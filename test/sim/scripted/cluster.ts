@@ -20,7 +20,7 @@ export class Cluster extends Surroundings {
     this.nodes = Array.from({ length: settings.nodes }, (_, index) => new ScriptedNode(index, this));
   }
 
-  /** Lets time pass until `work` has ended. Throws if a node has crashed or logged a bug meanwhile. */
+  /** Lets time pass until `work` has ended. Throws if a node has crashed, logged a bug or broken an invariant. */
   async until<Result>(work: Promise<Result>): Promise<Result> {
     const result = await this.time.until(work);
     const [broken] = this.story.broken;

@@ -89,8 +89,6 @@ export class ScriptedNode extends NodeHost {
   protected override onStarted(node: ClusterNode, process: SimProcess): void {
     this.origin = node.origin;
     const { replica, log } = node;
-    const step = replica.step.bind(replica);
-    replica.step = (...event) => step(...event).map((effect) => this.#intercept(effect));
     // A node closes logs only once there are 16 of them, which no short run reaches.
     const { fewestToClose: fewestLogs } = this.#cluster.settings;
     const append: ClusterNode['append'] = (records) => node.append(records);
@@ -98,7 +96,7 @@ export class ScriptedNode extends NodeHost {
     if (fewestLogs === 1) new Scheduler(process, unheard).start([closer]);
   }
 
-  #intercept(effect: ReplicaEffect): ReplicaEffect {
+  protected override intercept(effect: ReplicaEffect): ReplicaEffect {
     this.#cluster.onEffect(this, effect);
     if (effect.type !== 'send' || this.alter === undefined) return effect;
     return { ...effect, message: this.alter(effect.message) };

@@ -52,18 +52,19 @@ export const replacement: Fault = {
     const { nodes, random, story, excuses } = world;
     const node = world.pick(nodes.filter(({ name, config }) => config.node.queues.voters.includes(name)));
     const sizesOf = () => node.running?.node.replica.flushed.vector;
-    if (excuses.had('damage') || excuses.had('wrong rule')) return;
+    // The suspect may then lack messages, although its logs are complete.
+    if (excuses.had('damaged message') || excuses.had('wrong rule')) return;
     if (!(await becomes(world, () => haveCopied(nodes, sizesOf())))) return;
     story.note('fault', `${node.name} is replaced by a node with an empty disk`);
     const sizes = new Map(sizesOf());
     node.kill();
     node.disk = Object.assign(new Disk(random), { flushMs: world.pick([1, 300]) });
     node.start();
-    // It copies as if there were a thousand times more.
+    // It copies as if there were a thousand times more, often for longer than a takeover takes.
     const narrow: Disturbance = (from, to, _protocol, bytes) =>
-      to === node.name && from !== 'operator' && bytes > 1_000 ? 5_000 : 0;
+      to === node.name && from !== 'operator' && bytes > 1_000 ? 15_000 : 0;
     world.links.disturbances.add(narrow);
-    for (let i = world.random.below(4); i > 0; i--) await world.stir().then(() => world.time.sleep(2_000));
+    for (let i = world.random.below(8); i > 0; i--) await world.stir().then(() => world.time.sleep(2_000));
     world.links.disturbances.delete(narrow);
     story.expect(await becomes(world, () => haveCopied([node], sizes)), 'a new node catches up', node.name);
     node.disk.flushMs = 1;
@@ -142,6 +143,7 @@ export const damage: Fault = {
     const all = [...database.range('segments', everything)];
     const segment = all[world.random.below(all.length)];
     if (segment === undefined || !hasCopy(segment)) return;
+    world.excuses.begin('damaged message');
     await flipBit(world, node, 'segments', segment);
     if (world.random.float() < 0.5) await repair(world, node);
   },

@@ -1,6 +1,7 @@
 import type { DataFolder } from '@grapevine/cluster-node/storage/data-folder/data-folder.ts';
 import type { OpenDatabase } from '@grapevine/cluster-node/storage/node-store.ts';
 import { type DiskSpace, overheadBytes, usualSpace } from '@grapevine/cluster-node/storage/store/disk/disk-room.ts';
+import { sizeOf } from '@grapevine/cluster-node/storage/store/head-record.ts';
 import type { Change, KeyValueStore } from '@grapevine/cluster-node/storage/store/key-value.ts';
 import { MemoryKeyValue } from '@grapevine/cluster-node/storage/store/memory-key-value.fixture.ts';
 import type { StoreObserver } from '@grapevine/cluster-node/storage/store/store-observer.ts';
@@ -23,6 +24,7 @@ export class Disk {
   /** How long a flush takes on average, in milliseconds. */
   flushMs = 1;
   isWriting = false;
+  #mostFlushed = new Map<string, number>();
   readonly #random: Random;
   /** By this, a node notices that its folder is a copy. */
   identity: string;
@@ -36,10 +38,17 @@ export class Disk {
     return { totalBytes: diskBytes, freeBytes: Math.max(0, diskBytes - this.usedBytes - this.otherBytes) };
   }
 
+  /** The most entries of a log that it has had. Only the repair of a fork leaves it with fewer. */
+  mostFlushed(origin: string): number {
+    return this.#mostFlushed.get(origin) ?? 0;
+  }
+
   /** A copy of the folder, as a backup makes it. */
   copy(): Disk {
     const { database, files, usedBytes } = this;
-    return Object.assign(new Disk(this.#random), { database: database.copy(), files: new Map(files), usedBytes });
+    const copy = new Disk(this.#random);
+    copy.#mostFlushed = new Map(this.#mostFlushed);
+    return Object.assign(copy, { database: database.copy(), files: new Map(files), usedBytes });
   }
 
   folder(process: SimProcess): DataFolder {
@@ -119,6 +128,9 @@ export class Disk {
       const sizeWith = (value: Uint8Array | undefined): number => (value ? change.key.length + value.length : 0);
       this.usedBytes += sizeWith(change.value) - sizeWith(this.database.get(change.table, change.key));
       void this.database.write([change]);
+      if (change.table !== 'heads') continue;
+      const origin = change.key.toHex();
+      this.#mostFlushed.set(origin, Math.max(this.mostFlushed(origin), sizeOf(this.database, origin)));
     }
   }
 }

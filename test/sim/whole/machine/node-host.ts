@@ -1,4 +1,6 @@
+import { isGap, type Segment } from '@grapevine/cluster-node/log/segment.ts';
 import type { ClusterNode } from '@grapevine/cluster-node/node/cluster-node.ts';
+import type { ReplicaEffect } from '@grapevine/cluster-node/replication/core/events.ts';
 import { StaticRegistry } from '@grapevine/cluster-node/replication/registry/static-registry.ts';
 import { Opener, Sealer } from '@grapevine/cluster-node/replication/wire/seal.ts';
 import { type AssembledNode, assembleNode } from '@grapevine/cluster-node/start/assemble-node.ts';
@@ -32,6 +34,8 @@ export class NodeHost implements Host {
   running: AssembledNode | undefined;
   /** The logs that it has written. */
   readonly origins = new Set<string>();
+  /** The segments that it has received with erased entries, or as gaps. */
+  readonly #incomplete: Segment[] = [];
   readonly #world: Surroundings;
 
   constructor(config: Config, world: Surroundings) {
@@ -51,6 +55,7 @@ export class NodeHost implements Host {
       if (!process.isAlive) return;
       this.running = running;
       this.origins.add(running.node.origin);
+      this.#watch(running.node, process);
       this.onStarted?.(running.node, process);
       await running.ended;
       if (this.running !== running) return;
@@ -72,6 +77,13 @@ export class NodeHost implements Host {
   get isReady(): boolean {
     const { node, queues } = this.running ?? {};
     return node !== undefined && node.unready() === undefined && queues?.service.isAboutToVote !== true;
+  }
+
+  /** Whether an entry has reached its disk with its content, even if it was erased there later. */
+  hasCopied(origin: string, seq: number): boolean {
+    const lacksIt = ({ firstSeq, head, records }: Segment): boolean =>
+      head.origin === origin && firstSeq <= seq && seq < head.size && records[seq - firstSeq]?.kind !== 'entry';
+    return this.disk.mostFlushed(origin) > seq && !this.#incomplete.some(lacksIt);
   }
 
   async restartWith(changes: Partial<Config['node']>): Promise<void> {
@@ -98,6 +110,21 @@ export class NodeHost implements Host {
   }
 
   protected onStarted?(node: ClusterNode, process: SimProcess): void;
+
+  /** Returns the effect to carry out instead. */
+  protected intercept?(effect: ReplicaEffect): ReplicaEffect;
+
+  #watch(node: ClusterNode, process: SimProcess): void {
+    const watched = { name: this.name, node, disk: this.disk, wallMs: () => process.wallMs() };
+    const step = node.replica.step.bind(node.replica);
+    node.replica.step = (...event) =>
+      step(...event).map((effect) => {
+        this.#world.invariants.check(watched, effect);
+        if (effect.type === 'commit')
+          this.#incomplete.push(...effect.segments.map(({ segment }) => segment).filter(isIncomplete));
+        return this.intercept?.(effect) ?? effect;
+      });
+  }
 
   #portsOf(process: SimProcess): NodePorts {
     const { random, archive, story } = this.#world;
@@ -137,4 +164,8 @@ export class NodeHost implements Host {
       [Symbol.asyncDispose]: datagrams.close,
     };
   }
+}
+
+function isIncomplete(segment: Segment): boolean {
+  return segment.records.some(({ kind }) => kind !== 'entry') || isGap(segment);
 }

@@ -2,6 +2,7 @@ import { nodeHeadVerifier } from '@grapevine/cluster-node/replication/crypto/ed2
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
 import { type HeadVerifier, headBytes } from '@grapevine/shared/log/head.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { Invariants } from '../model/invariants.ts';
 import { Story } from '../story.ts';
 import { ArchiveServer } from './archive-server.ts';
 import { Connections } from './connections.ts';
@@ -16,6 +17,7 @@ export const identityKeys = fixedKey(new Uint8Array(32).fill(7));
 export class Surroundings {
   readonly time = new Time();
   readonly story = new Story(this.time);
+  readonly invariants = new Invariants(this.story);
   readonly random: SeededRandom;
   readonly links: Links;
   readonly datagrams: Datagrams;

@@ -2,7 +2,7 @@ import type { NodeHost } from '../machine/node-host.ts';
 import type { Time } from '../machine/time.ts';
 
 /** The faults after which the manual promises less. */
-export type Harm = 'lost disk' | 'damage' | 'wrong rule' | 'wrong clock' | 'cut off' | 'fork';
+export type Harm = 'lost disk' | 'damage' | 'damaged message' | 'wrong rule' | 'wrong clock' | 'cut off' | 'fork';
 
 /** For this long, a BFF may still report that the nodes did not accept it, in milliseconds. */
 const rememberedMs = 10_000;
@@ -18,8 +18,6 @@ export interface Written {
 
 interface Span {
   readonly harm: Harm;
-  /** How much of each of the suspect's logs another node had at its beginning. */
-  readonly copied: ReadonlyMap<string, number>;
   endMs: number;
 }
 
@@ -38,11 +36,7 @@ export class Excuses {
 
   /** The harm lasts until the result is disposed. */
   begin(harm: Harm): Disposable {
-    const others = this.#nodes.filter((node) => node !== this.#suspect);
-    const copiedOf = (origin: string): number =>
-      Math.max(0, ...others.map(({ running }) => running?.node.head(origin)?.size ?? 0));
-    const copied = new Map(this.#suspect.origins.values().map((origin) => [origin, copiedOf(origin)]));
-    const span = { harm, copied, endMs: Number.POSITIVE_INFINITY };
+    const span = { harm, endMs: Number.POSITIVE_INFINITY };
     this.#spans.push(span);
     return {
       [Symbol.dispose]: () => {
@@ -60,10 +54,8 @@ export class Excuses {
   mayBeLost({ startedMs, heldBy, origin, seq = Number.POSITIVE_INFINITY }: Written): boolean {
     if (this.had('fork', startedMs) && (origin === undefined || this.#suspect.origins.has(origin))) return true;
     if (heldBy > 1 || (origin !== undefined && !this.#suspect.origins.has(origin))) return false;
-    return this.#spans.some(
-      ({ harm, copied, endMs }) =>
-        (harm === 'lost disk' || harm === 'wrong rule') && endMs >= startedMs && seq >= (copied.get(origin ?? '') ?? 0),
-    );
+    if (!this.had('lost disk', startedMs) && !this.had('wrong rule', startedMs)) return false;
+    return !this.#nodes.some((node) => node !== this.#suspect && node.hasCopied(origin ?? '', seq));
   }
 
   /** If a node with a wrong clock "is also cut off, its messages can expire early". */
