@@ -1,7 +1,8 @@
 /**
  * `npm test`: types, lint and the quick tests. `npm run test:long` and `test:soak`: the files named `*.long.test.ts`
  * and `*.soak.test.ts`. Words, `--changed` and `--part 2/4` choose among the files. `--record` saves the CPU time of
- * each, by which parts are made. `--watch` and `--coverage` work for all suites.
+ * each, by which parts are made. `--watch` and `--coverage` work for all suites. `--prepare` runs no test, and
+ * only installs the earlier releases that the files need.
  */
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -29,6 +30,7 @@ const { values, positionals: filters } = parseArgs({
     changed: flag,
     part: { type: 'string' },
     record: flag,
+    prepare: flag,
     watch: flag,
     coverage: flag,
   },
@@ -36,6 +38,11 @@ const { values, positionals: filters } = parseArgs({
 });
 const suite = values.soak ? 'soak' : values.long ? 'long' : 'short';
 const isWhole = filters.length === 0 && !values.changed;
+
+if (values.prepare) {
+  prepareReleases(allOf(findTestFiles(suite, choiceBy(filters))));
+  process.exit();
+}
 
 // A few files may not need the missing programs.
 if (suite !== 'short' && warnOfMissingPrograms('long tests') && isWhole) process.exit(1);

@@ -49,7 +49,7 @@ test('installs packages, and takes only the program out of one that would start 
   await machine.install(proxy);
   assert.deepEqual(await machine.calls(), [
     'apt-get update',
-    'apt-get install -y browser fonts',
+    'apt-get install -y --no-install-recommends browser fonts',
     'apt-get download proxy-server',
     `dpkg-deb -x proxy-server_1.deb ${machine.checkout}/node_modules/.programs/proxy`,
   ]);
@@ -60,7 +60,10 @@ test('installs a package of npm into a folder of its own, after what it needs', 
   const npm = 'mkdir -p $3/node_modules/.bin; echo "from $5" > $3/node_modules/.bin/maker';
   const machine = await machineWith(t, { 'apt-get': '', npm });
   await machine.install(program('maker', { kind: 'npm', package: 'maker@5', libraries: browser.source }));
-  assert.deepEqual((await machine.calls()).slice(0, -1), ['apt-get update', 'apt-get install -y browser fonts']);
+  assert.deepEqual((await machine.calls()).slice(0, -1), [
+    'apt-get update',
+    'apt-get install -y --no-install-recommends browser fonts',
+  ]);
   assert.equal(await readFile(join(machine.checkout, 'node_modules/.bin/maker'), 'utf8'), 'from maker@5\n');
 });
 
@@ -86,11 +89,16 @@ test('waits while another run of apt-get holds the lock', async (t) => {
   const locked = 'if mkdir ~/unlocked; then echo "E: Could not get lock /var/lib/apt/lists/lock." >&2; exit 100; fi';
   const machine = await machineWith(t, { 'apt-get': locked });
   await machine.install(browser);
-  assert.deepEqual(await machine.calls(), ['apt-get update', 'apt-get update', 'apt-get install -y browser fonts']);
+  assert.deepEqual(await machine.calls(), [
+    'apt-get update',
+    'apt-get update',
+    'apt-get install -y --no-install-recommends browser fonts',
+  ]);
 });
 
 test('another user than root sees the command, which runs with sudo if there is one', async (t) => {
-  const script = 'apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y browser fonts';
+  const script =
+    'apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends browser fonts';
   const without = await machineWith(t, { 'apt-get': '' }, false);
   await assert.rejects(without.install(browser, proxy), ({ message }) => message.endsWith(`again:\n${script}`));
   assert.deepEqual(await without.calls(), []);

@@ -64,10 +64,12 @@ export class Installer {
   async #installPackages(sources: readonly DebianPackages[]): Promise<void> {
     const packages = sources.flatMap((source) => source.packages);
     const settings = sources.flatMap(({ setting }) => setting ?? []);
+    // The browser recommends about a hundred packages, among them servers for printing and for mDNS.
+    const install = `apt-get install -y --no-install-recommends ${packages.join(' ')}`;
     const script = [
       'apt-get update',
       ...settings.map(({ path, line }) => `mkdir -p ${dirname(path)} && echo "${line}" > ${path}`),
-      ...(packages.length > 0 ? [`DEBIAN_FRONTEND=noninteractive apt-get install -y ${packages.join(' ')}`] : []),
+      ...(packages.length > 0 ? [`DEBIAN_FRONTEND=noninteractive ${install}`] : []),
       ...settings.map(({ path }) => `rm ${path}`),
     ].join(' && ');
     if (this.#options.isRoot) return this.#run('/bin/sh', ['-c', script]);

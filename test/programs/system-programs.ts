@@ -56,7 +56,12 @@ export const systemPrograms: readonly SystemProgram[] = [
   { name: 'ip', use: 'several machines', purposes: tests, source: debian('iproute2') },
   { name: 'script', use: 'completion in a terminal', purposes: tests, source: debian('bsdutils') },
   { name: 'curl', use: 'HTTP/2 and the guides', purposes: tests, source: debian('curl') },
-  { name: 'chromium', use: 'the console and the examples', purposes: tests, source: debian('chromium') },
+  {
+    name: 'chromium',
+    use: 'the console and the examples',
+    purposes: tests,
+    source: debian('chromium', 'fonts-liberation'),
+  },
   { name: 'strace', use: 'failing disks', purposes: tests, source: debian('strace') },
   { name: 'systemd-notify', use: 'the units of systemd', purposes: tests, source: debian('systemd') },
   { name: 'redis-server', use: 'shared rates and the bridge', purposes: both, source: debian('redis-server') },
@@ -65,7 +70,7 @@ export const systemPrograms: readonly SystemProgram[] = [
     name: 'grpc_python_plugin',
     use: 'the guide for services',
     purposes: tests,
-    source: debian('protobuf-compiler', 'protobuf-compiler-grpc', 'python3-grpcio'),
+    source: debian('protobuf-compiler', 'protobuf-compiler-grpc', 'libprotobuf-dev', 'python3-grpcio'),
   },
   {
     name: 'openapi-generator',
