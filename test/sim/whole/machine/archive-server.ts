@@ -17,10 +17,17 @@ export class ArchiveServer {
 
   connect(process: SimProcess): Archive {
     const { stored } = this;
-    const closed = Promise.withResolvers<never>();
-    closed.promise.catch(() => {});
-    const travel = (): Promise<void> =>
-      Promise.race([closed.promise, process.wait(this.callMs * this.#random.float())]);
+    const closing = new AbortController();
+    const travel = (): Promise<void> => {
+      const arrived = process.wait(this.callMs * this.#random.float());
+      closing.signal.throwIfAborted();
+      // A race with one lasting promise would leave a callback on it for each call, which a long run takes for a leak.
+      return new Promise((resolve, reject) => {
+        const abort = (): void => reject(closing.signal.reason);
+        closing.signal.addEventListener('abort', abort);
+        void arrived.then(resolve).then(() => closing.signal.removeEventListener('abort', abort));
+      });
+    };
     const call = async <Result>(work: () => Promise<Result>): Promise<Result> => {
       await travel();
       const result = await work();
@@ -37,7 +44,7 @@ export class ArchiveServer {
       delete: (...object) => call(() => stored.delete(...object)),
       purge: () => call(() => stored.purge()),
       orphans: () => stored.orphans(),
-      close: async () => closed.reject(archiveFailure('this node is stopping')),
+      close: async () => closing.abort(archiveFailure('this node is stopping')),
     };
   }
 }
