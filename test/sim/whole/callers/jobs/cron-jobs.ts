@@ -1,9 +1,8 @@
 import type { ClusterClient } from '@grapevine/bff-core/cluster-client/cluster-client.ts';
 import { runHeader } from '@grapevine/shared/contracts/queues/queue-headers.ts';
-import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { trueWallMs } from '../../../node-clock.ts';
-import { readAll } from '../../model/whole-topics.ts';
-import { service, type World } from '../../world.ts';
+import { datedAhead } from '../../model/whole-topics.ts';
+import { service } from '../../world.ts';
 import type { StartActivity } from '../activity.ts';
 import { Workers } from './workers.ts';
 
@@ -35,14 +34,10 @@ export const cronJobs: StartActivity = (world, ledger) => {
     async unfinished() {
       const last = workers.deliveries.at(-1);
       const runs = last?.job.message.body === current.body && last.askedMs > current.atMs;
-      return runs || (await isDatedAhead(world)) ? undefined : `the cron job ${current.body} does not run`;
+      // A message with a date in the future "stays the newest of its key", and its schedule "begins at that date".
+      return runs || (await datedAhead(world, topic)).length > 0
+        ? undefined
+        : `the cron job ${current.body} does not run`;
     },
   };
 };
-
-/** A message with a date in the future "stays the newest of its key", and its schedule "begins at that date". */
-async function isDatedAhead(world: World): Promise<boolean> {
-  if (!world.excuses.had('wrong clock')) return false;
-  const all = await readAll(world, world.suspect.name, 'readPage', topic);
-  return all.some(({ hlc }) => hlcMs(BigInt(`0x${hlc}`)) > trueWallMs(world.time.nowMs));
-}

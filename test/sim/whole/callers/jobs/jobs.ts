@@ -6,7 +6,7 @@ import type { GroupSettings } from '@grapevine/shared/contracts/queues/queue-api
 import { deadAttemptsIn, deadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { trueWallMs } from '../../../node-clock.ts';
 import type { Ledger, Sent } from '../../model/ledger.ts';
-import { readAll } from '../../model/whole-topics.ts';
+import { datedAhead, readAll } from '../../model/whole-topics.ts';
 import { service, type World } from '../../world.ts';
 import type { Activity, StartActivity } from '../activity.ts';
 import { publish, recentIn } from '../publish.ts';
@@ -66,7 +66,9 @@ class Group implements Activity {
   async unfinished(): Promise<string | undefined> {
     const [ledger, workers, replay] = [this.#ledger, this.#workers, this.#replay];
     const report = await this.#inspect();
-    if (report === 'failed' || report.depth > 0) return `${this.#name} has jobs left`;
+    // After a clock was ahead, "a `delayMs` counts from that time".
+    const notDue = (await datedAhead(this.#world, this.#name)).filter(({ headers }) => 'grapevine-delay-ms' in headers);
+    if (report === 'failed' || report.depth > notDue.length) return `${this.#name} has jobs left`;
     const letters = await readAll(
       this.#world,
       this.#world.nodes[0]?.name ?? '',
@@ -79,7 +81,7 @@ class Group implements Activity {
     }
     const hasRun = ({ body }: Sent): boolean => this.#wasSaid('done', body) || letters.some((one) => one.body === body);
     const kept = ledger.in(this.#name).filter((sent) => ledger.isKept(sent) && !this.#cancelledMs.has(sent.body));
-    const open = kept.find((sent) => !hasRun(sent));
+    const open = kept.find((sent) => !hasRun(sent) && !notDue.some(({ body }) => body === sent.body));
     if (open !== undefined) return `the job ${open.body} has not run`;
     const skipped = kept.find(
       ({ body }) =>
