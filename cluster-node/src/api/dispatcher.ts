@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { parse as parseQuery } from 'node:querystring';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import type { Command, DecodedRequest, Operation, SentResponse } from '@grapevine/shared/contracts/operation.ts';
 import { type OperationName, type Operations, operations, scopesOf } from '@grapevine/shared/contracts/operations.ts';
@@ -110,6 +111,7 @@ export function routeOperations(
       }
       if (cell !== undefined) await rejectOtherCells(service, cell, name, decoded);
       if (hasConsistency(decoded)) await awaitConsistency(service, decoded);
+      if ('overwrites' in operation) await requireConnected(request);
       try {
         const result = await handle(decoded, { identity, request, response, clock, random });
         if (result !== responded) sendJson(response, response.statusCode, result ?? {});
@@ -127,6 +129,12 @@ export function routeOperations(
     if (handle !== undefined) resources.getOrInsert(path, {})[method] = serve(name, handle);
   }
   for (const [path, methods] of resources) resource(router, path, methods);
+}
+
+/** Node reads the end of a connection one turn of the event loop after the request, even if both came together. */
+async function requireConnected({ socket }: IncomingMessage): Promise<void> {
+  for (let turn = 0; turn < 2; turn++) await nextTurn();
+  if (!socket.writable) throw new GrapevineError('DEADLINE_EXCEEDED', 'The caller has disconnected.');
 }
 
 /** Decodes the JSON body of a request, or of one item of a batch. */

@@ -249,6 +249,7 @@ const schemaOperations = {
     // A schema with all characters escaped, and the other members.
     maxBytes: 6 * schemas.schemaLimits.length + 4 * kib,
     response: schemas.setSchemaResponseSchema,
+    overwrites: true,
     repeatable: true,
     waits: 'forAcks',
     node: 'withData',
@@ -400,15 +401,16 @@ export const queueOperations = {
   /** The responses to these requests have reached no worker. Their jobs return at once, and use no attempt. */
   abandon: { ...groupCommand, path: '/v1/queues/:group/abandon', body: queues.abandonRequestSchema },
   /** Throws `GROUP_IN_USE` if the group exists with other topics or another order. */
-  defineGroup: { ...groupCommand, path: '/v1/queues/:group', body: queues.groupSettingsSchema },
+  defineGroup: { ...groupCommand, path: '/v1/queues/:group', body: queues.groupSettingsSchema, overwrites: true },
   /** Ends a group. Until it is defined again, other operations throw `NO_GROUP`. */
-  removeGroup: { ...groupCommand, path: '/v1/queues/:group/remove', body: nothing },
+  removeGroup: { ...groupCommand, path: '/v1/queues/:group/remove', body: nothing, overwrites: true },
   /** Delivers messages again. A late repetition would undo the work that follows the first replay. */
   replayGroup: {
     ...groupCommand,
     path: '/v1/queues/:group/replay',
     body: queues.replayRequestSchema,
     repeatable: 'afterFailure',
+    overwrites: true,
   },
   /** The state of a group, and a page of its unsettled messages. */
   inspectGroup: {
