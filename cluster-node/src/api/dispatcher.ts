@@ -48,6 +48,8 @@ export interface Exchange {
   readonly response: ServerResponse;
   readonly clock: Clock;
   readonly random: Random;
+  /** Throws `DEADLINE_EXCEEDED` if the caller has given up, and closed its connection. */
+  readonly requireCaller: () => void;
 }
 
 /** The result of a handler that has sent its response itself, such as a stream or 304. */
@@ -111,9 +113,13 @@ export function routeOperations(
       }
       if (cell !== undefined) await rejectOtherCells(service, cell, name, decoded);
       if (hasConsistency(decoded)) await awaitConsistency(service, decoded);
-      if ('overwrites' in operation) await requireConnected(request);
+      const requireCaller = (): void => {
+        if (!request.socket.writable) throw new GrapevineError('DEADLINE_EXCEEDED', 'The caller has disconnected.');
+      };
+      // The socket is read again between these two turns. Only that shows a close that came along with the request.
+      if ('overwrites' in operation) await nextTurn().then(nextTurn).then(requireCaller);
       try {
-        const result = await handle(decoded, { identity, request, response, clock, random });
+        const result = await handle(decoded, { identity, request, response, clock, random, requireCaller });
         if (result !== responded) sendJson(response, response.statusCode, result ?? {});
       } catch (error) {
         if (operation.node !== 'owner') throw error;
@@ -129,12 +135,6 @@ export function routeOperations(
     if (handle !== undefined) resources.getOrInsert(path, {})[method] = serve(name, handle);
   }
   for (const [path, methods] of resources) resource(router, path, methods);
-}
-
-/** Node reads the end of a connection one turn of the event loop after the request, even if both came together. */
-async function requireConnected({ socket }: IncomingMessage): Promise<void> {
-  for (let turn = 0; turn < 2; turn++) await nextTurn();
-  if (!socket.writable) throw new GrapevineError('DEADLINE_EXCEEDED', 'The caller has disconnected.');
 }
 
 /** Decodes the JSON body of a request, or of one item of a batch. */

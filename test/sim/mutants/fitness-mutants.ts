@@ -32,7 +32,7 @@ export const fitnessMutants: readonly Mutant[] = [
     'stores a late attempt of a refused conditional publish',
     [['locks']],
     never('queues/core/plans/conditions.ts', 'refusals.has(call)'),
-    never('api/messages/publish-handlers.ts', '!request.socket.writable'),
+    never('api/dispatcher.ts', '!request.socket.writable'),
   ),
   mutant(
     'owns slots while it lacks what the others have',

@@ -240,3 +240,17 @@ scenario(
     assert.equal((await steps.call('inspectGroup', { limit: 1 })).depth, 0);
   },
 );
+
+scenario('a pause whose caller gives up during a takeover is not applied afterwards', pair, async (steps, world) => {
+  const { operator, nodes, time } = world;
+  await steps.call('defineGroup', { isPaused: false });
+  await nodes[0].stop();
+  await steps.start(nodes[0]);
+  // The takeover then ends within the 2 s for which a request waits for an owner.
+  await time.sleep(1_500);
+  const pause = operator.callAt(operator.within(service, 20), 'node-1', 'defineGroup', { group, isPaused: true });
+  await assert.rejects(pause, { name: 'TimeoutError' });
+  await time.sleep(10_000);
+  await steps.publish([{ body: 'runs' }]);
+  assert.deepEqual(bodiesOf(await steps.lease(20_000)), ['runs']);
+});

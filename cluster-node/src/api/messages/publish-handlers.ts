@@ -57,7 +57,7 @@ export function publishIfHandler(
   conditional: Pick<ConditionalPublisher, 'publish'>,
 ): Handlers<'publishIf'> {
   return {
-    async publishIf({ message: sent, newest }, { identity, request }) {
+    async publishIf({ message: sent, newest }, { identity, request, requireCaller }) {
       // Success and refusal both tell what the newest message is.
       if (!topicAccess(identity, 'messages:read').allows(sent.topic)) {
         throw new GrapevineError('FORBIDDEN', `This requires the scope messages:read for the topic ${sent.topic}.`);
@@ -68,8 +68,7 @@ export function publishIfHandler(
       const consistency = request.headers[consistencyHeader]?.toString();
       if (consistency !== undefined) await awaitConsistency(service, { consistency, waitMs: defaultWaitMs });
       const requireAllowed = (): void => requireNoCronKey(service.views, identity, messages);
-      const hasGone = (): boolean => !request.socket.writable;
-      return await conditional.publish(identity.subject, { message, newest, requireAllowed, hasGone });
+      return await conditional.publish(identity.subject, { message, newest, requireAllowed, requireCaller });
     },
   };
 }

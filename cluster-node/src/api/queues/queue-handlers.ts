@@ -70,8 +70,8 @@ export function queueHandlers(
       return await queues.control.leaseDeadLetter(group, id, senderOf(exchange).calls?.[0]);
     },
     abandon: inGroup(({ group, calls }) => queues.abandon(group, calls)),
-    removeGroup: inGroup(({ group }) => queues.remove(group)),
-    replayGroup: inGroup(({ group, fromMs }) => queues.replay(group, { fromMs })),
+    removeGroup: inGroup(({ group }, { requireCaller }) => queues.remove(group, requireCaller)),
+    replayGroup: inGroup(({ group, fromMs }, { requireCaller }) => queues.replay(group, { fromMs }, requireCaller)),
     async inspectGroup({ group, ...part }, { identity }) {
       requireInspection(identity, group, await queues.topicsOf(group));
       const report = await queues.inspect(group, part);
@@ -87,10 +87,10 @@ export function queueHandlers(
     ),
     summarizeDeadLetters: inspecting(({ group }) => queues.diagnosis.summarizeLetters(group)),
     findDeadLetters: inspecting(({ group, ...search }) => queues.diagnosis.findLetters(group, search)),
-    async defineGroup({ group, ...settings }, { identity }) {
+    async defineGroup({ group, ...settings }, { identity, requireCaller }) {
       const current = await queues.topicsOf(group, settings.topics ?? [group]);
       requireGroupAccess(identity, group, [...(settings.topics ?? []), ...current]);
-      await queues.define(group, settings, (topic) => mayLimitDepth(identity, topic));
+      await queues.define(group, settings, (topic) => mayLimitDepth(identity, topic), requireCaller);
     },
     listGroups: (part, { identity }) => queues.list(part, (group, topics) => mayInspect(identity, group, topics)),
     vote(question) {

@@ -20,8 +20,8 @@ export interface ConditionalPublication {
   readonly newest: string | null;
   /** Throws if the caller may not store this as a new message. */
   readonly requireAllowed: () => void;
-  /** Whether the caller has disconnected. */
-  readonly hasGone: () => boolean;
+  /** Throws if the caller has disconnected. */
+  readonly requireCaller: () => void;
 }
 
 interface ConditionalPublisherParts {
@@ -57,7 +57,7 @@ export class ConditionalPublisher {
     const admitted = await this.#admit(author, request);
     const [accepted, refusal] = admitted instanceof GrapevineError ? [undefined, admitted] : [admitted, undefined];
     try {
-      if (request.hasGone()) throw new GrapevineError('DEADLINE_EXCEEDED', 'The caller has disconnected.');
+      request.requireCaller();
       const condition = { group, key, newest: request.newest, author, idempotencyKey };
       const response = await owner.confirmed({ type: 'publish-if', ...condition, draft: accepted?.draft });
       if (response.type !== 'decided') throw new RangeError(`Expected a verdict, found ${response.type}.`);

@@ -40,8 +40,11 @@ export class OwnerRequests {
     while (!this.#parts.driver.hasStarted && clock.monotonicMs() < deadlineMs) await pause(retryMs, undefined, clock);
   }
 
-  /** Like `request`, for requests that are complete once a majority of the voters has their records. */
-  confirmed(request: QueueRequest): Promise<QueueResponse> {
+  /**
+   * Like `request`, for requests that are complete once a majority of the voters has their records. `beforeAttempt` can
+   * end the wait for an owner by throwing.
+   */
+  confirmed(request: QueueRequest, beforeAttempt?: () => void): Promise<QueueResponse> {
     const { promise, resolve, reject } = Promise.withResolvers<QueueResponse>();
     const { driver } = this.#parts;
     let waitedMs = 0;
@@ -54,7 +57,11 @@ export class OwnerRequests {
       reject(notConfirmed());
     };
     const timer = repeat(driver.clock, check, ownerWaitMs);
-    void this.request(() => request, 0, [])
+    const attempt = (): QueueRequest => {
+      beforeAttempt?.();
+      return request;
+    };
+    void this.request(attempt, 0, [])
       .then(resolve, reject)
       .then(() => timer.close());
     return promise;

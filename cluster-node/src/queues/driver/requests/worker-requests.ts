@@ -235,28 +235,29 @@ export class WorkerRequests {
    * Changes settings. Throws `GROUP_IN_USE` if the group exists with other topics or another order, and `FORBIDDEN` if
    * `maxDepth` would newly apply to a topic that `mayLimit` refuses.
    */
-  async define(group: string, { skipBeforeMs, ...settings }: GroupSettings, mayLimit: TopicFilter): Promise<void> {
+  async define(group: string, given: GroupSettings, mayLimit: TopicFilter, requireCaller?: () => void): Promise<void> {
+    const { skipBeforeMs, ...settings } = given;
     const dead = deadLetterTopic(group);
     if (settings.topics?.includes(dead) === true) {
       throw new GrapevineError('INVALID_ARGUMENT', `topics: a group cannot read its own dead letters, ${dead}.`);
     }
     const rules = givenRules(settings);
     for (const name of addedSettingsIn(settings)) await this.#requireKnownToVoters(name);
-    await this.#owner.confirmed({ type: 'define', group, rules, skipBeforeMs, mayLimit });
+    await this.#owner.confirmed({ type: 'define', group, rules, skipBeforeMs, mayLimit }, requireCaller);
   }
 
   /**
    * Removes a group; repeating that succeeds. Throws `NO_GROUP` if it never existed, as other methods do afterwards.
    */
-  async remove(group: string): Promise<void> {
+  async remove(group: string, requireCaller?: () => void): Promise<void> {
     // A new queue is listed like a group. It has to become one before it can be removed.
     if (this.#parts.newQueues.names().includes(group)) await this.define(group, {}, () => false);
-    await this.#owner.confirmed({ type: 'remove', group });
+    await this.#owner.confirmed({ type: 'remove', group }, requireCaller);
   }
 
   /** Delivers settled messages again. */
-  async replay(group: string, { fromMs }: ReplayRequest): Promise<void> {
-    await this.#owner.confirmed({ type: 'replay', group, fromMs });
+  async replay(group: string, { fromMs }: ReplayRequest, requireCaller?: () => void): Promise<void> {
+    await this.#owner.confirmed({ type: 'replay', group, fromMs }, requireCaller);
   }
 
   /** Returns the state of a group and its unsettled messages, with the reason why each is waiting. */
