@@ -1,3 +1,4 @@
+import { isGap, type Segment } from '@grapevine/cluster-node/log/segment.ts';
 import type { DataFolder } from '@grapevine/cluster-node/storage/data-folder/data-folder.ts';
 import type { OpenDatabase } from '@grapevine/cluster-node/storage/node-store.ts';
 import { type DiskSpace, overheadBytes, usualSpace } from '@grapevine/cluster-node/storage/store/disk/disk-room.ts';
@@ -25,6 +26,8 @@ export class Disk {
   flushMs = 1;
   isWriting = false;
   #mostFlushed = new Map<string, number>();
+  /** The segments that its node has received with erased entries, or as gaps. */
+  readonly #incomplete: Segment[] = [];
   readonly #random: Random;
   /** By this, a node notices that its folder is a copy. */
   identity: string;
@@ -43,11 +46,23 @@ export class Disk {
     return this.#mostFlushed.get(origin) ?? 0;
   }
 
+  noteReceived(segment: Segment): void {
+    if (segment.records.some(({ kind }) => kind !== 'entry') || isGap(segment)) this.#incomplete.push(segment);
+  }
+
+  /** Whether an entry had its content when it first arrived, even if it was erased later. */
+  hasCopied(origin: string, seq: number): boolean {
+    const lacksIt = ({ firstSeq, head, records }: Segment): boolean =>
+      head.origin === origin && firstSeq <= seq && seq < head.size && records[seq - firstSeq]?.kind !== 'entry';
+    return this.mostFlushed(origin) > seq && !this.#incomplete.some(lacksIt);
+  }
+
   /** A copy of the folder, as a backup makes it. */
   copy(): Disk {
     const { database, files, usedBytes } = this;
     const copy = new Disk(this.#random);
     copy.#mostFlushed = new Map(this.#mostFlushed);
+    copy.#incomplete.push(...this.#incomplete);
     return Object.assign(copy, { database: database.copy(), files: new Map(files), usedBytes });
   }
 

@@ -1,4 +1,3 @@
-import { isGap, type Segment } from '@grapevine/cluster-node/log/segment.ts';
 import type { ClusterNode } from '@grapevine/cluster-node/node/cluster-node.ts';
 import type { ReplicaEffect } from '@grapevine/cluster-node/replication/core/events.ts';
 import { StaticRegistry } from '@grapevine/cluster-node/replication/registry/static-registry.ts';
@@ -34,8 +33,6 @@ export class NodeHost implements Host {
   running: AssembledNode | undefined;
   /** The logs that it has written. */
   readonly origins = new Set<string>();
-  /** The segments that it has received with erased entries, or as gaps. */
-  readonly #incomplete: Segment[] = [];
   readonly #world: Surroundings;
 
   constructor(config: Config, world: Surroundings) {
@@ -79,13 +76,6 @@ export class NodeHost implements Host {
     return node !== undefined && node.unready() === undefined && queues?.service.isAboutToVote !== true;
   }
 
-  /** Whether an entry has reached its disk with its content, even if it was erased there later. */
-  hasCopied(origin: string, seq: number): boolean {
-    const lacksIt = ({ firstSeq, head, records }: Segment): boolean =>
-      head.origin === origin && firstSeq <= seq && seq < head.size && records[seq - firstSeq]?.kind !== 'entry';
-    return this.disk.mostFlushed(origin) > seq && !this.#incomplete.some(lacksIt);
-  }
-
   async restartWith(changes: Partial<Config['node']>): Promise<void> {
     this.config = { ...this.config, node: { ...this.config.node, ...changes } };
     await this.stop();
@@ -120,8 +110,7 @@ export class NodeHost implements Host {
     node.replica.step = (...event) =>
       step(...event).map((effect) => {
         this.#world.invariants.check(watched, effect);
-        if (effect.type === 'commit')
-          this.#incomplete.push(...effect.segments.map(({ segment }) => segment).filter(isIncomplete));
+        if (effect.type === 'commit') for (const { segment } of effect.segments) watched.disk.noteReceived(segment);
         return this.intercept?.(effect) ?? effect;
       });
   }
@@ -164,8 +153,4 @@ export class NodeHost implements Host {
       [Symbol.asyncDispose]: datagrams.close,
     };
   }
-}
-
-function isIncomplete(segment: Segment): boolean {
-  return segment.records.some(({ kind }) => kind !== 'entry') || isGap(segment);
 }

@@ -55,7 +55,7 @@ export class Excuses {
     if (this.had('fork', startedMs) && (origin === undefined || this.#suspect.origins.has(origin))) return true;
     if (heldBy > 1 || (origin !== undefined && !this.#suspect.origins.has(origin))) return false;
     if (!this.had('lost disk', startedMs) && !this.had('wrong rule', startedMs)) return false;
-    return !this.#nodes.some((node) => node !== this.#suspect && node.hasCopied(origin ?? '', seq));
+    return !this.#nodes.some((node) => node !== this.#suspect && node.disk.hasCopied(origin ?? '', seq));
   }
 
   /** If a node with a wrong clock "is also cut off, its messages can expire early". */

@@ -23,7 +23,7 @@ export interface Watched {
  */
 export class Invariants {
   readonly #story: Story;
-  /** Every disk that a node has run on, with the node's name. */
+  /** Every disk that a node has run on, with the node's name. A copy counts even if its disk was lost later. */
   readonly #disks = new Map<Disk, string>();
   /** The latest time that each node's own clock has shown, in milliseconds. */
   readonly #latestWallMs = new Map<string, number>();
@@ -55,7 +55,7 @@ export class Invariants {
     if (disk.mostFlushed(origin) <= seq) this.#fail('C1', `${name} acknowledged ${origin}:${seq} before its flush`);
     const holders = new Set([...this.#disks].flatMap(([one, holder]) => (one.mostFlushed(origin) > seq ? holder : [])));
     if (holders.size < heldBy)
-      this.#fail('C1', `${name} counts ${heldBy} copies of ${origin}:${seq}, not ${holders.size}`);
+      this.#fail('C1', `${name} counts ${heldBy} copies of ${origin}:${seq}, but only ${holders.size} were flushed`);
   }
 
   #checkDates({ name, node: { origin }, wallMs }: Watched, { segments }: Effect<'commit'>): void {

@@ -67,7 +67,9 @@ class Group implements Activity {
     const [ledger, workers, replay] = [this.#ledger, this.#workers, this.#replay];
     const report = await this.#inspect();
     // After a clock was ahead, "a `delayMs` counts from that time".
-    const notDue = (await datedAhead(this.#world, this.#name)).filter(({ headers }) => 'grapevine-delay-ms' in headers);
+    const notDue = (await datedAhead(this.#world, this.#name)).filter(
+      ({ headers, body }) => 'grapevine-delay-ms' in headers && !Number.isFinite(this.#cancelledMs.get(body)),
+    );
     if (report === 'failed' || report.depth > notDue.length) return `${this.#name} has jobs left`;
     const letters = await readAll(
       this.#world,
