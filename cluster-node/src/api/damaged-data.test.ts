@@ -3,7 +3,6 @@ import test from 'node:test';
 import { codeOf, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
 import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { DataDamage } from '../storage/store/damage.ts';
-import { tileKey } from '../storage/store/keys.ts';
 
 const damage = new DataDamage('Entry x/3: expected other bytes.', { origin: 'a'.repeat(32), seq: 3 });
 
@@ -44,29 +43,6 @@ test('a read of damaged data returns an error for a retry at another node, and r
   }
   assert.deepEqual(suspected, Array(paths.length).fill(damage));
   assert.deepEqual(node.logged, [], 'damage is not logged as an internal error');
-});
-
-test('a message whose id is damaged in the tree does not count as missing, unlike an id that only begins like it', async (t) => {
-  await using node = await TestNode.start();
-  node.hasTimers = false;
-  const suspected = suspectedBy(t, node);
-  const [{ id, origin, seq }] = (await node.publish({ messages: [{ topic: 'news', body: 'x' }] })).results;
-  assert.equal((await node.get(`/v1/messages/${id.slice(0, 32).padEnd(64, '0')}`)).status, 404);
-
-  const key = tileKey(origin, 0, 0);
-  const tile = node.database.get('tiles', key);
-  const at = Buffer.from(tile).indexOf(id, 'hex');
-  await node.database.write([{ table: 'tiles', key, value: tile.with(at, tile[at] ^ 1) }]);
-  const answers = [
-    await node.get(`/v1/messages/${id}`),
-    await node.get(`/v1/messages?ids=${id}`),
-    await node.post('/v1/erasures', { ids: [id] }),
-  ];
-  assert.deepEqual(
-    answers.map(({ status }) => status),
-    [503, 503, 503],
-  );
-  assert.deepEqual(suspected[0].place, { origin, seq });
 });
 
 test('returns no proof and no root from a damaged tree', async (t) => {

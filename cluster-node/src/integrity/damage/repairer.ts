@@ -109,6 +109,7 @@ export class Repairer {
       return this.repairViews(found, false);
     }
     if (repaired.length > 0) this.countRepairedViews(repaired.length, { origin, firstSeq });
+    for (const one of repaired) if (one.kind === 'index') this.#parts.store.reindexed(one.hash.toHex());
     return repaired.some(({ kind }) => kind === 'index');
   }
 

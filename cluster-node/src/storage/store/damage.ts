@@ -32,6 +32,10 @@ export function damaged(message: string, place?: DamagedPlace): DataDamage {
   return new DataDamage(message, place);
 }
 
+export function leafMismatch({ origin, seq }: Required<DamagedPlace>): DataDamage {
+  return damaged(`Entry ${origin}/${seq}: its bytes do not match the hash in the tree.`, { origin, seq });
+}
+
 /** Returns the result of `read`, or undefined if it throws `DataDamage`, which `onDamage` then gets. */
 export function unlessDamaged<T>(read: () => T, onDamage?: (damage: DataDamage) => void): T | undefined {
   try {

@@ -67,6 +67,8 @@ export interface LogStore {
    * not have them now.
    */
   restoreWith(restore: (segment: Segment) => Uint8Array | undefined): void;
+  /** Call it when a repair has added a missing id to the index, because an erasure may have missed that message. */
+  reindexed(id: string): void;
   /** Sets the listener for segments that `segmentsFrom` could not read. There is only one. */
   onDamage(listener: (damage: DataDamage) => void): void;
 }

@@ -15,13 +15,15 @@ import {
   decodeSegment,
   type Gap,
   isGap,
+  leafOf,
   minSegmentBytes,
   type Segment,
   segmentFirstSeq,
   segmentHeadSize,
 } from '../../log/segment.ts';
+import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { decodeArchivedSegment, lacksBodies } from './archived-segment.ts';
-import { damaged, readStored, unlessDamaged } from './damage.ts';
+import { damaged, leafMismatch, readStored, unlessDamaged } from './damage.ts';
 import { sizeOf } from './head-record.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
 import { afterPrefix, everything, seqKey, seqOfKey, seqsDownFrom, seqsFrom, tileKey, tileOfKey } from './keys.ts';
@@ -136,6 +138,14 @@ function prunedError(reader: KeyValueReader, origin: string, { level, index }: N
 /** The id of an entry of the log, also of an erased one. Undefined if it is pruned. Throws `DataDamage`. */
 export function idAt(reader: KeyValueReader, origin: string, seq: number): Uint8Array | undefined {
   return gapAt(reader, origin, seq) === undefined ? treeOf(reader, origin).node(0, seq) : undefined;
+}
+
+/** The id of an entry by the tree. Throws `DataDamage` if its segment can be read, and contradicts that id. */
+export function checkedIdAt(reader: KeyValueReader, { origin, seq }: LogPosition): string {
+  const [id, segment] = [treeOf(reader, origin).node(0, seq), unlessDamaged(() => segmentAt(reader, origin, seq))];
+  const record = segment?.records[seq - segment.firstSeq];
+  if (record === undefined || equalBytes(leafOf(nodeTreeHash, record), id)) return toHex(id);
+  throw leafMismatch({ origin, seq });
 }
 
 /** The leaves that the stored tree has in a stretch, with their sequence numbers. Takes no time for pruned ones. */

@@ -124,6 +124,10 @@ export class IndexedLogStore implements LogStore {
     });
   }
 
+  reindexed(id: string): void {
+    if (this.erasures.has(id)) this.erasures.addDue({ id, isNew: false });
+  }
+
   maintain<Result>(change: Maintenance<Result>): Promise<Result> {
     return this.#enqueue<Result>(0, (batch, { resolve, reject }) => {
       // Use a separate batch: if `change` throws, none of its changes may be written with the others.

@@ -3,7 +3,6 @@ import type { ErasedMessage, Topic } from '@grapevine/shared/contracts/node-api.
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { TopicPosition } from '@grapevine/shared/contracts/positions/cursor.ts';
 import type { HistoryKind } from '@grapevine/shared/contracts/positions/expired-history.ts';
-import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { everyTopic, type TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { erasuresTopic, isInternalTopic, recordMark } from '@grapevine/shared/log/internal-topics.ts';
 import type { LocalEntry } from '../../log/archived-record.ts';
@@ -13,7 +12,7 @@ import { readHead } from '../store/head-record.ts';
 import type { Indexes } from '../store/indexes/indexes.ts';
 import type { Change, KeyValueReader } from '../store/key-value.ts';
 import { firstKey, lastKey, listedTopic, postingKey, seqKey, seqOfKey, successor, topicKey } from '../store/keys.ts';
-import { treeOf } from '../store/stored-log.ts';
+import { checkedIdAt } from '../store/stored-log.ts';
 import { carriersOf, ownerOf, rethrow } from './duplicates.ts';
 import { isBehindHorizon } from './erasure/horizons.ts';
 import { erasedBy, type RequestedErasures } from './erasure/requested-erasures.ts';
@@ -248,7 +247,7 @@ export class Views {
     if (author === undefined || idempotencyKey === undefined) return [id];
     return carriersOf(this.#reader, this.#indexes, author, idempotencyKey, rethrow)
       .filter(({ entry }) => entry.topic === topic)
-      .map(({ entry: { origin, seq } }) => toHex(treeOf(this.#reader, origin).node(0, seq)))
+      .map(({ entry }) => checkedIdAt(this.#reader, entry))
       .toArray();
   }
 

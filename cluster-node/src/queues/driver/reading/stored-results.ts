@@ -4,12 +4,11 @@ import {
   deadLetterTopic,
   repetitionOf,
 } from '@grapevine/shared/contracts/queues/queue-headers.ts';
-import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { EntryDraft } from '../../../log/entry-draft.ts';
 import { type DataDamage, orDamaged, unlessDamaged } from '../../../storage/store/damage.ts';
 import type { KeyValueReader } from '../../../storage/store/key-value.ts';
-import { gapAt, treeOf } from '../../../storage/store/stored-log.ts';
+import { checkedIdAt, gapAt } from '../../../storage/store/stored-log.ts';
 import { positionOf } from '../../../storage/views/postings.ts';
 import { resultPlaces } from '../../../storage/views/records/job-results.ts';
 import type { Views } from '../../../storage/views/views.ts';
@@ -75,6 +74,7 @@ export class StoredResults implements ResultReader {
   }
 
   #idOf({ origin, seq }: Place): string {
-    return toHex(treeOf(this.#parts.store, origin).node(0, seq));
+    const { store, views, onDamage } = this.#parts;
+    return unlessDamaged(() => views.entry(origin, seq), onDamage)?.id ?? checkedIdAt(store, { origin, seq });
   }
 }

@@ -251,7 +251,7 @@ export class WorkerRequests {
    */
   async remove(group: string, requireCaller?: () => void): Promise<void> {
     // A new queue is listed like a group. It has to become one before it can be removed.
-    if (this.#parts.newQueues.names().includes(group)) await this.define(group, {}, () => false);
+    if (this.#parts.newQueues.names().includes(group)) await this.define(group, {}, () => false, requireCaller);
     await this.#owner.confirmed({ type: 'remove', group }, requireCaller);
   }
 

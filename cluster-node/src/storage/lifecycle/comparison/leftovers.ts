@@ -1,4 +1,3 @@
-import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import {
   erasuresTopic,
   newQueuesTopic,
@@ -12,8 +11,7 @@ import { isAllErased, type Segment } from '../../../log/segment.ts';
 import { noteOwnRemains } from '../../erasure-notes/remains.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import type { LogStore } from '../../store/log-store.ts';
-import type { LogChecks } from '../../store/stored-log.ts';
-import { entryIn, segmentAt, treeOf } from '../../store/stored-log.ts';
+import { checkedIdAt, entryIn, type LogChecks, segmentAt } from '../../store/stored-log.ts';
 import { eraseEntries } from '../../views/erasure/erasure.ts';
 import type { RequestedErasures } from '../../views/erasure/requested-erasures.ts';
 import { type CompleteEntry, isComplete, type StoredEntry } from '../../views/stored-entry.ts';
@@ -63,11 +61,10 @@ export class Leftovers {
     const { store, erasures } = this.#parts;
     const segment = segmentOf(store.flushed, { origin, seqs });
     if (segment === undefined) return [];
-    const tree = treeOf(store.flushed, origin);
     return seqs.flatMap((seq) => {
       const entry = entryIn(segment, seq);
       if (entry === undefined || this.isPassing(entry, segment)) return [];
-      const id = toHex(tree.node(0, seq));
+      const id = checkedIdAt(store.flushed, entry);
       return erasures.has(id) ? [] : { id, entry };
     });
   }

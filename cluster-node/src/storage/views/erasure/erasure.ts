@@ -4,14 +4,13 @@ import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import { isInternalTopic, plansTopic, resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import type { LocalEntry } from '../../../log/archived-record.ts';
-import { entryLength, isGap, leafOf, type Segment, type SegmentRecord, segmentFirstHlc } from '../../../log/segment.ts';
+import { entryLength, isGap, leafOf, type Segment, segmentFirstHlc } from '../../../log/segment.ts';
 import { noteArchived } from '../../erasure-notes/archived-remains.ts';
 import { isPruning, noteErasure } from '../../erasure-notes/erased-blocks.ts';
 import { shortenSegment } from '../../erasure-notes/loose-blocks.ts';
 import { withRecords } from '../../store/archived-segment.ts';
 import type { Batch } from '../../store/batch.ts';
-import { damaged, unlessDamaged } from '../../store/damage.ts';
+import { damaged, leafMismatch, unlessDamaged } from '../../store/damage.ts';
 import type { Indexes } from '../../store/indexes/indexes.ts';
 import {
   everything,
@@ -59,7 +58,8 @@ export function eraseEntries(
     const entry = entryIn(segment, seq);
     if (record === undefined || record.kind === 'erased' || entry === undefined) continue;
     const leafHash = tree.node(0, seq);
-    requireSame(hash, record, leafHash, entry);
+    // The topic and the key of a damaged record could be wrong too.
+    if (!equalBytes(leafOf(hash, record), leafHash)) throw leafMismatch(entry);
     records[seq - firstSeq] = { kind: 'erased', leafHash };
     const { topic, author, idempotencyKey } = entry;
     const hasUsersText = !isInternalTopic(topic) || topic === resultsTopic || topic === plansTopic;
@@ -140,15 +140,4 @@ function* postingsWithin(batch: Batch, topic: string, segment: Segment): Generat
     const place = postingOfKey(key);
     if (place.origin === origin && place.firstSeq >= firstSeq && place.firstSeq < head.size) yield [place, posted];
   }
-}
-
-/** Throws `DataDamage` if the record does not match its hash, because its topic and key could then be wrong too. */
-function requireSame(
-  hash: TreeHash,
-  record: Exclude<SegmentRecord, { kind: 'erased' }>,
-  leafHash: Uint8Array,
-  { origin, seq }: LocalEntry,
-): void {
-  if (equalBytes(leafOf(hash, record), leafHash)) return;
-  throw damaged(`Entry ${origin}/${seq}: its bytes do not match the hash in the tree.`, { origin, seq });
 }
