@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { drawPlan } from './plan.ts';
 import { sweepSeeds } from './sweep-seeds.ts';
 
 test('real nodes keep the promises of the manual, and one seed gives one trace', async () => {
@@ -8,4 +9,11 @@ test('real nodes keep the promises of the manual, and one seed gives one trace',
   for (const { failure } of outcomes) assert.equal(failure, undefined, failure);
   assert.equal(new Set(outcomes.map(({ trace }) => trace)).size, seeds.length);
   assert.equal(outcomes.at(-1).trace, outcomes[1].trace);
+});
+
+test('a node that gives up its branch of a fork gets back the messages that this branch had replaced', async () => {
+  const seed = 477;
+  assert.partialDeepStrictEqual(drawPlan(seed), { hasRetention: true, callers: ['messages'], faults: ['fork'] });
+  const [{ failure }] = await sweepSeeds({ seeds: [seed], jobs: 1 });
+  assert.equal(failure, undefined, failure);
 });

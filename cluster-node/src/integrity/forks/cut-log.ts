@@ -2,9 +2,9 @@
 
 import { hashesInTile, leavesOfTile, tileLevels, tileWidth } from '@grapevine/shared/merkle/tiles.ts';
 import { hashLength, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import type { Segment } from '../../log/segment.ts';
-import { isGap } from '../../log/segment.ts';
+import { isGap, type Segment } from '../../log/segment.ts';
 import { forgetRequested } from '../../storage/erasure-notes/erased-on-request.ts';
+import { uncheckAllHoles } from '../../storage/erasure-notes/unchecked-holes.ts';
 import { lowerAgeCursors } from '../../storage/lifecycle/retention/progress.ts';
 import type { Batch } from '../../storage/store/batch.ts';
 import { damaged } from '../../storage/store/damage.ts';
@@ -51,6 +51,8 @@ export function cutLog(batch: Batch, indexes: Indexes, hash: TreeHash, origin: s
   cutTiles(batch, origin, end);
   lowerAgeCursors(batch, origin, end);
   restoreHorizons(end);
+  // Rules by key or size may have erased messages of any log in favour of the entries that are now gone.
+  uncheckAllHoles(batch);
   // Lookups ignore index records of removed entries. The flush makes a restart read the log from here on.
   indexes.flush(batch);
   return end > size;

@@ -1,7 +1,4 @@
-import type { LogPosition } from '../../log/entry-draft.ts';
-
 /** Reads the log of one origin, from flushed data or from a batch. */
-
 import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type HeadVerifier, originLength } from '@grapevine/shared/log/head.ts';
@@ -10,6 +7,7 @@ import { hashIn, locate, TileReader, tileWidth } from '@grapevine/shared/merkle/
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import type { LocalEntry } from '../../log/archived-record.ts';
+import type { LogPosition } from '../../log/entry-draft.ts';
 import {
   decodeRecord,
   decodeSegment,
