@@ -4,8 +4,7 @@ import type { EveryField } from '@grapevine/shared/contracts/input/every-field.t
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { GroupChanges } from '@grapevine/shared/contracts/queues/group-settings.ts';
 import { type RateLimit, rateLimitSchema } from '@grapevine/shared/contracts/queues/group-settings.ts';
-import type { Command } from 'commander';
-import { InvalidArgumentError } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import { addFilterOptions, type FilterOptions, filterOf } from '../../terminal/filter-options.ts';
 import { parsePastTime } from '../../terminal/past-time.ts';
 import { printableJson } from '../../terminal/printable.ts';

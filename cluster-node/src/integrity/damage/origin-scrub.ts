@@ -12,8 +12,7 @@ import { sizeOf } from '../../storage/store/head-record.ts';
 import type { KeyValue, KeyValueReader } from '../../storage/store/key-value.ts';
 import { seqKey, seqOfKey, seqsFrom } from '../../storage/store/keys.ts';
 import { readQuarantined, type Stretch } from '../../storage/store/quarantine.ts';
-import type { LogChecks } from '../../storage/store/stored-log.ts';
-import { gapAt, isMisplaced, storedLeaves, treeOf } from '../../storage/store/stored-log.ts';
+import { gapAt, isMisplaced, type LogChecks, storedLeaves, treeOf } from '../../storage/store/stored-log.ts';
 import { type FoundSegment, readSegment } from './read-segment.ts';
 
 /** Damage in a log. */

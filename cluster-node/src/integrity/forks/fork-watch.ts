@@ -95,15 +95,15 @@ export class ForkWatch implements Task {
    * reached or contradicts itself, and `DataDamage` if this node's own tree does.
    */
   async compareWith(peer: Member): Promise<readonly FoundFork[]> {
-    this.#remember(peer);
-    const history = this.#parts.historyOf(peer);
-    if ((await history.root()) === this.#parts.node.root().root) {
+    const { node, checks, clock, historyOf } = this.#parts;
+    this.#comparedMs.set(processOf(peer), clock.monotonicMs());
+    const history = historyOf(peer);
+    if ((await history.root()) === node.root().root) {
       await this.#record(peer, []);
       return [];
     }
     const found: FoundFork[] = [];
     const { heads } = await history.heads();
-    const { node, checks } = this.#parts;
     for (const head of heads) {
       const own = node.head(head.origin);
       if (own === undefined) continue;
@@ -231,10 +231,6 @@ export class ForkWatch implements Task {
 
   #count(): void {
     this.counts.open = openForks(this.#parts.store.flushed).length;
-  }
-
-  #remember(peer: Member): void {
-    this.#comparedMs.set(processOf(peer), this.#parts.clock.monotonicMs());
   }
 }
 

@@ -17,8 +17,7 @@ import {
   tilesOf,
 } from '../../storage/store/keys.ts';
 import { listQuarantined, type Quarantined } from '../../storage/store/quarantine.ts';
-import type { LogChecks } from '../../storage/store/stored-log.ts';
-import { decodeStoredSegment, treeOf } from '../../storage/store/stored-log.ts';
+import { decodeStoredSegment, type LogChecks, treeOf } from '../../storage/store/stored-log.ts';
 import { type Finding, OriginScrub } from '../damage/origin-scrub.ts';
 import type { FoundSegment } from '../damage/read-segment.ts';
 import type { Problems } from './problems.ts';

@@ -8,8 +8,7 @@ import { readJournaled } from '../../storage/store/journal/journaled-key-value.t
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { LmdbKeyValue, requireDatabase } from '../../storage/store/lmdb/lmdb-key-value.ts';
 import { checkSchema } from '../../storage/store/schema.ts';
-import type { LogChecks } from '../../storage/store/stored-log.ts';
-import { originsIn } from '../../storage/store/stored-log.ts';
+import { type LogChecks, originsIn } from '../../storage/store/stored-log.ts';
 import { checkArchive } from './check-archive.ts';
 import { checkLog, type OriginReport } from './check-log.ts';
 import { ViewsCheck } from './check-views.ts';

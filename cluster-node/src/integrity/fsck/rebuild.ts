@@ -36,8 +36,7 @@ import {
 } from '../../storage/store/keys.ts';
 import type { Stretch } from '../../storage/store/quarantine.ts';
 import { completeViews, gapsMark, hasLaterViews, mayHaveGaps, requireSchema } from '../../storage/store/schema.ts';
-import type { LogChecks } from '../../storage/store/stored-log.ts';
-import { originsIn, storedLeaves, treeOf } from '../../storage/store/stored-log.ts';
+import { type LogChecks, originsIn, storedLeaves, treeOf } from '../../storage/store/stored-log.ts';
 import { postedBytes, postedRecords } from '../../storage/views/postings.ts';
 import { projectSegment } from '../../storage/views/projection.ts';
 import { allRecords, decodeRecord } from '../../storage/views/state-records.ts';

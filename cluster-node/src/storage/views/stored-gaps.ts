@@ -11,8 +11,7 @@ import { damaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { replaceSegments } from '../store/replace-segments.ts';
 import { gapsMark, mayHaveGaps } from '../store/schema.ts';
-import type { LogChecks } from '../store/stored-log.ts';
-import { treeOf } from '../store/stored-log.ts';
+import { type LogChecks, treeOf } from '../store/stored-log.ts';
 import { pruneTiles } from '../store/tree-changes.ts';
 
 /**

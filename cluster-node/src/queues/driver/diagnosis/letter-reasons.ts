@@ -1,7 +1,6 @@
 /** Counts the dead letters of a group by their reasons, and finds the counted ones again. */
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { decodeToken, encodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type {
   FoundLetters,
   LetterReason,
