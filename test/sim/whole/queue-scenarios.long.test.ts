@@ -1,6 +1,7 @@
 /** Faults of queues that need more steps in a fixed order than random seeds reach. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { everything } from '@grapevine/cluster-node/storage/store/keys.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { timeBreakersBy } from '../../fixtures/breaker-timers.ts';
@@ -57,7 +58,7 @@ function stepsIn(world) {
 
 /** Flips a bit in each letter of this text, wherever the node has stored it. */
 function damage({ disk: { database } }, text) {
-  for (const [key, bytes] of [...database.range('segments', { from: Uint8Array.of(), to: Buffer.alloc(64, 0xff) })]) {
+  for (const [key, bytes] of [...database.range('segments', everything)]) {
     const flipped = Buffer.from(bytes).toString('latin1').replaceAll(text, text.toUpperCase());
     void database.write([{ table: 'segments', key, value: new Uint8Array(Buffer.from(flipped, 'latin1')) }]);
   }
@@ -91,6 +92,23 @@ scenario(
     assert.deepEqual(describe([...(await steps.nextJobs()), ...(await steps.lease(0))]), [['damaged: now', 'ada', 1]]);
   },
 );
+
+scenario('a job that is damaged while it runs keeps its result', pair, async (steps, { nodes, operator }) => {
+  await steps.publish([{ body: 'damaged: running', headers: { 'keep-result': 'true' } }], 2);
+  const [{ receipt, message }] = await steps.nextJobs();
+  nodes[1].process.freeze();
+  damage(nodes[0], 'damaged: ');
+  // Writing the segments again takes them out of the cache.
+  await nodes[0].running.node.log.maintain((batch) => {
+    for (const [key, bytes] of [...batch.range('segments', everything)]) batch.put('segments', key, bytes);
+  });
+  const settlements = [{ receipt, outcome: 'done', result: '42' }];
+  const { results } = await steps.until('it is settled', () => steps.call('settle', { settlements }));
+  assert.deepEqual(results, ['settled']);
+  nodes[1].process.thaw();
+  const read = () => operator.jobs.read(service, group, message.id, 0);
+  assert.equal((await steps.until('its status can be read', read)).result, '42');
+});
 
 scenario('in an ordered group, no job overtakes a damaged one with its key', pair, async (steps, { nodes }) => {
   for (const message of [{ body: 'damaged: first', key: 'ada' }, { body: 'second', key: 'ada' }, { body: 'no key' }]) {
