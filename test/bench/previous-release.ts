@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { releasedCheckout } from '../fixtures/released-checkout.ts';
-import type { Benchmark, Contender, Figure } from './harness.ts';
+import type { Benchmark, Figure } from './harness.ts';
 import { privateMegabytes } from './process-cost.ts';
 import { type DefaultCluster, startDefaultCluster } from './publish-path/default-cluster.ts';
 import { changeHistory, historyRequests } from './publish-path/history.ts';
@@ -14,8 +14,8 @@ const release = 'release 0.5.0';
 const budget = { against: release, must: 0.8, aim: 1 };
 const clients = 64;
 /**
- * Duration of one measurement in seconds, and requests of each kind after which the compilers of all processes have
- * optimized their code.
+ * Duration of one measurement in seconds, and requests of each kind, on average for a cluster, after which the
+ * compilers of all processes have optimized their code.
  */
 const complete = { seconds: 3, warmUpRequests: 20_000 };
 const short = { seconds: 2, warmUpRequests: 5_000 };
@@ -45,7 +45,7 @@ export const previousRelease: Benchmark = {
       await startDefaultCluster('grapevine', join(folder, 'ours')),
       await startDefaultCluster(release, join(folder, 'released'), releasedCheckout('0.5.0')),
     ];
-    const contenderOf = async (cluster: DefaultCluster): Promise<Contender> => {
+    const contenderOf = async (cluster: DefaultCluster) => {
       const requests = [...publishes, ...(await historyRequests(cluster))];
       const measure = async (part: number) => {
         const request = requests[part];
@@ -53,15 +53,17 @@ export const previousRelease: Benchmark = {
         await changeHistory(cluster);
         return putLoad(cluster, { ...request, tokens: [cluster.token] }, load);
       };
-      for (const part of requests.keys()) {
-        for (let made = 0; made < warmUpRequests; ) made += (await measure(part)).requests;
-      }
       const memory = (): number => cluster.processes.reduce((sum, { pid }) => sum + privateMegabytes(pid), 0);
       const run = async (part: number) => [(await measure(part)).cpu, ...(part === names.length - 1 ? [memory()] : [])];
-      return { name: cluster.name, run };
+      return { name: cluster.name, run, measure };
     };
-    const contenders: Contender[] = [];
-    for (const cluster of clusters) contenders.push(await contenderOf(cluster));
+    const contenders = await Promise.all(clusters.map(contenderOf));
+    // The clusters warm up in turns. Otherwise only the first would sit idle for minutes before it is measured.
+    for (const part of names.keys()) {
+      for (let made = 0; made < warmUpRequests * contenders.length; ) {
+        for (const { measure } of contenders) made += (await measure(part)).requests;
+      }
+    }
     return {
       parts: names.length,
       contenders,
