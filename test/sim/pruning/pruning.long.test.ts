@@ -99,10 +99,10 @@ async function removeBehindItsBack(scenario, leave) {
   await scenario.run();
   assert.equal(shapeOf(b, a.origin), 'gap 2, message, gap 10');
   assert.equal(shapeOf(b, b.origin), 'gap 3');
-  return { kept, removed: new Set([erased, ended, last]), unexplained: new Set([erased, last]) };
+  return { kept, removed: new Set([erased, ended, last]) };
 }
 
-function assertNothingCameBack(scenario, returned, { kept, removed, unexplained }) {
+function assertNothingCameBack(scenario, returned, { kept, removed, setAside = removed }) {
   scenario.requireSteady();
   for (const node of returned) {
     assert.ok(shows(node, kept));
@@ -110,7 +110,7 @@ function assertNothingCameBack(scenario, returned, { kept, removed, unexplained 
       [...removed].filter((id) => shows(node, id)),
       [],
     );
-    assert.deepEqual(node.setAside, unexplained);
+    assert.deepEqual(node.setAside, setAside);
   }
 }
 
@@ -162,7 +162,7 @@ test('copies on two of three nodes wait for the operator, and nothing comes back
   for (const node of [a, c]) node.kill();
   for (const node of [a, c]) await scenario.restart(node, () => node.loseData());
   await scenario.run(40_000);
-  assertNothingCameBack(scenario, [a, c], { ...history, unexplained: new Set() });
+  assertNothingCameBack(scenario, [a, c], { ...history, setAside: new Set() });
 });
 
 test('a backup is reconciled also while the record of an erasure is erased, but not pruned yet', async () => {
@@ -419,10 +419,14 @@ test('a node that has forked its log inside a gap takes a new origin, and sets i
   for (const node of [b, c]) node.kill();
   await scenario.restart(a, restore);
   await scenario.run(5_000);
-  const forked = await scenario.publish(a, topics.kept);
+  const forked = [
+    await scenario.publish(a, topics.kept),
+    await scenario.publish(a, topics.state, 'value', 'set'),
+    await scenario.publish(a, topics.state, '', 'deleted'),
+  ];
   for (const node of [b, c]) node.start();
   await scenario.run(40_000);
   assert.notEqual(a.origin, origin);
-  assert.deepEqual(a.setAside, new Set([forked]));
+  assert.deepEqual(a.setAside, new Set(forked));
   scenario.requireSteady();
 });

@@ -5,7 +5,7 @@ import { hashLength, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts
 import { isGap, type Segment } from '../../log/segment.ts';
 import { forgetRequested } from '../../storage/erasure-notes/erased-on-request.ts';
 import { uncheckAllHoles } from '../../storage/erasure-notes/unchecked-holes.ts';
-import { lowerAgeCursors } from '../../storage/lifecycle/retention/progress.ts';
+import { rewindProgress } from '../../storage/lifecycle/retention/progress.ts';
 import type { Batch } from '../../storage/store/batch.ts';
 import { damaged } from '../../storage/store/damage.ts';
 import { encodeHeadRecord, readHead } from '../../storage/store/head-record.ts';
@@ -49,7 +49,7 @@ export function cutLog(batch: Batch, indexes: Indexes, hash: TreeHash, origin: s
     bytes += segment.bytes.length;
   }
   cutTiles(batch, origin, end);
-  lowerAgeCursors(batch, origin, end);
+  rewindProgress(batch, origin, end);
   restoreHorizons(end);
   // Rules by key or size may have erased messages of any log in favour of the entries that are now gone.
   uncheckAllHoles(batch);

@@ -53,6 +53,8 @@ export const holdingsSchema = z.object({
   unchecked: stretch.optional(),
   /** Unchecked entries outside this stretch are not doubted; null if none is. Release 0.5.0 does not say. */
   doubted: stretch.nullable().optional(),
+  /** Where it has an open fork, if it has one. Release 0.5.0 does not say. */
+  fork: z.enum(['this-log', 'other-log']).optional(),
   /** Entries that it has pruned, or erased on request. */
   final: z.array(stretch),
 });

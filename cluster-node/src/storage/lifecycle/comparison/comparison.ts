@@ -1,6 +1,7 @@
 import type { Agreement, HolesReport, LeftoversReport } from '@grapevine/shared/contracts/cluster/agreement.ts';
 import { type Holdings, newForms, type PruningState } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { openForks } from '../../../integrity/forks/fork-log.ts';
 import type { Gap } from '../../../log/segment.ts';
 import type { Replica } from '../../../replication/core/replica.ts';
 import { hasEverPruned, keptSinceMs } from '../../erasure-notes/kept-since.ts';
@@ -123,7 +124,9 @@ export class Comparison {
     const [unchecked, doubted] = [this.uncheckedIn(origin), this.#doubtedIn(origin)].map(
       (stretch) => stretch && { firstSeq: stretch.firstSeq, endSeq: stretch.endSeq },
     );
-    return { ...holdings, ...(unchecked && { unchecked }), doubted: doubted ?? null };
+    const forks = openForks(this.#parts.store.flushed);
+    const fork = forks.some((one) => one.origin === origin) ? 'this-log' : forks[0] && 'other-log';
+    return { ...holdings, ...(unchecked && { unchecked }), doubted: doubted ?? null, fork };
   }
 
   report(): Agreement {

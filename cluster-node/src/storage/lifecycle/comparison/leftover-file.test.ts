@@ -9,7 +9,7 @@ import { diskFolder } from '../../data-folder/disk-folder.ts';
 import { DiskReserve } from '../../disk-reserve.ts';
 import { LeftoverFile } from './leftover-file.ts';
 
-test('the file takes at most half of the room for new messages', async () => {
+test('the file takes at most half of the room for new messages, and routine messages a quarter', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'grapevine-'));
   const path = join(folder.path, 'set-aside/erased-elsewhere-1.jsonl');
   const reserve = { fileRoomBytes: 100_000 };
@@ -18,11 +18,14 @@ test('the file takes at most half of the room for new messages', async () => {
     1,
   );
   const [entry] = new OriginLog('a').segment([{ body: 'x'.repeat(9_000) }]).entries;
-  for (let i = 0; i < 20; i++) {
-    await file.append([{ id: '0'.repeat(64), entry }]);
-    reserve.fileRoomBytes = 100_000 - readFileSync(path).length;
-  }
-  assert.equal(readFileSync(path, 'utf8').trim().split('\n').length, 5);
+  const linesWhenFull = async (areRoutine) => {
+    for (let i = 0; i < 20; i++) {
+      await file.append([{ id: '0'.repeat(64), entry }], areRoutine);
+      reserve.fileRoomBytes = 100_000 - readFileSync(path).length;
+    }
+    return readFileSync(path, 'utf8').trim().split('\n').length;
+  };
+  assert.deepEqual([await linesWhenFull(true), await linesWhenFull(false)], [2, 5]);
 });
 
 test('free pages of the database are no room for the file', async () => {

@@ -25,12 +25,14 @@ export class LeftoverFile {
     this.#name = `erased-elsewhere-${startedMs}.jsonl`;
   }
 
-  /** Throws `DISK_FULL` or `DISK_FAILED`. */
-  async append(messages: readonly CompleteEntry[]): Promise<void> {
+  /** Messages are *routine* if a rule by size or key may have removed them. Throws `DISK_FULL` or `DISK_FAILED`. */
+  async append(messages: readonly CompleteEntry[], areRoutine: boolean): Promise<void> {
     const { folder, reserve, logger } = this.#parts;
     const lines = messages.map(messageLine).join('');
     const bytes = Buffer.byteLength(lines);
-    if (this.#bytes + 2 * bytes > reserve.fileRoomBytes) {
+    // Routine messages can be very many, and must leave room for the others.
+    const maxBytes = (this.#bytes + reserve.fileRoomBytes) / (areRoutine ? 4 : 2);
+    if (this.#bytes + bytes > maxBytes) {
       logger.warn({ messages: messages.length }, 'no room to set messages aside that the other nodes have erased');
       return;
     }

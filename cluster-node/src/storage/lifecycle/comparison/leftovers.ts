@@ -25,7 +25,7 @@ export interface LeftoverParts {
   readonly checks: LogChecks;
   readonly clock: Pick<Clock, 'wallMs'>;
   /** Saves messages outside the store if there is room. Resolves once they are on disk. */
-  readonly setAside: (messages: readonly CompleteEntry[]) => Promise<void>;
+  readonly setAside: (messages: readonly CompleteEntry[], areRoutine: boolean) => Promise<void>;
 }
 
 /** Entries of one segment. */
@@ -39,8 +39,9 @@ const passingTopics = new Set([queuesTopic, newQueuesTopic, plansTopic, resultsT
 
 /**
  * Removes *leftovers*: entries that this node still has, although a majority has erased them. This node can no longer
- * learn why, for example because the record of the erasure is pruned. Leftovers that no rule can have removed are first
- * saved outside the store, in case the majority is wrong.
+ * learn why, for example because the record of the erasure is pruned. Leftovers are first saved outside the store, in
+ * case the majority is wrong. That includes those which a rule by size or key may have removed: the majority may have
+ * another branch of a fork, and its gaps no longer show that.
  */
 export class Leftovers {
   readonly #parts: LeftoverParts;
@@ -51,19 +52,22 @@ export class Leftovers {
 
   /** Whether this node is going to erase the entry anyway, whatever else it receives. */
   isPassing(entry: LocalEntry, segment: Segment): boolean {
-    const { rules, clock } = this.#parts;
-    const endsKey = entry.body?.length === 0 && isReplaceable(rules, entry);
-    return endsKey || passingTopics.has(entry.topic) || hasExpired(entry, segment, { rules, nowMs: clock.wallMs() });
+    return this.endsKey(entry) || this.#hasRunOut(entry, segment);
   }
 
-  /** Those of the entries that this node has no reason of its own to erase. Throws `DataDamage`. */
+  /** Whether the entry deletes its key in a topic that keeps only the newest message of each. */
+  endsKey({ topic, key, body }: LocalEntry): boolean {
+    return key !== undefined && body?.length === 0 && this.#parts.rules.replacedAgeOf(topic) !== undefined;
+  }
+
+  /** Those of the entries that have not run out, and whose erasure is not requested. Throws `DataDamage`. */
   keptAmong({ origin, seqs }: Leftover): StoredEntry[] {
     const { store, erasures } = this.#parts;
     const segment = segmentOf(store.flushed, { origin, seqs });
     if (segment === undefined) return [];
     return seqs.flatMap((seq) => {
       const entry = entryIn(segment, seq);
-      if (entry === undefined || this.isPassing(entry, segment)) return [];
+      if (entry === undefined || this.#hasRunOut(entry, segment)) return [];
       const id = checkedIdAt(store.flushed, entry);
       return erasures.has(id) ? [] : { id, entry };
     });
@@ -73,9 +77,11 @@ export class Leftovers {
   async remove(leftovers: readonly Leftover[]): Promise<void> {
     const { store, rules, checks, erasures, setAside } = this.#parts;
     const kept = leftovers.flatMap((leftover) => this.keptAmong(leftover));
+    const mayBeDisplaced = ({ entry: { topic } }: StoredEntry): boolean =>
+      rules.of(topic)?.maxBytes !== undefined || rules.replacedAgeOf(topic) !== undefined;
     // Only entries with bodies are set aside. If a body was in the archive, the other members have removed it there.
-    const unexplained = kept.filter(isComplete).filter(({ entry }) => !mayBeDisplaced(rules, entry));
-    if (unexplained.length > 0) await setAside(unexplained);
+    const groups = Map.groupBy(kept.filter(isComplete), mayBeDisplaced);
+    for (const [areRoutine, messages] of groups) await setAside(messages, areRoutine);
     await store.maintain((batch, indexes) => {
       for (const leftover of leftovers) {
         const segment = segmentOf(batch, leftover);
@@ -87,15 +93,11 @@ export class Leftovers {
     // Wakes the eraser, which wipes the files.
     if (kept.length > 0) erasures.onDue();
   }
-}
 
-/** Whether the rules remove the message once newer ones have arrived. This node may never see those. */
-function mayBeDisplaced(rules: RetentionRules, entry: LocalEntry): boolean {
-  return rules.of(entry.topic)?.maxBytes !== undefined || isReplaceable(rules, entry);
-}
-
-function isReplaceable(rules: RetentionRules, { topic, key }: LocalEntry): boolean {
-  return key !== undefined && rules.replacedAgeOf(topic) !== undefined;
+  #hasRunOut(entry: LocalEntry, segment: Segment): boolean {
+    const { rules, clock } = this.#parts;
+    return passingTopics.has(entry.topic) || hasExpired(entry, segment, { rules, nowMs: clock.wallMs() });
+  }
 }
 
 function segmentOf(reader: KeyValueReader, { origin, seqs: [first] }: Leftover): Segment | undefined {

@@ -14,10 +14,8 @@ import { notePruned } from '../../erasure-notes/archived-remains.ts';
 import { sizeOf } from '../../store/head-record.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import type { LogStore } from '../../store/log-store.ts';
-import type { Stretch } from '../../store/quarantine.ts';
-import { isQuarantined } from '../../store/quarantine.ts';
-import type { LogChecks } from '../../store/stored-log.ts';
-import { entriesLeftIn, segmentAt, treeOf } from '../../store/stored-log.ts';
+import { isQuarantined, type Stretch } from '../../store/quarantine.ts';
+import { entriesLeftIn, type LogChecks, segmentAt, treeOf } from '../../store/stored-log.ts';
 import { pruneSegments } from '../../views/stored-gaps.ts';
 import type { RollCall } from '../members/roll-call.ts';
 import { verdictOnMessage } from '../members/verdicts.ts';
@@ -48,13 +46,13 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCas
   if (from >= size) return;
   requireSameBranch(parts, gap);
   // A member's vote on the entry after the log's end holds for its whole gap. All votes are taken as current, because
-  // this node cannot receive the members' entries before it has pruned its own.
-  const votes = poll.votesOn(size).map((vote) => ({ ...vote, isCurrent: true }));
+  // this node cannot receive the members' entries before it has pruned its own. A fork must not stop this log either.
+  const votes = poll.votesOn(size).map((vote) => ({ ...vote, isCurrent: true, fork: 'none' as const }));
   while (!stop.aborted && sizeOf(store.flushed, origin) === size) {
     const segments = lastSegments(store.flushed, { origin, firstSeq: from, endSeq: size });
     if (segments.length <= 1 && segments.every(isGap)) return;
     const left = segments.map((segment) => ({ origin, seqs: entriesLeftIn(segment).map(({ seq }) => seq) }));
-    const kept = left.flatMap((leftover) => leftovers.keptAmong(leftover));
+    const kept = left.flatMap((one) => leftovers.keptAmong(one)).filter(({ entry }) => !leftovers.endsKey(entry));
     if (kept.length > 0 && verdictOnMessage(votes) !== 'give-up') return openCases.addMessages(votes, kept.length);
     await leftovers.remove(left);
     await store.maintain((batch) => {

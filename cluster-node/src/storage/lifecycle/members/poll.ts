@@ -3,7 +3,7 @@ import { contains } from '../../store/quarantine.ts';
 import type { Vote } from './verdicts.ts';
 
 /** What one member has said about a part of a log. */
-export interface PollResponse extends Omit<Vote, 'copy' | 'isFinal' | 'isUndoubted'> {
+export interface PollResponse extends Omit<Vote, 'copy' | 'isFinal' | 'isUndoubted' | 'fork'> {
   /** Undefined if it has not responded. */
   readonly holdings: Holdings | undefined;
 }
@@ -40,6 +40,7 @@ export class Poll {
       copy: held.has(seq) ? 'kept' : absenceOf(seq, holdings, member.hasSameRules),
       isFinal: holdings?.final.some((stretch) => contains(stretch, seq)) ?? true,
       isUndoubted: holdings?.doubted === null || (holdings?.doubted !== undefined && !contains(holdings.doubted, seq)),
+      fork: holdings?.fork ?? 'none',
     }));
   }
 }

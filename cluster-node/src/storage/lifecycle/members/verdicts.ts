@@ -18,6 +18,8 @@ export interface Vote {
   readonly isFinal: boolean;
   /** For a hole: whether the member says that the hole is not among its doubted ones. It may still be unchecked. */
   readonly isUndoubted: boolean;
+  /** Where it has an open fork. Its hole may then be in another branch, or made in favour of that branch. */
+  readonly fork: 'this-log' | 'other-log' | 'none';
   readonly hasSameRules: boolean;
   /** False while it may keep messages whose erasure it has missed. */
   readonly isReconciled: boolean;
@@ -47,7 +49,7 @@ export function verdictOnMessage(votes: readonly Vote[]): 'keep' | 'give-up' | '
   const members = votes.length + 1;
   const [kept, erased, holes] = [withCopy(votes, 'kept'), withCopy(votes, 'erased'), withCopy(votes, 'hole')];
   if (kept.some(isWitness)) return 'keep';
-  const counting = erased.filter(({ hasCompared, isCurrent }) => hasCompared && isCurrent);
+  const counting = erased.filter(({ hasCompared, isCurrent, fork }) => hasCompared && isCurrent && fork !== 'this-log');
   if (isMajority(counting.length, members)) return 'give-up';
   if (votes.length === 0 || withCopy(votes, 'unknown').length > 0) return 'undecided';
   // After a long partition, no member is a witness. The message stays if none knows of a reason to erase it.
@@ -59,12 +61,14 @@ export function verdictOnMessage(votes: readonly Vote[]): 'keep' | 'give-up' | '
 
 /** Decides on an entry of which this node has only the hash, perhaps by its own mistake or by that of its source. */
 export function verdictOnHole(votes: readonly Vote[]): 'fetch' | 'leave' | 'undecided' {
-  const kept = withCopy(votes, 'kept');
+  const [kept, erased] = [withCopy(votes, 'kept'), withCopy(votes, 'erased')];
   if (kept.some(isWitness)) return 'fetch';
   const isAboutToBeWitness = kept.some(({ hasSameRules, isReconciled }) => hasSameRules && isReconciled);
   if (isAboutToBeWitness || withCopy(votes, 'unknown').length > 0) return 'undecided';
-  // Members that may have missed the erasure wait for this node's vote, so it must not wait for them.
-  if (withCopy(votes, 'erased').length > 0) return 'leave';
+  // The word of members with a fork is not enough against a member that may become a witness by comparing.
+  if (erased.every(({ fork }) => fork !== 'none') && kept.some(({ hasCompared }) => !hasCompared)) return 'undecided';
+  // Otherwise this node must not wait for members that may have missed the erasure, because they wait for its vote.
+  if (erased.length > 0) return 'leave';
   return kept.length === 0 && votes.every(({ hasSameRules }) => hasSameRules) ? 'leave' : 'undecided';
 }
 

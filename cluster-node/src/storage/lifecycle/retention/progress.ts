@@ -62,8 +62,10 @@ export function writeAgeCursor(batch: Batch, maxAgeSeconds: number, origin: stri
   batch.put('retention', ageKey(maxAgeSeconds, origin), encodeNote(seq));
 }
 
-/** Makes retention check the log of `origin` again from entry `seq` on. */
-export function lowerAgeCursors(batch: Batch, origin: string, seq: number): void {
+/** Makes retention check the log of `origin` again from entry `seq` on, because those entries are replaced. */
+export function rewindProgress(batch: Batch, origin: string, seq: number): void {
+  // The replaced entries may have moved the cut of any topic, which would erase the displaced messages again.
+  batch.deleteRange('retention', { from: cutPrefix, to: afterPrefix(cutPrefix) });
   const ofOrigin = fromHex(origin);
   for (const [key, value] of [...batch.range('retention', everything)]) {
     if (key[0] !== 1 || !equalBytes(key.subarray(-originLength), ofOrigin)) continue;

@@ -1,0 +1,197 @@
+/** Retention and pruning work on both branches of a fork, also on the one that is given up later. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { topicsByRule as topics } from '../retention.ts';
+import { Scenario, shapeOf, shows } from '../scripted/scenario.ts';
+
+const oldValue = { topic: topics.state, key: 'colour', body: 'red' };
+const newValue = { ...oldValue, body: 'green' };
+/** A segment with this message is never pruned. */
+const lasting = { topic: topics.kept, body: 'lasting' };
+
+/** Publishes the messages in one segment, and returns the id of the first. */
+async function publish(scenario, { node }, ...drafts) {
+  const messages = drafts.map((draft) => ({ contentType: 'text/plain', headers: {}, ...draft }));
+  const { results } = await scenario.until(node.publish('ada', { messages, acks: 1, timeoutMs: 0 }));
+  await scenario.run(500);
+  return results[0].id;
+}
+
+/**
+ * The third node returns to a snapshot from before `meanwhile`, and forks its log with two messages. Returns the id of
+ * the first.
+ */
+async function fork(scenario, meanwhile) {
+  const [, , c] = scenario.nodes;
+  await publish(scenario, c, lasting);
+  const restore = c.snapshot();
+  await meanwhile();
+  await scenario.run();
+  const reconnect = scenario.cutOff([c]);
+  await scenario.restart(c, restore);
+  await scenario.run(10_000);
+  const id = await publish(scenario, c, lasting, lasting);
+  reconnect();
+  await scenario.run();
+  return id;
+}
+
+/** Lets these nodes take over the history of the third, one after another. */
+async function adopt(scenario, ...hosts) {
+  for (const { node } of hosts) {
+    const { origins } = await scenario.until(node.repair({ adopt: scenario.nodes[2].name, dryRun: false }));
+    assert.partialDeepStrictEqual(origins, [{ state: 'adopted' }]);
+    await scenario.run();
+  }
+}
+
+const shownAt = ({ nodes }, id) => nodes.filter((node) => shows(node, id)).map(({ name }) => name);
+const everywhere = ['node-1', 'node-2', 'node-3'];
+
+test('a message returns that the rejected branch had displaced from a topic with a size limit', async () => {
+  const scenario = await Scenario.start({ pruneAfterSeconds: 0, maxBytes: 1_300 });
+  const [a, b, c] = scenario.nodes;
+  const large = { topic: 'sized', body: 'x'.repeat(800) };
+  const id = await publish(scenario, a, large);
+  await fork(scenario, () => publish(scenario, c, large));
+  assert.deepEqual(shownAt(scenario, id), [c.name]);
+  await adopt(scenario, a, b);
+  assert.deepEqual(shownAt(scenario, id), everywhere);
+});
+
+test('a replaced value returns although the node that keeps it is slow to compare its messages', async (t) => {
+  const scenario = await Scenario.start({ pruneAfterSeconds: 3_600 });
+  const [a, b, c] = scenario.nodes;
+  const id = await publish(scenario, a, oldValue);
+  await fork(scenario, () => publish(scenario, c, newValue, lasting));
+  const comparing = t.mock.method(c.node.comparison, 'removeLeftovers', async () => false);
+  const reconnect = scenario.cutOff([c]);
+  await scenario.publishExpiring(a, 1);
+  await scenario.run(5_000);
+  reconnect();
+  await scenario.run();
+  assert.equal(c.node.comparison.isReconciled, false);
+  await adopt(scenario, a);
+  comparing.mock.restore();
+  await adopt(scenario, b);
+  assert.deepEqual(shownAt(scenario, id), everywhere);
+});
+
+test('the holes of one branch do not outvote the messages at the same places of the other', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const id = await fork(scenario, async () => {
+    await publish(scenario, c, { topic: topics.expiring, body: 'short-lived' }, lasting);
+    await scenario.publishExpiring(b, 1);
+  });
+  await adopt(scenario, a, b);
+  assert.deepEqual(shownAt(scenario, id), everywhere);
+  scenario.requireSteady();
+});
+
+test('a node whose snapshot is too old to tell a replaced value from a deleted one sets it aside', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const id = await publish(scenario, a, oldValue, lasting);
+  await fork(scenario, async () => {
+    await publish(scenario, c, newValue);
+    await scenario.publishExpiring(b, 1);
+  });
+  await adopt(scenario, a, b);
+  assert.deepEqual([shownAt(scenario, id), c.setAside], [[], new Set([id])]);
+  scenario.requireSteady();
+});
+
+test('if no node has a replaced value any more, the value that replaced it is set aside', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  await fork(scenario, async () => {
+    await publish(scenario, a, oldValue);
+    await publish(scenario, c, newValue);
+  });
+  await adopt(scenario, a, b);
+  const [, line] = a.disk.files.entries().find(([name]) => name.endsWith('messages.jsonl'));
+  assert.partialDeepStrictEqual(JSON.parse(line), newValue);
+  scenario.requireSteady();
+});
+
+test('nodes that have pruned a replaced value report that, and get it back with empty folders', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const id = await publish(scenario, a, oldValue);
+  await fork(scenario, () => publish(scenario, c, newValue));
+  assert.equal(shapeOf(a, a.origin), 'gap 1');
+  await adopt(scenario, a, b);
+  for (const host of [a, b]) {
+    assert.partialDeepStrictEqual(host.node.comparison.report().holes, { pruned: 1, keptAt: [c.name] });
+    host.kill();
+  }
+  for (const host of [a, b]) await scenario.restart(host, () => host.loseData());
+  await scenario.run();
+  assert.deepEqual(shownAt(scenario, id), everywhere);
+});
+
+test('a replaced value is set aside although it was the end of a log that is overtaken', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const id = await publish(scenario, a, oldValue);
+  await fork(scenario, async () => {
+    await publish(scenario, c, newValue);
+    await scenario.publishExpiring(a, 1);
+  });
+  assert.equal(shapeOf(a, a.origin), 'gap 2');
+  await adopt(scenario, a, b);
+  assert.deepEqual(c.setAside, new Set([id]));
+});
+
+test('one of two nodes catches up if its branch inside a gap has only the deletion of a key', async () => {
+  const scenario = await Scenario.start({ nodes: 2 });
+  const [a, b] = scenario.nodes;
+  const { origin } = a;
+  await scenario.publishExpiring(a, 1);
+  const restore = a.snapshot();
+  await scenario.publishExpiring(a, 7);
+  await scenario.run();
+  b.kill();
+  await scenario.restart(a, restore);
+  await scenario.run(5_000);
+  await scenario.publish(a, topics.state, '', 'deleted');
+  b.start();
+  await scenario.run(60_000);
+  assert.equal(shapeOf(a, origin), 'gap 8');
+  scenario.requireSteady();
+});
+
+test('a branch that is older than the gap of the other branch is set aside', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const { origin } = a;
+  await publish(scenario, a, lasting);
+  const restore = a.snapshot();
+  b.kill();
+  const id = await publish(scenario, a, oldValue);
+  assert.ok(shows(c, id));
+  c.kill();
+  await scenario.restart(a, restore);
+  b.start();
+  await scenario.forget(c);
+  await scenario.publishExpiring(a, 7);
+  await scenario.run();
+  assert.equal(shapeOf(b, origin), 'message, gap 7');
+  c.start();
+  await scenario.run(60_000);
+  assert.deepEqual(c.setAside, new Set([id]));
+});
+
+test('a fork of another log does not keep a restored node from giving up an erased message', async () => {
+  const scenario = await Scenario.start({ nodes: 5 });
+  const [a, , c, d] = scenario.nodes;
+  const id = await publish(scenario, a, lasting, lasting);
+  const restore = d.snapshot();
+  await scenario.erase(a, id);
+  await fork(scenario, () => publish(scenario, c, lasting, lasting));
+  await scenario.restart(d, restore);
+  assert.ok(shows(d, id));
+  await scenario.run();
+  assert.deepEqual(shownAt(scenario, id), []);
+});
