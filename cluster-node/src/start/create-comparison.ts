@@ -43,7 +43,7 @@ export function createComparison(
     replica: node.replica,
     checks: { hash: nodeTreeHash, verifier: nodeHeadVerifier },
     pause: () => pause(pauseMs, undefined, clock),
-    setAside: (messages, areRoutine) => file.append(messages, areRoutine),
+    setAside: (messages, kind) => file.append(messages, kind),
     requireRoom: () => reserve.requireRoom(),
     onFetched(messages, peer) {
       if (fetched === 0) logger.warn({ peer }, 'fetching messages that this node lacks although its rules keep them');

@@ -69,7 +69,7 @@ export const pruningMutants: readonly Mutant[] = [
     'kept.length > 0 && ',
     'false && ',
   ),
-  mutant('destroys leftovers', 'storage/lifecycle/comparison/leftovers.ts', 'await setAside(messages, areRoutine)', ''),
+  mutant('destroys leftovers', 'storage/lifecycle/comparison/leftovers.ts', 'await setAside(messages, kind)', ''),
   mutant('shows what a pruned record has erased', 'storage/views/append-segment.ts', 'noteMissed(batch, segment);', ''),
   mutant(
     'reconciles only after gaps',

@@ -6,6 +6,8 @@ import { Scenario, shapeOf, shows } from '../scripted/scenario.ts';
 
 const oldValue = { topic: topics.state, key: 'colour', body: 'red' };
 const newValue = { ...oldValue, body: 'green' };
+/** Two of these exceed the size limit of the tests that have one. */
+const large = { topic: 'sized', body: 'x'.repeat(800) };
 /** A segment with this message is never pruned. */
 const lasting = { topic: topics.kept, body: 'lasting' };
 
@@ -51,7 +53,6 @@ const everywhere = ['node-1', 'node-2', 'node-3'];
 test('a message returns that the rejected branch had displaced from a topic with a size limit', async () => {
   const scenario = await Scenario.start({ pruneAfterSeconds: 0, maxBytes: 1_300 });
   const [a, b, c] = scenario.nodes;
-  const large = { topic: 'sized', body: 'x'.repeat(800) };
   const id = await publish(scenario, a, large);
   await fork(scenario, () => publish(scenario, c, large));
   assert.deepEqual(shownAt(scenario, id), [c.name]);
@@ -194,4 +195,65 @@ test('a fork of another log does not keep a restored node from giving up an eras
   assert.ok(shows(d, id));
   await scenario.run();
   assert.deepEqual(shownAt(scenario, id), []);
+});
+
+/** The first node forks its log inside a gap of the others, which are down until `write` has ended. */
+async function forkInsideGap(scenario, hundreds, write) {
+  const [a, b, c] = scenario.nodes;
+  await scenario.publishExpiring(a, 1);
+  const restore = a.snapshot();
+  for (let i = 0; i < hundreds; i++) await scenario.publish(a, topics.expiring, 'text', undefined, 100);
+  await scenario.untilShape(a, `gap ${100 * hundreds + 1}`);
+  await scenario.run(10_000);
+  for (const node of [b, c]) node.kill();
+  await scenario.restart(a, restore);
+  await scenario.run(5_000);
+  const id = await write();
+  for (const node of [b, c]) node.start();
+  await scenario.run(40_000);
+  return id;
+}
+
+test('a branch inside a gap stays until the disk has room to set it aside', async () => {
+  const scenario = await Scenario.start();
+  const [a] = scenario.nodes;
+  const id = await forkInsideGap(scenario, 1, async () => {
+    const id = await publish(scenario, a, lasting);
+    // That is just inside the reserve.
+    a.disk.otherBytes = a.disk.space.freeBytes - 15 * 1024 * 1024;
+    return id;
+  });
+  assert.ok(shows(a, id));
+  assert.equal(a.node.comparison.report().leftovers.needsDecision, true);
+  a.disk.otherBytes = 0;
+  await scenario.run(40_000);
+  assert.deepEqual(a.setAside, new Set([id]));
+  scenario.requireSteady();
+});
+
+test('a branch inside a gap stays if its bodies are only in the archive', async () => {
+  const scenario = await Scenario.start();
+  const [a] = scenario.nodes;
+  a.rules = { archiveAfterSeconds: 1, forgetAfterMs: 5_000 };
+  const id = await forkInsideGap(scenario, 7, async () => {
+    const ids = [];
+    for (let i = 0; i < 6; i++) ids.push(await scenario.publish(a, topics.kept, 'x'.repeat(300), undefined, 100));
+    await scenario.run(40_000);
+    assert.equal(a.node.views.message(ids[1]).entry.body, undefined);
+    return ids[1];
+  });
+  assert.ok(shows(a, id));
+  assert.equal(a.node.comparison.report().leftovers.needsDecision, true);
+});
+
+test('a message returns that a branch inside a gap had displaced', async () => {
+  const scenario = await Scenario.start({ maxBytes: 1_300 });
+  const [a, b] = scenario.nodes;
+  const id = await publish(scenario, b, large, lasting);
+  await forkInsideGap(scenario, 1, async () => {
+    await publish(scenario, a, large);
+    await scenario.run(10_000);
+    assert.equal(shows(a, id), false);
+  });
+  assert.deepEqual(shownAt(scenario, id), everywhere);
 });

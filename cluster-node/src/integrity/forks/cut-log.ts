@@ -4,7 +4,6 @@ import { hashesInTile, leavesOfTile, tileLevels, tileWidth } from '@grapevine/sh
 import { hashLength, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { isGap, type Segment } from '../../log/segment.ts';
 import { forgetRequested } from '../../storage/erasure-notes/erased-on-request.ts';
-import { uncheckAllHoles } from '../../storage/erasure-notes/unchecked-holes.ts';
 import { rewindProgress } from '../../storage/lifecycle/retention/progress.ts';
 import type { Batch } from '../../storage/store/batch.ts';
 import { damaged } from '../../storage/store/damage.ts';
@@ -51,8 +50,6 @@ export function cutLog(batch: Batch, indexes: Indexes, hash: TreeHash, origin: s
   cutTiles(batch, origin, end);
   rewindProgress(batch, origin, end);
   restoreHorizons(end);
-  // Rules by key or size may have erased messages of any log in favour of the entries that are now gone.
-  uncheckAllHoles(batch);
   // Lookups ignore index records of removed entries. The flush makes a restart read the log from here on.
   indexes.flush(batch);
   return end > size;

@@ -190,12 +190,11 @@ export class ForkWatch implements Task {
 
   async #tryCompare(peer: Member): Promise<void> {
     const { logger, node } = this.#parts;
-    const { comparisons } = this.counts;
     try {
       const forks = await this.compareWith(peer);
-      comparisons[forks.length === 0 ? 'agreed' : 'forked'] += 1;
+      this.counts.comparisons[forks.length === 0 ? 'agreed' : 'forked'] += 1;
     } catch (error) {
-      comparisons.failed += 1;
+      this.counts.comparisons.failed += 1;
       if (error instanceof DataDamage) node.suspect(error);
       else logger.info({ peer: peer.name, reason: String(error) }, 'could not compare with a peer');
     }

@@ -18,14 +18,14 @@ test('the file takes at most half of the room for new messages, and routine mess
     1,
   );
   const [entry] = new OriginLog('a').segment([{ body: 'x'.repeat(9_000) }]).entries;
-  const linesWhenFull = async (areRoutine) => {
+  const linesWhenFull = async (kind) => {
     for (let i = 0; i < 20; i++) {
-      await file.append([{ id: '0'.repeat(64), entry }], areRoutine);
+      await file.append([{ id: '0'.repeat(64), entry }], kind);
       reserve.fileRoomBytes = 100_000 - readFileSync(path).length;
     }
     return readFileSync(path, 'utf8').trim().split('\n').length;
   };
-  assert.deepEqual([await linesWhenFull(true), await linesWhenFull(false)], [2, 5]);
+  assert.deepEqual([await linesWhenFull('routine'), await linesWhenFull('unexplained')], [2, 5]);
 });
 
 test('free pages of the database are no room for the file', async () => {

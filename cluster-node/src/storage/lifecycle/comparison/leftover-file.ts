@@ -3,6 +3,7 @@ import { messageLine, setAsideFolder } from '../../../integrity/forks/set-aside.
 import type { DataFolder } from '../../data-folder/data-folder.ts';
 import type { DiskReserve } from '../../disk-reserve.ts';
 import type { CompleteEntry } from '../../views/stored-entry.ts';
+import type { LeftoverKind } from './leftovers.ts';
 
 export interface LeftoverFileParts {
   readonly folder: DataFolder;
@@ -12,7 +13,7 @@ export interface LeftoverFileParts {
 
 /**
  * The file in which a node saves leftovers before it erases them. It takes at most as much space as it leaves for new
- * messages. Further leftovers are not saved: a majority has erased them, and the node must be able to catch up.
+ * messages. Further leftovers are not saved, because the node must be able to catch up.
  */
 export class LeftoverFile {
   readonly #parts: LeftoverFileParts;
@@ -25,21 +26,22 @@ export class LeftoverFile {
     this.#name = `erased-elsewhere-${startedMs}.jsonl`;
   }
 
-  /** Messages are *routine* if a rule by size or key may have removed them. Throws `DISK_FULL` or `DISK_FAILED`. */
-  async append(messages: readonly CompleteEntry[], areRoutine: boolean): Promise<void> {
+  /** Returns whether there was room. If not, only copies stay in the store. Throws `DISK_FULL` or `DISK_FAILED`. */
+  async append(messages: readonly CompleteEntry[], kind: LeftoverKind): Promise<boolean> {
     const { folder, reserve, logger } = this.#parts;
     const lines = messages.map(messageLine).join('');
-    const bytes = Buffer.byteLength(lines);
+    const [bytes, count] = [Buffer.byteLength(lines), { messages: messages.length }];
     // Routine messages can be very many, and must leave room for the others.
-    const maxBytes = (this.#bytes + reserve.fileRoomBytes) / (areRoutine ? 4 : 2);
+    const maxBytes = (this.#bytes + reserve.fileRoomBytes) / (kind === 'routine' ? 4 : 2);
     if (this.#bytes + bytes > maxBytes) {
-      logger.warn({ messages: messages.length }, 'no room to set messages aside that the other nodes have erased');
-      return;
+      if (kind !== 'only-copy') logger.warn(count, 'no room to set messages aside that the other nodes have erased');
+      return false;
     }
     await using file = await folder.open(`${setAsideFolder}/${this.#name}`);
     await file.append(lines);
     await file.flush();
     this.#bytes += bytes;
-    logger.warn({ messages: messages.length, file: this.#name }, 'set messages aside that the other nodes have erased');
+    logger.warn({ ...count, file: this.#name }, 'set messages aside that the other nodes have erased');
+    return true;
   }
 }

@@ -24,9 +24,12 @@ export interface LeftoverParts {
   readonly rules: RetentionRules;
   readonly checks: LogChecks;
   readonly clock: Pick<Clock, 'wallMs'>;
-  /** Saves messages outside the store if there is room. Resolves once they are on disk. */
-  readonly setAside: (messages: readonly CompleteEntry[], areRoutine: boolean) => Promise<void>;
+  /** Saves messages outside the store if there is room. Resolves with whether they are on disk. */
+  readonly setAside: (messages: readonly CompleteEntry[], kind: LeftoverKind) => Promise<boolean>;
 }
+
+/** A leftover is `routine` if a rule by size or key may have removed it. */
+export type LeftoverKind = 'routine' | 'unexplained' | 'only-copy';
 
 /** Entries of one segment. */
 export interface Leftover {
@@ -73,15 +76,16 @@ export class Leftovers {
     });
   }
 
-  /** Erases the entries in one transaction. Throws `DataDamage`. */
-  async remove(leftovers: readonly Leftover[]): Promise<void> {
+  /** Erases the entries, or returns false if they are the only copies and cannot be saved. Throws `DataDamage`. */
+  async remove(leftovers: readonly Leftover[], areOnlyCopies = false): Promise<boolean> {
     const { store, rules, checks, erasures, setAside } = this.#parts;
     const kept = leftovers.flatMap((leftover) => this.keptAmong(leftover));
-    const mayBeDisplaced = ({ entry: { topic } }: StoredEntry): boolean =>
-      rules.of(topic)?.maxBytes !== undefined || rules.replacedAgeOf(topic) !== undefined;
-    // Only entries with bodies are set aside. If a body was in the archive, the other members have removed it there.
-    const groups = Map.groupBy(kept.filter(isComplete), mayBeDisplaced);
-    for (const [areRoutine, messages] of groups) await setAside(messages, areRoutine);
+    const kindOf = ({ entry: { topic } }: StoredEntry): LeftoverKind =>
+      rules.of(topic)?.maxBytes !== undefined || rules.replacedAgeOf(topic) !== undefined ? 'routine' : 'unexplained';
+    if (!areOnlyCopies) {
+      // Only entries with bodies are set aside. If a body was in the archive, the other members have removed it there.
+      for (const [kind, messages] of Map.groupBy(kept.filter(isComplete), kindOf)) await setAside(messages, kind);
+    } else if (kept.length > 0 && !(kept.every(isComplete) && (await setAside(kept, 'only-copy')))) return false;
     await store.maintain((batch, indexes) => {
       for (const leftover of leftovers) {
         const segment = segmentOf(batch, leftover);
@@ -92,6 +96,7 @@ export class Leftovers {
     });
     // Wakes the eraser, which wipes the files.
     if (kept.length > 0) erasures.onDue();
+    return true;
   }
 
   #hasRunOut(entry: LocalEntry, segment: Segment): boolean {

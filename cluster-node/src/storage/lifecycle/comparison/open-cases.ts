@@ -17,9 +17,9 @@ export class OpenCases {
   }
 
   /** Adds `count` messages that this node keeps, and on which the members have voted alike. */
-  addMessages(votes: readonly Vote[], count: number): void {
+  addMessages(votes: readonly Vote[], count: number, isDisputed = verdictOnMessage(votes) === 'disputed'): void {
     this.#add(votes, [...withCopy(votes, 'erased'), ...withCopy(votes, 'hole')], count);
-    if (verdictOnMessage(votes) === 'disputed') this.disputed += count;
+    if (isDisputed) this.disputed += count;
   }
 
   /** Adds an entry of which this node has only the hash. */

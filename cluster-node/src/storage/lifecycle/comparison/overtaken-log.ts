@@ -19,6 +19,7 @@ import { entriesLeftIn, type LogChecks, segmentAt, treeOf } from '../../store/st
 import { pruneSegments } from '../../views/stored-gaps.ts';
 import type { RollCall } from '../members/roll-call.ts';
 import { verdictOnMessage } from '../members/verdicts.ts';
+import { rewindProgress } from '../retention/progress.ts';
 import type { Leftovers } from './leftovers.ts';
 import type { OpenCases } from './open-cases.ts';
 
@@ -49,12 +50,16 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCas
   // this node cannot receive the members' entries before it has pruned its own. A fork must not stop this log either.
   const votes = poll.votesOn(size).map((vote) => ({ ...vote, isCurrent: true, fork: 'none' as const }));
   while (!stop.aborted && sizeOf(store.flushed, origin) === size) {
-    const segments = lastSegments(store.flushed, { origin, firstSeq: from, endSeq: size });
-    if (segments.length <= 1 && segments.every(isGap)) return;
+    const last = lastSegments(store.flushed, { origin, firstSeq: from, endSeq: size });
+    if (last.length <= 1 && last.every(isGap)) return;
+    // Segments that are newer than the whole gap are of another branch, which the majority has never had.
+    const branch = last.filter(({ head }) => head.hlc > gap.head.hlc);
+    const [segments, areOnlyCopies] = branch.every(isGap) ? [last, false] : [branch, true];
     const left = segments.map((segment) => ({ origin, seqs: entriesLeftIn(segment).map(({ seq }) => seq) }));
     const kept = left.flatMap((one) => leftovers.keptAmong(one)).filter(({ entry }) => !leftovers.endsKey(entry));
     if (kept.length > 0 && verdictOnMessage(votes) !== 'give-up') return openCases.addMessages(votes, kept.length);
-    await leftovers.remove(left);
+    const isRemoved = await leftovers.remove(left, areOnlyCopies);
+    if (!isRemoved) return openCases.addMessages(votes, left.flatMap(({ seqs }) => seqs).length, true);
     await store.maintain((batch) => {
       const erased = lastSegments(batch, { origin, firstSeq: segments[0]?.firstSeq ?? from, endSeq: size });
       if (erased.length === 0 || !erased.every(isAllErased)) return;
@@ -62,6 +67,7 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCas
       // that the log need not wait until the archive is clean.
       for (const segment of erased) notePruned(batch, segment);
       pruneSegments(batch, checks, erased);
+      if (areOnlyCopies) rewindProgress(batch, origin, from);
     });
   }
 }

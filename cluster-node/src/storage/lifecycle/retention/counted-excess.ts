@@ -37,7 +37,7 @@ export class CountedExcess {
       this.#counts.delete(topic);
       return stated;
     }
-    const count = this.#counts.get(topic) ?? beginCount(topic, maxBytes);
+    const count = this.#counts.get(topic) ?? { rest: { ...postingsOf(topic), reverse: true }, excess: -maxBytes };
     this.#counts.set(topic, count);
     if (count.rest !== undefined) count.rest = advanceCount(reader, count, count.rest);
     return count.rest === undefined ? Math.min(stated, count.excess) : undefined;
@@ -50,10 +50,6 @@ export class CountedExcess {
     count.excess -= bytes;
     if (count.excess <= 0) this.#counts.delete(topic);
   }
-}
-
-function beginCount(topic: string, maxBytes: number): Count {
-  return { rest: { ...postingsOf(topic), reverse: true }, excess: -maxBytes };
 }
 
 /** Adds one slice of `postings` to a count. Returns those that are left. */

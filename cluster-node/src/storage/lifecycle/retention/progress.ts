@@ -15,7 +15,7 @@ import { ByteReader, ByteWriter, equalBytes, fromHex, toHex } from '@grapevine/s
 import { originLength } from '@grapevine/shared/log/head.ts';
 import { encodeNote } from '../../erasure-notes/pruning-notes.ts';
 import { sharedRules } from '../../erasure-notes/shared-rules.ts';
-import { doubtedHoles, uncheckedHoles } from '../../erasure-notes/unchecked-holes.ts';
+import { doubtedHoles, uncheckAllHoles, uncheckedHoles } from '../../erasure-notes/unchecked-holes.ts';
 import type { Batch } from '../../store/batch.ts';
 import { readStored, unlessDamaged } from '../../store/damage.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
@@ -64,7 +64,8 @@ export function writeAgeCursor(batch: Batch, maxAgeSeconds: number, origin: stri
 
 /** Makes retention check the log of `origin` again from entry `seq` on, because those entries are replaced. */
 export function rewindProgress(batch: Batch, origin: string, seq: number): void {
-  // The replaced entries may have moved the cut of any topic, which would erase the displaced messages again.
+  // They may have displaced messages of any log. Those have to be fetched again, and no cut must erase them then.
+  uncheckAllHoles(batch);
   batch.deleteRange('retention', { from: cutPrefix, to: afterPrefix(cutPrefix) });
   const ofOrigin = fromHex(origin);
   for (const [key, value] of [...batch.range('retention', everything)]) {

@@ -70,7 +70,6 @@ export class Retention implements Task {
   /** Damaged segments that were skipped since the start. */
   skipped = 0;
   readonly #parts: RetentionParts;
-  readonly #rules: RetentionRules;
   readonly #excess = new CountedExcess();
   /** The postponed segment after which the next slice continues; before the first one when undefined. */
   #lastPostponed: Postponed | undefined;
@@ -84,7 +83,6 @@ export class Retention implements Task {
 
   constructor(parts: RetentionParts) {
     this.#parts = parts;
-    this.#rules = parts.rules;
     this.counts = parts.rules.all.map(({ topics }) => ({ topics, entries: 0, bytes: 0 }));
   }
 
@@ -120,25 +118,21 @@ export class Retention implements Task {
   }
 
   #eraseIn(batch: Batch, indexes: Indexes, nowMs: number) {
-    resumeProgress(batch, this.#rules.digest(), nowMs);
-    const { hash, work } = this.#parts;
+    const { rules, hash, work } = this.#parts;
+    resumeProgress(batch, rules.digest(), nowMs);
     // Each kind of work has its own slice, so that a backlog of one kind does not delay the others.
     const byAge = new Slice(batch, indexes, hash, work);
     const postponed = new Slice(batch, indexes, hash, work);
     const bySize = new Slice(batch, indexes, hash, work);
     const byKey = new Slice(batch, indexes, hash, work);
-    const expiry = { rules: this.#rules, nowMs };
+    const expiry = { rules, nowMs };
     const more = eraseByAge(byAge, expiry);
     const lastPostponed = erasePostponed(postponed, expiry, this.#lastPostponed);
     const isCurrent = this.#parts.mayHaveLeftovers?.(batch) !== true;
     const nextTopic =
-      isCurrent && this.#rules.hasSizes
-        ? eraseBySize(bySize, this.#rules, this.#excess, this.#nextTopic ?? firstKey)
-        : undefined;
-    const searches = isCurrent && this.#rules.hasKeys && this.#parts.clock.monotonicMs() >= this.#nextSearchMs;
-    const nextReplaced = searches
-      ? eraseReplaced(byKey, this.#rules, this.#nextReplaced ?? allOlder.from, nowMs)
-      : undefined;
+      isCurrent && rules.hasSizes ? eraseBySize(bySize, rules, this.#excess, this.#nextTopic ?? firstKey) : undefined;
+    const searches = isCurrent && rules.hasKeys && this.#parts.clock.monotonicMs() >= this.#nextSearchMs;
+    const nextReplaced = searches ? eraseReplaced(byKey, rules, this.#nextReplaced ?? allOlder.from, nowMs) : undefined;
     return { slices: [byAge, postponed, bySize, byKey], more, lastPostponed, nextTopic, nextReplaced };
   }
 
@@ -150,8 +144,8 @@ export class Retention implements Task {
   }
 
   #count({ topic, bytes }: ErasedEntry): void {
-    const rule = this.#rules.of(topic);
-    const count = rule === undefined ? undefined : this.counts[this.#rules.all.indexOf(rule)];
+    const rule = this.#parts.rules.of(topic);
+    const count = rule === undefined ? undefined : this.counts[this.#parts.rules.all.indexOf(rule)];
     if (count === undefined) return;
     count.entries += 1;
     count.bytes += bytes;
