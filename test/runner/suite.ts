@@ -8,7 +8,7 @@ import { isHeavy, type TestFiles } from './test-files.ts';
  * For one test file, in milliseconds. On an idle machine each takes seconds, or a minute or two where clusters start
  * and stop; on a busy one many times as long. Only a file that hangs comes to this.
  */
-const timeoutMs = 1_200_000;
+const timeoutMs = 900_000;
 
 /**
  * Runs test files, as many at a time as the machine bears. Returns whether they passed, and with them the `checks` that
