@@ -26,7 +26,7 @@ export class LeftoverFile {
     this.#name = `erased-elsewhere-${startedMs}.jsonl`;
   }
 
-  /** Returns whether there was room. If not, only copies stay in the store. Throws `DISK_FULL` or `DISK_FAILED`. */
+  /** Returns false, and saves nothing, if there is no room. Throws `DISK_FULL` or `DISK_FAILED`. */
   async append(messages: readonly CompleteEntry[], kind: LeftoverKind): Promise<boolean> {
     const { folder, reserve, logger } = this.#parts;
     const lines = messages.map(messageLine).join('');
