@@ -18,7 +18,7 @@ export async function runSuite(
   files: TestFiles,
   checks: readonly Promise<Tally>[] = [],
 ): Promise<{ readonly passed: boolean; readonly reports: readonly FileReport[] }> {
-  const { unit, endToEnd, alone } = files;
+  const { unit, endToEnd, onOwnCore, alone } = files;
   // Builds the bundles, which otherwise each of the first clusters would do.
   if (endToEnd.length + alone.length > 0) checkoutProgram('cli/src/main');
 
@@ -33,12 +33,13 @@ export async function runSuite(
     ...Array.from({ length: availableParallelism() }, () => [unit]),
   ];
   const [together, ...checked] = await Promise.all([runTestFiles(workers, timeoutMs), ...checks]);
+  const inPairs = await runTestFiles([[onOwnCore], [onOwnCore]], timeoutMs);
   const last = await runTestFiles([[alone]], timeoutMs);
-  const tallies = [together, last, ...checked];
+  const tallies = [together, inPairs, last, ...checked];
   const passed = tallies.reduce((sum, tally) => sum + tally.passed, 0);
   const failures = tallies.flatMap((tally) => tally.failures);
 
-  const reports = [...together.reports, ...last.reports];
+  const reports = [...together.reports, ...inPairs.reports, ...last.reports];
   printMostExpensive(reports);
   // Said again at the end, where it can be found among hundreds of lines, also in a log that was cut.
   for (const failure of failures) console.log(failure);

@@ -7,6 +7,8 @@ export interface TestFiles {
   readonly unit: string[];
   /** Start whole clusters. */
   readonly endToEnd: string[];
+  /** Need one core each. */
+  readonly onOwnCore: string[];
   /** Need the cores for themselves. */
   readonly alone: string[];
 }
@@ -16,7 +18,6 @@ const longest = [
   'e2e/matrix',
   'e2e/subscriptions',
   'e2e/previous-release',
-  'e2e/package',
   'e2e/console',
   'e2e/conditional-publish',
   'e2e/examples',
@@ -33,6 +34,9 @@ const saturating = [
   'test/e2e/several-machines/several-machines.long.test.ts',
 ];
 
+/** These keep one core busy for minutes. Beside clusters they get a quarter of one, and would count as hanging. */
+const coreBound = ['test/e2e/package/package.long.test.ts', 'test/sim/whole/whole.long.test.ts'];
+
 /** `long` and `soak` are the files named `*.long.test.ts` and `*.soak.test.ts`, and `short` all other `*.test.ts`. */
 export type Suite = 'short' | 'long' | 'soak';
 
@@ -42,13 +46,14 @@ export function findTestFiles(suite: Suite, isChosen: (file: string) => boolean)
     .filter((file) => (/\.(long|soak)\.test\.ts$/.exec(file)?.[1] ?? 'short') === suite && isChosen(file))
     .sort();
   const runsAlone = (file: string): boolean => suite === 'soak' || saturating.includes(file);
-  const files = all.filter((file) => !runsAlone(file));
+  const files = all.filter((file) => !runsAlone(file) && !coreBound.includes(file));
   const isEndToEnd = (file: string): boolean => file.startsWith(join('test', 'e2e'));
   const inFolder = (folder: string): string[] => files.filter((file) => isIn(folder, file));
   const ordered = [...new Set([...longest.flatMap(inFolder), ...files])];
   return {
     unit: ordered.filter((file) => !isEndToEnd(file)),
     endToEnd: ordered.filter(isEndToEnd),
+    onOwnCore: all.filter((file) => coreBound.includes(file)),
     alone: all.filter(runsAlone),
   };
 }
@@ -62,6 +67,6 @@ function isIn(folder: string, file: string): boolean {
   return file.startsWith(join('test', folder, '/'));
 }
 
-export function allOf({ unit, endToEnd, alone }: TestFiles): string[] {
-  return [...endToEnd, ...unit, ...alone];
+export function allOf({ unit, endToEnd, onOwnCore, alone }: TestFiles): string[] {
+  return [...endToEnd, ...unit, ...onOwnCore, ...alone];
 }
