@@ -289,21 +289,26 @@ describe('a read fails', () => {
 });
 
 describe('On a slow network, the archive in S3', () => {
-  const times = { callMs: 4_000, silenceMs: 3_000 };
   // Far more than the buffers of the system take.
   const large = new Uint8Array(30_000_000).map((_, i) => i % 251);
 
   test('reads and writes objects that take longer than its time limit', async () => {
     const relay = resources.use(await Relay.start(server.endpoint));
     const direct = open({ prefix: 'slow/' });
-    const archive = open({ prefix: 'slow/', endpoint: `http://${relay.address}` }, quarterHourMs, times);
+    // After the last byte, a busy server needs several seconds to store the object, and no progress is visible.
+    const limits = { callMs: 20_000, silenceMs: 15_000 };
+    const archive = open({ prefix: 'slow/', endpoint: `http://${relay.address}` }, quarterHourMs, limits);
     await direct.put('read', large, undefined);
-    relay.bytesPerSecond = 6_000_000;
+    await archive.check();
+    // Half of each object passes in more than the time limit, and the rest at full speed.
+    relay.bytesPerSecond = 600_000;
+    using _slowTime = setTimeout(() => Object.assign(relay, { bytesPerSecond: undefined }), 25_000);
     const [read] = await Promise.all([archive.get('read'), archive.put('written', large, undefined)]);
     for (const { bytes } of [read, await direct.get('written')]) assert.equal(Buffer.compare(bytes, large), 0);
   });
 
   test('repeats a long write that is refused, and gives up one that gets no response', async () => {
+    const times = { callMs: 4_000, silenceMs: 3_000 };
     let writes = 0;
     const endpoint = await proxy(({ method, url }, response) => {
       if (method !== 'PUT' || !url.includes('/long')) return false;
