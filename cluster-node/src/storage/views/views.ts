@@ -300,10 +300,9 @@ export class Views {
   }
 
   /**
-   * Entries that the vector `since` does not cover, in order for each origin. An empty set of `topics` means all that
-   * `access` allows. `vector` covers everything up to the returned items, including skipped entries of other topics.
-   * `more` tells whether the caller should immediately call again. Entries for which `isWanted` returns false are
-   * skipped too.
+   * Entries that the vector `since` does not cover, if `isWanted` accepts them. An empty set of `topics` means all that
+   * `access` allows. `vector` covers everything up to the returned items, including skipped entries. With `more`, call
+   * again at once. Each origin's items are in order. After the closed logs, those of one call are in topic order.
    */
   since(
     since: Vector,
@@ -374,6 +373,8 @@ export class Views {
       }
       if (seq > 0) vector.set(origin, seq);
     }
+    // Closed logs must be read in their order, or the token after a part of the items could not summarise them.
+    if (short !== undefined) items.sort((a, b) => compareMessages(a.entry, b.entry));
     const more = heads.some(({ origin, size }) => readTo(origin) < size);
     return { items, vector: short ?? this.#closedLogs.summarise(vector), more };
   }

@@ -63,6 +63,15 @@ for (const seed of [1, 2, 3]) {
   });
 }
 
+test('one read returns the messages of several logs in topic order', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const [a, b] = ['a', 'b'].map((name) => new OriginLog(name));
+  const segments = [a, b, b, a, b].map((origin, i) => origin.segment([{ topic: 'room' }], startHlc + BigInt(10 * i)));
+  await log.commit(segments);
+  const expected = segments.flatMap(({ entries }) => entries).map(placeOf);
+  for (const topics of [['room'], []]) assert.deepEqual(readAll(log.views, topics).places, expected);
+});
+
 test('a reader of all topics passes expired messages in one read', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   const origin = new OriginLog('a');
