@@ -26,7 +26,7 @@ const pauseMs = 2;
 /** Creates what compares this node's messages with those of the other members. */
 export function createComparison(
   { config, folder, clock, logger, metrics }: Startup,
-  { store, reserve }: NodeData,
+  { store, reserve, archived }: NodeData,
   node: ClusterNode,
   members: Members,
 ): Comparison {
@@ -40,6 +40,7 @@ export function createComparison(
     store: store.log,
     views: store.views,
     erasures: store.erasures,
+    archive: archived?.archive,
     replica: node.replica,
     checks: { hash: nodeTreeHash, verifier: nodeHeadVerifier },
     pause: () => pause(pauseMs, undefined, clock),

@@ -66,7 +66,7 @@ export const pruningMutants: readonly Mutant[] = [
   mutant(
     'gives up messages for nodes with other rules',
     'storage/lifecycle/comparison/overtaken-log.ts',
-    'kept.length > 0 && ',
+    'lasting > 0 && ',
     'false && ',
   ),
   mutant('destroys leftovers', 'storage/lifecycle/comparison/leftovers.ts', 'await setAside(messages, kind)', ''),

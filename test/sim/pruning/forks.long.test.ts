@@ -163,14 +163,15 @@ test('one of two nodes catches up if its branch inside a gap has only the deleti
   scenario.requireSteady();
 });
 
-test('a branch that is older than the gap of the other branch is set aside', async () => {
-  const scenario = await Scenario.start();
+/** Leaves the third node stopped, with the only copy of a message that is older than the others' gap at its place. */
+async function forkBeforeGap(scenario, draft) {
   const [a, b, c] = scenario.nodes;
   const { origin } = a;
   await publish(scenario, a, lasting);
   const restore = a.snapshot();
   b.kill();
-  const id = await publish(scenario, a, oldValue);
+  const id = await publish(scenario, a, draft);
+  await scenario.run(10_000);
   assert.ok(shows(c, id));
   c.kill();
   await scenario.restart(a, restore);
@@ -179,9 +180,36 @@ test('a branch that is older than the gap of the other branch is set aside', asy
   await scenario.publishExpiring(a, 7);
   await scenario.run();
   assert.equal(shapeOf(b, origin), 'message, gap 7');
-  c.start();
-  await scenario.run(60_000);
+  return id;
+}
+
+/** Fills a disk to just inside its reserve. */
+function fill({ disk }) {
+  disk.otherBytes = disk.space.freeBytes - 15 * 1024 * 1024;
+}
+
+test('a branch that is older than the gap of the other branch is set aside, once the disk has room', async () => {
+  const scenario = await Scenario.start();
+  const [, , c] = scenario.nodes;
+  const id = await forkBeforeGap(scenario, oldValue);
+  await scenario.restart(c, () => fill(c));
+  await scenario.run(40_000);
+  assert.ok(shows(c, id));
+  assert.equal(c.node.comparison.report().leftovers.needsDecision, true);
+  c.disk.otherBytes = 0;
+  await scenario.run(40_000);
   assert.deepEqual(c.setAside, new Set([id]));
+});
+
+test('a message returns that a branch older than the gap had displaced', async () => {
+  const scenario = await Scenario.start({ maxBytes: 1_300 });
+  const [, b, c] = scenario.nodes;
+  const id = await publish(scenario, b, large, lasting);
+  await forkBeforeGap(scenario, large);
+  await scenario.restart(c);
+  assert.equal(shows(c, id), false);
+  await scenario.run(40_000);
+  assert.deepEqual(shownAt(scenario, id), everywhere);
 });
 
 test('a fork of another log does not keep a restored node from giving up an erased message', async () => {
@@ -219,8 +247,7 @@ test('a branch inside a gap stays until the disk has room to set it aside', asyn
   const [a] = scenario.nodes;
   const id = await forkInsideGap(scenario, 1, async () => {
     const id = await publish(scenario, a, lasting);
-    // That is just inside the reserve.
-    a.disk.otherBytes = a.disk.space.freeBytes - 15 * 1024 * 1024;
+    fill(a);
     return id;
   });
   assert.ok(shows(a, id));

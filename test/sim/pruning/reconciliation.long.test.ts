@@ -156,3 +156,50 @@ function withoutLog(message, origin) {
   if (message.type !== 'pull-response') return message;
   return { ...message, pieces: message.pieces.filter(({ bytes }) => decodeSegment(bytes).origin !== origin) };
 }
+
+test('two backups that are overtaken in different logs do not wait for each other', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const restores = new Map();
+  for (const node of [a, b]) {
+    const id = await scenario.publish(node, topics.kept);
+    await scenario.run(500);
+    restores.set(node, node.copyFolder());
+    await scenario.publishExpiring(node, 3);
+    await scenario.erase(c, id);
+    await scenario.run();
+  }
+  for (const node of [a, b]) node.kill();
+  // The first must get the second's log as a gap. If it copied the old message, two would keep it against one.
+  for (const [node, restore] of restores) {
+    await scenario.restart(node, restore);
+    await scenario.run(30_000);
+  }
+  scenario.requireSteady();
+});
+
+test('an overtaken backup catches up if the others have removed its bodies from the archive', async () => {
+  const scenario = await Scenario.start({ archiveAfterSeconds: 1 });
+  const [a, b, c] = scenario.nodes;
+  // These take several steps to prune.
+  for (let i = 0; i < 20; i++) await scenario.publish(a, topics.kept, 'x'.repeat(200), undefined, 100);
+  await scenario.run(40_000);
+  const { items } = c.node.views.since(new Map(), new Set([topics.kept]), 2_000);
+  assert.equal(items[0].entry.body, undefined);
+  const restore = c.copyFolder();
+  const ids = [...items.map(({ id }) => id), await scenario.publish(a, topics.kept)];
+  while (ids.length > 0) await scenario.until(b.node.erase('operator', ids.splice(0, 100), { acks: 1, timeoutMs: 0 }));
+  await scenario.run();
+  // Pruning waits for two passes over the archive. Frozen nodes take no CPU time until then.
+  for (let pass = 0; pass < 2; pass++) {
+    for (const { process } of scenario.nodes) process.freeze();
+    await scenario.run(20 * 60_000);
+    for (const { process } of scenario.nodes) process.thaw();
+    await scenario.run(10_000);
+  }
+  await scenario.untilShape(a, 'gap 2001');
+  await scenario.untilShape(b, 'gap 21');
+  await scenario.restart(c, restore);
+  await scenario.run(40_000);
+  scenario.requireSteady();
+});

@@ -23,7 +23,7 @@ const LeftoversType = builder.objectRef<LeftoversReport>('Leftovers').implement(
     erasedAt: t.exposeIDList('erasedAt', { description: 'Those members.' }),
     waitsFor: t.exposeIDList('waitsFor', waitsFor),
     needsDecision: t.exposeBoolean('needsDecision', {
-      description: 'Whether no majority is possible, so that an operator has to decide which nodes are right.',
+      description: 'Whether an operator has to act: no majority is possible, or the messages cannot be set aside.',
     }),
   }),
 });

@@ -76,6 +76,11 @@ test('a dispute is one sentence with both sides and both remedies', () => {
   assert.match(warnings(keeps('a', 1))[0], /^a keeps 1 message that c .* stop it, then start it with an empty folder;/);
 });
 
+test('a node that keeps messages against more nodes may be unable to save them', () => {
+  const [warning] = warnings(node('a', leftovers({ messages: 2, erasedAt: ['b', 'c'], needsDecision: true })));
+  assert.match(warning, /^a keeps 2 messages that b and c have erased, and either saving to set-aside is not possible/);
+});
+
 test('a node with holes says what it lacks, and what it waits for or needs', () => {
   assert.deepEqual(warnings(node('a', holes({ waitsFor: ['b'] }))), [
     'a may lack messages that other nodes keep; it waits for b',

@@ -119,9 +119,10 @@ function dispute(reports: readonly (LeftoversReport & { readonly name: string })
   const them = keptAt.length === 1 ? 'it' : 'them';
   const folders = keptAt.length === 1 ? 'an empty folder' : 'empty folders';
   const finding = `${subject(keptAt, 'keeps', 'keep')} ${messages} that ${subject(erasedAt, 'has', 'have')} erased`;
+  const unsaved = erasedAt.length > keptAt.length ? 'either saving to set-aside is not possible or ' : '';
   return {
     sentence: [
-      `${finding}, and no majority can decide: if ${subject(keptAt, 'was', 'were')} restored or away for long, stop ${them}, then start ${them} with ${folders}`,
+      `${finding}, and ${unsaved}no majority can decide: if ${subject(keptAt, 'was', 'were')} restored or away for long, stop ${them}, then start ${them} with ${folders}`,
       `if ${named(erasedAt)} had a wrong rule or clock, do that with ${named(erasedAt)} instead`,
       'keep the old folders',
     ].join('; '),

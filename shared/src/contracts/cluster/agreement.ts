@@ -20,7 +20,7 @@ const leftoversSchema = z.object({
   erasedAt: namesSchema,
   /** The members that do not respond, have other rules, or have to compare their own messages first. */
   waitsFor: namesSchema,
-  /** Whether no majority is possible, so that an operator has to decide which nodes are right. */
+  /** Whether an operator has to act, because no majority is possible or the messages cannot be set aside. */
   needsDecision: z.boolean(),
 });
 export type LeftoversReport = z.infer<typeof leftoversSchema>;

@@ -20,11 +20,12 @@ import { HoleSearch, type HoleSearchParts } from './hole-search.ts';
 import { LeftoverSearch } from './leftover-search.ts';
 import { type LeftoverParts, Leftovers } from './leftovers.ts';
 import { OpenCases } from './open-cases.ts';
-import { pruneOvertakenEnd } from './overtaken-log.ts';
+import { type OvertakenParts, pruneOvertakenEnd } from './overtaken-log.ts';
 import { askToVouch } from './vouching.ts';
 
 export interface ComparisonParts
   extends Omit<LeftoverParts, 'clock'>,
+    Pick<OvertakenParts, 'archive'>,
     Pick<HoleSearchParts, 'pause' | 'requireRoom' | 'onFetched'> {
   /** Undefined if this node does not prune. */
   readonly pruneAfterSeconds: number | undefined;

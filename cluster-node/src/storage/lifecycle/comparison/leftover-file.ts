@@ -13,7 +13,7 @@ export interface LeftoverFileParts {
 
 /**
  * The file in which a node saves leftovers before it erases them. It takes at most as much space as it leaves for new
- * messages. Further leftovers are not saved, because the node must be able to catch up.
+ * messages, because the node must be able to catch up.
  */
 export class LeftoverFile {
   readonly #parts: LeftoverFileParts;

@@ -76,16 +76,25 @@ export class Leftovers {
     });
   }
 
-  /** Erases the entries, or returns false if they are the only copies and cannot be saved. Throws `DataDamage`. */
-  async remove(leftovers: readonly Leftover[], areOnlyCopies = false): Promise<boolean> {
-    const { store, rules, checks, erasures, setAside } = this.#parts;
+  /** Returns false, and saves nothing, if there is no room. */
+  async saveAll(messages: readonly CompleteEntry[]): Promise<boolean> {
+    return messages.length === 0 || this.#parts.setAside(messages, 'only-copy');
+  }
+
+  /** Erases entries that the majority has had too, after saving those for which there is room. Throws `DataDamage`. */
+  async remove(leftovers: readonly Leftover[]): Promise<void> {
+    const { rules, setAside } = this.#parts;
     const kept = leftovers.flatMap((leftover) => this.keptAmong(leftover));
     const kindOf = ({ entry: { topic } }: StoredEntry): LeftoverKind =>
       rules.of(topic)?.maxBytes !== undefined || rules.replacedAgeOf(topic) !== undefined ? 'routine' : 'unexplained';
-    if (!areOnlyCopies) {
-      // Only entries with bodies are set aside. If a body was in the archive, the other members have removed it there.
-      for (const [kind, messages] of Map.groupBy(kept.filter(isComplete), kindOf)) await setAside(messages, kind);
-    } else if (kept.length > 0 && !(kept.every(isComplete) && (await setAside(kept, 'only-copy')))) return false;
+    // Only entries with bodies are set aside. If a body was in the archive, the other members have removed it there.
+    for (const [kind, messages] of Map.groupBy(kept.filter(isComplete), kindOf)) await setAside(messages, kind);
+    await this.erase(leftovers, kept);
+  }
+
+  /** Erases the entries, and has the `kept` ones among them wiped from the files. Throws `DataDamage`. */
+  async erase(leftovers: readonly Leftover[], kept: readonly StoredEntry[]): Promise<void> {
+    const { store, checks, erasures } = this.#parts;
     await store.maintain((batch, indexes) => {
       for (const leftover of leftovers) {
         const segment = segmentOf(batch, leftover);
@@ -94,9 +103,7 @@ export class Leftovers {
       }
       for (const { entry } of kept) noteOwnRemains(batch, entry.origin, entry.seq);
     });
-    // Wakes the eraser, which wipes the files.
     if (kept.length > 0) erasures.onDue();
-    return true;
   }
 
   #hasRunOut(entry: LocalEntry, segment: Segment): boolean {

@@ -14,7 +14,7 @@ import { pruneOvertakenEnd } from './overtaken-log.ts';
 const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
 
 /** A node that has stored its blocks at its start, before a peer's gap from entry 256 on reached it. */
-async function overtakenNode(settings = {}) {
+async function overtakenNode(settings = {}, knowsErasures = true) {
   const archive = new MemoryArchive();
   const node = await archivingNode({ archive, options: {}, ...settings });
   const { log, own, clock } = node;
@@ -26,11 +26,11 @@ async function overtakenNode(settings = {}) {
   const texts = () => ['kept', 'gone', 'large'].filter((text) => archive.has(text));
   assert.deepEqual(texts(), ['kept', 'gone', 'large']);
 
-  const vote = { copy: 'erased', hasCompared: true };
+  const vote = { copy: 'erased', hasSameRules: true };
   const poll = async () => ({ prunedFrom: 256, votesOn: () => [vote, vote] });
-  const [rules, erasures] = [new RetentionRules([]), { has: () => true }];
-  const leftovers = new Leftovers({ store: log, rules, erasures, checks, clock });
-  const parts = { store: log, checks, leftovers, members: { newRollCall: () => ({ poll }) } };
+  const [rules, erasures] = [new RetentionRules([]), { has: () => knowsErasures, onDue: () => {} }];
+  const leftovers = new Leftovers({ store: log, rules, erasures, checks, clock, setAside: async () => true });
+  const parts = { store: log, archive, checks, leftovers, members: { newRollCall: () => ({ poll }) } };
   const gap = provenGap(log.flushed, checks, 256, segments.at(-1).segment.head);
   const prune = () => pruneOvertakenEnd(parts, gap, new OpenCases(), new AbortController().signal);
   return { ...node, archive, texts, prune };
@@ -61,4 +61,22 @@ test('such an object stays while another member may need one of its bodies', asy
   needed = undefined;
   await run(60_000);
   assert.deepEqual(texts(), ['kept']);
+});
+
+test('messages whose bodies are only in the archive hold up the log while the archive may have them', async (t) => {
+  const { log, own, archive, run, texts, prune } = await overtakenNode({ options: { maxDiskBytes: 1 } }, false);
+  await prune();
+  await run(60_000);
+  assert.deepEqual(texts(), ['kept', 'gone', 'large']);
+  archive.isDown = true;
+  await prune();
+  assert.equal(gapAt(log.flushed, own.id, 256), undefined);
+  archive.isDown = false;
+  t.mock.method(archive, 'get', async () => ({ bytes: new Uint8Array(0), version: 'cut off' }));
+  await prune();
+  assert.equal(gapAt(log.flushed, own.id, 256), undefined);
+  t.mock.restoreAll();
+  archive.objects.clear();
+  await prune();
+  assert.equal(gapAt(log.flushed, own.id, 256).head.size, own.size);
 });

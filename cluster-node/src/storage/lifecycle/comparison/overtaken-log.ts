@@ -10,22 +10,27 @@ import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import { requireSegment } from '../../../integrity/forks/cut-log.ts';
 import { joinGaps, treeBeforeGap } from '../../../log/gap.ts';
 import { type Gap, isAllErased, isGap, type Segment } from '../../../log/segment.ts';
+import type { Archive } from '../../archive/archive.ts';
+import { decodeObject, erasedIn, hasKind } from '../../archive/objects.ts';
 import { notePruned } from '../../erasure-notes/archived-remains.ts';
+import { blockStart, objectsOf } from '../../store/archive-blocks.ts';
 import { sizeOf } from '../../store/head-record.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import { isQuarantined, type Stretch } from '../../store/quarantine.ts';
 import { entriesLeftIn, type LogChecks, segmentAt, treeOf } from '../../store/stored-log.ts';
+import { isComplete } from '../../views/stored-entry.ts';
 import { pruneSegments } from '../../views/stored-gaps.ts';
 import type { RollCall } from '../members/roll-call.ts';
-import { verdictOnMessage } from '../members/verdicts.ts';
+import { type Vote, verdictOnMessage } from '../members/verdicts.ts';
 import { rewindProgress } from '../retention/progress.ts';
-import type { Leftovers } from './leftovers.ts';
+import type { Leftover, Leftovers } from './leftovers.ts';
 import type { OpenCases } from './open-cases.ts';
 
 export interface OvertakenParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly checks: LogChecks;
+  readonly archive: Pick<Archive, 'get'> | undefined;
   readonly leftovers: Leftovers;
   readonly members: { newRollCall(): Pick<RollCall, 'poll'> };
 }
@@ -35,8 +40,8 @@ const stepBytes = 128 * 1024;
 
 /**
  * Prunes the end of a log, from the start of a peer's verified gap on. Does nothing while any member can continue the
- * log. Stops at messages that this node keeps, unless a majority has pruned them, and adds them to `openCases`. Throws
- * `UNAVAILABLE` if the gap is of another branch.
+ * log. Stops at messages that this node keeps, and adds them to `openCases`, unless a majority has pruned them and they
+ * are set aside. Throws `UNAVAILABLE` if the gap is of another branch.
  */
 export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCases: OpenCases, stop: AbortSignal) {
   const { store, checks, leftovers, members } = parts;
@@ -46,20 +51,20 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCas
   const from = Math.max(gap.firstSeq, poll.prunedFrom ?? size);
   if (from >= size) return;
   requireSameBranch(parts, gap);
-  // A member's vote on the entry after the log's end holds for its whole gap. All votes are taken as current, because
-  // this node cannot receive the members' entries before it has pruned its own. A fork must not stop this log either.
-  const votes = poll.votesOn(size).map((vote) => ({ ...vote, isCurrent: true, fork: 'none' as const }));
+  // A member's vote on the entry after the log's end holds for its whole gap. A gap is final, so the vote counts at
+  // once. Waiting could last for ever: the member may need this node to catch up first.
+  const votes = poll.votesOn(size).map((vote): Vote => ({ ...vote, isCurrent: true, hasCompared: true, fork: 'none' }));
   while (!stop.aborted && sizeOf(store.flushed, origin) === size) {
-    const last = lastSegments(store.flushed, { origin, firstSeq: from, endSeq: size });
-    if (last.length <= 1 && last.every(isGap)) return;
-    // Segments that are newer than the whole gap are of another branch, which the majority has never had.
-    const branch = last.filter(({ head }) => head.hlc > gap.head.hlc);
-    const [segments, areOnlyCopies] = branch.every(isGap) ? [last, false] : [branch, true];
-    const left = segments.map((segment) => ({ origin, seqs: entriesLeftIn(segment).map(({ seq }) => seq) }));
-    const kept = left.flatMap((one) => leftovers.keptAmong(one)).filter(({ entry }) => !leftovers.endsKey(entry));
-    if (kept.length > 0 && verdictOnMessage(votes) !== 'give-up') return openCases.addMessages(votes, kept.length);
-    const isRemoved = await leftovers.remove(left, areOnlyCopies);
-    if (!isRemoved) return openCases.addMessages(votes, left.flatMap(({ seqs }) => seqs).length, true);
+    const segments = lastSegments(store.flushed, { origin, firstSeq: from, endSeq: size });
+    if (segments.length <= 1 && segments.every(isGap)) return;
+    const left = segments.map(leftIn);
+    const kept = left.flatMap((one) => leftovers.keptAmong(one));
+    const lasting = kept.filter(({ entry }) => !leftovers.endsKey(entry)).length;
+    if (lasting > 0 && verdictOnMessage(votes) !== 'give-up') return openCases.addMessages(votes, lasting);
+    // A gap does not show a fork inside it, so these may be the only copies of messages that nobody has erased.
+    const isSaved = !(await mayBeInArchive(parts, gap, segments)) && (await leftovers.saveAll(kept.filter(isComplete)));
+    if (!isSaved) return openCases.addMessages(votes, Math.max(1, kept.length), true);
+    await leftovers.erase(left, kept);
     await store.maintain((batch) => {
       const erased = lastSegments(batch, { origin, firstSeq: segments[0]?.firstSeq ?? from, endSeq: size });
       if (erased.length === 0 || !erased.every(isAllErased)) return;
@@ -67,9 +72,31 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCas
       // that the log need not wait until the archive is clean.
       for (const segment of erased) notePruned(batch, segment);
       pruneSegments(batch, checks, erased);
-      if (areOnlyCopies) rewindProgress(batch, origin, from);
+      rewindProgress(batch, origin, from);
     });
   }
+}
+
+/**
+ * Whether the archive may have bodies inside the gap that this node keeps only there. It checks the whole blocks of
+ * `segments`, because an object cannot be found once its end is pruned. A read that fails rules nothing out.
+ */
+async function mayBeInArchive({ archive, store, leftovers }: OvertakenParts, gap: Gap, segments: readonly Segment[]) {
+  const starts = new Set(segments.map(({ firstSeq }) => blockStart(firstSeq)));
+  for (const object of [...starts].flatMap((start) => objectsOf(store.flushed, gap.origin, start) ?? [])) {
+    const archived = object.segments.filter((one) => one.firstSeq >= gap.firstSeq && hasKind(one, 'archived'));
+    const kept = archived.flatMap((segment) => leftovers.keptAmong(leftIn(segment)));
+    if (archive === undefined && kept.length > 0) return true;
+    if (kept.length === 0 && !object.isIncomplete) continue;
+    const found = await archive?.get(object.name).catch(() => ({ bytes: new Uint8Array(0) }));
+    const erased = new Set(erasedIn([...decodeObject(found).segments.values()]));
+    if (found !== undefined && (object.isIncomplete || kept.some(({ entry }) => !erased.has(entry.seq)))) return true;
+  }
+  return false;
+}
+
+function leftIn(segment: Segment): Leftover {
+  return { origin: segment.origin, seqs: entriesLeftIn(segment).map(({ seq }) => seq) };
 }
 
 /**
