@@ -64,8 +64,7 @@ function ioOf(name: string): 'input' | 'output' {
 function paths(): Json {
   const all: Record<string, Record<string, Json>> = {};
   for (const operation of endpoints) {
-    all[operation.path] ??= {};
-    Object.assign(all[operation.path] ?? {}, { [operation.method]: operationObject(operation) });
+    all[operation.path] = { ...all[operation.path], [operation.method]: operationObject(operation) };
   }
   return all;
 }

@@ -1,11 +1,11 @@
 import {
   type BffCommand,
   confirmedSize,
-  type GatewayCommand,
   gatewayCommandsSchema,
   sizeInWindow,
   windowSize,
 } from '@grapevine/shared/contracts/edge/link.ts';
+import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
 import { CommandBatch, maxBatchCharacters } from '@grapevine/shared/web-sockets/command-batch.ts';
 import type { WebSocket } from 'ws';
 import type { ClientSocket, SocketListener } from './client-socket.ts';
@@ -84,10 +84,8 @@ export class GatewayLink {
   }
 
   #receive(text: string): void {
-    let commands: readonly GatewayCommand[];
-    try {
-      commands = gatewayCommandsSchema.parse(JSON.parse(text));
-    } catch {
+    const commands = gatewayCommandsSchema.safeParse(jsonOrUndefined(text)).data;
+    if (commands === undefined) {
       this.terminate();
       return;
     }

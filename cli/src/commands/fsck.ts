@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
+import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { dataDirOf, defaultDataDir } from '../calls/target.ts';
@@ -86,7 +87,7 @@ async function check(context: Context, folder: string, flags: readonly string[])
   const onProgress = rebuildProgress(folder, context);
   let report: Report | undefined;
   const { code, signal, errors } = await runTool(context, ['fsck', folder, ...flags], (line) => {
-    const value = parseJson(line);
+    const value = jsonOrUndefined(line);
     const progress = progressSchema.safeParse(value);
     if (progress.success) onProgress(progress.data.rebuilt, progress.data.entries);
     else report = reportSchema.safeParse(value).data;
@@ -96,14 +97,6 @@ async function check(context: Context, folder: string, flags: readonly string[])
   const ending = signal ?? `code ${code}`;
   const words = errors.split('\n').at(-1) ?? '';
   return { origins: [], unsigned: 0, problems: [`The check failed with ${ending}${words === '' ? '' : `: ${words}`}`] };
-}
-
-function parseJson(line: string): unknown {
-  try {
-    return JSON.parse(line);
-  } catch {
-    return undefined;
-  }
 }
 
 /**

@@ -16,30 +16,20 @@ import { type HostProcess, isAlive } from '../context.ts';
 import { type ClusterFile, type ClusterTokens, removeClusterFile, writeClusterFile } from '../files/cluster-file.ts';
 import { makeTokens, renewTokens, writeClientTokens } from './cluster-tokens.ts';
 import { lockDataDir } from './instance-lock.ts';
-import type { CreatePart, PartEvent } from './part.ts';
-import { type ClusterPlan, planCluster, secretsDir } from './plan.ts';
+import type { PartEvent } from './part.ts';
+import { type ClusterPlan, type PlanOptions, planCluster, secretsDir } from './plan.ts';
 import { requireFreePorts } from './ports.ts';
 import { readProcessStat } from './process-stat.ts';
 import { recordProcesses, remainingProcesses, removeProcessRecord } from './run-record.ts';
 import { makeMissingSecrets } from './secrets.ts';
-import { type SlowStart, Supervisor } from './supervisor.ts';
+import { type SlowStart, Supervisor, type SupervisorOptions } from './supervisor.ts';
 import { noteVoters } from './voter-change.ts';
 
-export interface LocalClusterOptions {
-  readonly nodes: number;
-  readonly basePort: number;
-  /** Absolute path. */
-  readonly dataDir: string;
-  readonly config: Config;
+export interface LocalClusterOptions
+  extends PlanOptions,
+    Pick<SupervisorOptions, 'createPart' | 'environment' | 'stopDeadlineMs' | 'startIdleMs'> {
   /** Absolute path of the file from which `config` was loaded. */
   readonly configFile: string | undefined;
-  readonly createPart: CreatePart;
-  /** Environment of every part, in addition to the plan's. */
-  readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Time for each part's graceful shutdown, in milliseconds. */
-  readonly stopDeadlineMs: number;
-  /** A start fails after this long without progress, in milliseconds. */
-  readonly startIdleMs: number;
   readonly host: HostProcess;
   /** For the tokens. Default: the system's. */
   readonly clock?: Clock;

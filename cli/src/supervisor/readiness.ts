@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { errorFromProblem } from '@grapevine/shared/contracts/problem.ts';
 import { connectionError } from '@grapevine/shared/http/connection-error.ts';
 import type { PeerFetch } from '@grapevine/shared/http-client/peer-fetch.ts';
+import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
 
 /** Interval of readiness requests, in milliseconds: a fraction of a start, and cheap for both sides. */
 const intervalMs = 50;
@@ -34,18 +35,11 @@ async function unreadyReason(url: string, signal: AbortSignal, fetch: PeerFetch)
       signal: AbortSignal.any([signal, AbortSignal.timeout(responseTimeoutMs)]),
     });
     const text = await response.text();
-    return response.status === 200 ? undefined : `${url} returns ${response.status}: ${detailOf(text)}`;
+    if (response.status === 200) return undefined;
+    const detail = errorFromProblem(jsonOrUndefined(text))?.message ?? text.slice(0, 200);
+    return `${url} returns ${response.status}: ${detail}`;
   } catch (error) {
     signal.throwIfAborted();
     return `${url} does not respond (${connectionError(error as Error).message})`;
-  }
-}
-
-/** Returns the readable part of an error response. */
-function detailOf(body: string): string {
-  try {
-    return errorFromProblem(JSON.parse(body))?.message ?? body.slice(0, 200);
-  } catch {
-    return body.slice(0, 200);
   }
 }

@@ -1,10 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { PeerFetch } from '@grapevine/shared/http-client/peer-fetch.ts';
-import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { CommandError } from '../command-error.ts';
 import type { ClusterFile } from '../files/cluster-file.ts';
 import { boundLog } from './log-file.ts';
-import type { CreatePart, Part, PartEvent } from './part.ts';
+import type { CreatePart, Part, PartOptions } from './part.ts';
 import type { ClusterPlan, ProcessPlan } from './plan.ts';
 import { readProcessStat } from './process-stat.ts';
 import { checkIntervalMs, type StartingProcess, StartProgress } from './start-progress.ts';
@@ -16,18 +14,13 @@ export interface SlowStart {
   readonly waitingFor: Readonly<Record<string, string>>;
 }
 
-export interface SupervisorOptions {
+export interface SupervisorOptions extends Pick<PartOptions, 'stopDeadlineMs' | 'clock' | 'fetch' | 'onEvent'> {
   readonly plan: ClusterPlan;
   /** Folder with one log per part. */
   readonly logDir: string;
   readonly createPart: CreatePart;
   /** Environment of every part, in addition to its plan's. */
   readonly environment: Readonly<Record<string, string | undefined>>;
-  readonly stopDeadlineMs: number;
-  readonly clock: Clock;
-  /** Requests the readiness of parts. */
-  readonly fetch: PeerFetch;
-  readonly onEvent: (event: PartEvent) => void;
   /** Called with all running processes whenever one was started. */
   readonly onSpawn: (pids: readonly number[]) => void;
   /** A start fails after this long without progress, in milliseconds. */

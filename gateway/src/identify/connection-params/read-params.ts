@@ -1,4 +1,5 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { ClientFrames, clientFrame, opcodes, serverFrame } from '../../http/client-frames.ts';
 import { lingeringClose } from '../../http/linger.ts';
@@ -62,7 +63,7 @@ export function readParams({ context, socket }: EdgeRequest, clock: Clock): Prom
       }
       if (opcode === opcodes.ping) answerPing(serverFrame(opcodes.pong, payload));
       if (opcode !== opcodes.text) continue;
-      const { type, payload: params } = parse(payload);
+      const { type, payload: params }: Record<string, unknown> = Object(jsonOrUndefined(payload.toString()));
       if (type === 'connection_init') {
         stopReading();
         socket.unshift(Buffer.concat([initWithoutParams, frames.rest, beyond]));
@@ -89,12 +90,4 @@ export function readParams({ context, socket }: EdgeRequest, clock: Clock): Prom
   context.endStream = () => fail(new GrapevineError('UNAVAILABLE', 'This gateway is stopping.'));
   if (context.isStopping) context.endStream();
   return promise;
-}
-
-function parse(message: Buffer): { readonly type?: unknown; readonly payload?: unknown } {
-  try {
-    return Object(JSON.parse(message.toString()));
-  } catch {
-    return {};
-  }
 }
