@@ -1,7 +1,6 @@
 import { identityHeader, timeLeftHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { HttpRequestOptions } from '@grapevine/shared/http-client/exchange.ts';
 import type { RequestContext } from '../../request/request-context.ts';
-import type { JudgedRequest } from '../health/instance-health.ts';
 import { Attempt, type AttemptedRequest, type AttemptOwner } from './attempt.ts';
 import { StreamedBody } from './request-body.ts';
 import type { Engine } from './upstream.ts';
@@ -16,13 +15,22 @@ export interface TriedInstance {
   readonly id: string;
 }
 
-export interface ExchangeOptions extends AttemptedRequest, JudgedRequest {
+export interface ExchangeOptions extends AttemptedRequest {
   readonly client: RequestContext;
   readonly engine: Engine;
+  /** The name of the route. */
+  readonly route: string;
+  /** The caller's principal, or without one its address. */
+  readonly caller: string;
+  /** Whether the upstream decides how long the response takes, unlike for a long poll or an upload. */
+  readonly isTimed: boolean;
+  readonly method: string;
+  readonly path: string;
   /** The exchange adds headers of its own. */
   readonly headers: string[];
   /** Returns the caller's identity for the upstream; undefined for an anonymous caller. */
   readonly signIdentity: (() => string) | undefined;
+  readonly upgrade: boolean;
   /** Longest time without any data, in milliseconds. */
   readonly idleTimeoutMs: number;
   /** Milliseconds without a response after which a second attempt starts at another instance; never when undefined. */

@@ -34,7 +34,6 @@ export interface Peers {
 
 /** What the health of an instance needs to know about a request. */
 export interface JudgedRequest {
-  /** The name of the route. */
   readonly route: string;
   readonly method: string;
   readonly path: string;
