@@ -61,7 +61,7 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCas
     const kept = left.flatMap((one) => leftovers.keptAmong(one));
     const lasting = kept.filter(({ entry }) => !leftovers.endsKey(entry)).length;
     if (lasting > 0 && verdictOnMessage(votes) !== 'give-up') return openCases.addMessages(votes, lasting);
-    // A gap does not show a fork inside it, so these may be the only copies of messages that nobody has erased.
+    // The log may have forked inside the gap without anyone noticing. If so, this node may have the only copies.
     const isSaved = !(await mayBeInArchive(parts, gap, segments)) && (await leftovers.saveAll(kept.filter(isComplete)));
     if (!isSaved) return openCases.addMessages(votes, Math.max(1, kept.length), true);
     await leftovers.erase(left, kept);
