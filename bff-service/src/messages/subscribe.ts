@@ -1,8 +1,8 @@
 import type { Caller } from '@grapevine/bff-core/cluster-client/caller.ts';
+import { stopping } from '@grapevine/bff-core/cluster-client/feeds/feeds.ts';
 import { withReadTimeout } from '@grapevine/bff-core/cluster-client/streams/read-timeout.ts';
 import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import { parseSelection } from '@grapevine/shared/contracts/messages/selection.ts';
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { SubscribeRequest, SubscribeResponse } from '../generated/grapevine/v1/messages_pb.ts';
 import { Pending } from '../pending.ts';
 import { givenFilter } from './filter.ts';
@@ -73,8 +73,4 @@ async function* withHeartbeats(
     closing.removeEventListener('abort', onTime);
     await events.return();
   }
-}
-
-function stopping(): GrapevineError {
-  return new GrapevineError('UNAVAILABLE', 'This instance is stopping. Subscribe again with the last token as since.');
 }

@@ -41,9 +41,7 @@ export class Exposition {
       if (name === undefined) continue;
       const found = { labels: labelsOf(labels), value: Number(value) };
       if (cell !== undefined && (found.labels['cell'] ?? cell) !== cell) continue;
-      const others = this.#series.get(name);
-      if (others === undefined) this.#series.set(name, [found]);
-      else others.push(found);
+      this.#series.getOrInsert(name, []).push(found);
     }
   }
 

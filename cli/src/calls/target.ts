@@ -18,6 +18,10 @@ export interface TargetOptions extends DataDirOptions {
   readonly token?: string;
 }
 
+export interface JsonOptions extends TargetOptions {
+  readonly json?: boolean;
+}
+
 /** How help texts describe the default data folder. */
 export const defaultDataDir = './grapevine-data; in a checkout, its folder data';
 

@@ -2,16 +2,12 @@ import { comparisonSchema, originComparisonSchema } from '@grapevine/shared/cont
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { gatewayFor } from '../calls/gateway-client.ts';
-import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
+import { addTargetOptions, type JsonOptions } from '../calls/target.ts';
 import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
 import { painter } from '../terminal/paint.ts';
 import { printableJson } from '../terminal/printable.ts';
 import { table } from '../terminal/table.ts';
-
-interface CompareOptions extends TargetOptions {
-  readonly json?: boolean;
-}
 
 /** GraphQL returns null for fields that the node's API omits. */
 const graphqlComparisonSchema = comparisonSchema.extend({
@@ -35,7 +31,7 @@ export function addCompare(program: Command, context: Context, setExitCode: SetE
       '\nExit codes: 0 no fork · 1 forked · 2 a node is unreachable\nExample:\n  grapevine compare node-1 node-2',
     );
   addTargetOptions(command);
-  command.action(async (a: string, b: string, options: CompareOptions) => {
+  command.action(async (a: string, b: string, options: JsonOptions) => {
     const client = await gatewayFor(context, options);
     const responseSchema = z.object({ cluster: z.object({ compare: graphqlComparisonSchema }) });
     const { compare } = (await client.graphql(responseSchema, query, { a, b })).cluster;

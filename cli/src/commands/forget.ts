@@ -3,7 +3,7 @@ import { memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { type GatewayClient, gatewayFor } from '../calls/gateway-client.ts';
-import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
+import { addTargetOptions, type JsonOptions } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { exitCodes } from '../exit-codes.ts';
@@ -12,10 +12,9 @@ import { painter } from '../terminal/paint.ts';
 import { printableJson } from '../terminal/printable.ts';
 import { table } from '../terminal/table.ts';
 
-interface ForgetOptions extends TargetOptions {
+interface ForgetOptions extends JsonOptions {
   readonly dryRun?: boolean;
   readonly yes?: boolean;
-  readonly json?: boolean;
 }
 
 const reportSchema = z.object({

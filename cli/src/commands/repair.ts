@@ -7,7 +7,7 @@ import type { Command } from 'commander';
 import { z } from 'zod';
 import { withAddedField } from '../calls/added-field.ts';
 import { gatewayFor } from '../calls/gateway-client.ts';
-import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
+import { addTargetOptions, type JsonOptions } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
@@ -16,13 +16,12 @@ import { painter } from '../terminal/paint.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
 import { table } from '../terminal/table.ts';
 
-interface RepairOptions extends TargetOptions {
+interface RepairOptions extends JsonOptions {
   readonly origin?: string;
   readonly from?: string;
   readonly adopt?: string;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
-  readonly json?: boolean;
 }
 
 const mutationWith = (

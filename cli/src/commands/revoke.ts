@@ -2,7 +2,7 @@ import { documents } from '@grapevine/client/documents/documents.ts';
 import { type Command, Option } from 'commander';
 import { z } from 'zod';
 import { gatewayFor } from '../calls/gateway-client.ts';
-import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
+import { addTargetOptions, type JsonOptions } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { exitCodes } from '../exit-codes.ts';
@@ -11,7 +11,7 @@ import { parseDuration } from '../terminal/duration.ts';
 import { printable, printableJson } from '../terminal/printable.ts';
 import { table } from '../terminal/table.ts';
 
-interface RevokeOptions extends TargetOptions {
+interface RevokeOptions extends JsonOptions {
   readonly subject?: string;
   readonly tokenId?: string;
   /** Seconds. */
@@ -20,7 +20,6 @@ interface RevokeOptions extends TargetOptions {
   readonly ban?: number;
   readonly list?: boolean;
   readonly yes?: boolean;
-  readonly json?: boolean;
 }
 
 const revocationSchema = z.object({

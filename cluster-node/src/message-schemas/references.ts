@@ -72,9 +72,7 @@ export class References {
   }
 
   #add(name: string, target: Target): void {
-    const known = this.#targets.get(name);
-    if (known === undefined) this.#targets.set(name, [target]);
-    else known.push(target);
+    this.#targets.getOrInsert(name, []).push(target);
   }
 }
 

@@ -2,7 +2,7 @@ import { equalBytes } from '../encoding/bytes.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { foldPeaks } from './frontier.ts';
 import { type NodeId, peaks } from './geometry.ts';
-import { hashLength, type TreeHash } from './tree-hash.ts';
+import { hashAt, hashLength, type TreeHash } from './tree-hash.ts';
 import type { NodeReader } from './tree-reader.ts';
 
 /** The tree of another node. Everything that it returns is checked against its root. */
@@ -92,8 +92,8 @@ function firstBelow(
   const [level, first] = [parent.level - depth, parent.index * 2 ** depth];
   let place = 0;
   // Skip the last one: the parents differ, so it must differ if no other one does.
-  while (place < 2 ** depth - 1 && equalBytes(tree.node(level, first + place), at(below, place))) place++;
-  return { level, index: first + place, other: at(below, place) };
+  while (place < 2 ** depth - 1 && equalBytes(tree.node(level, first + place), hashAt(below, place))) place++;
+  return { level, index: first + place, other: hashAt(below, place) };
 }
 
 /** The hash over 2^n neighbouring nodes of one level. */
@@ -101,8 +101,4 @@ export function foldLevels(hash: TreeHash, nodes: Uint8Array): Uint8Array {
   let level = nodes;
   while (level.length > hashLength) level = hash.parents(level);
   return level;
-}
-
-function at(hashes: Uint8Array, place: number): Uint8Array {
-  return hashes.subarray(place * hashLength, (place + 1) * hashLength);
 }

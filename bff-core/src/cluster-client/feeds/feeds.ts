@@ -121,6 +121,6 @@ export class Feeds {
   }
 }
 
-function stopping(): GrapevineError {
+export function stopping(): GrapevineError {
   return new GrapevineError('UNAVAILABLE', 'This instance is stopping. Subscribe again with the last token as since.');
 }

@@ -6,7 +6,7 @@ import { verifyForkProof } from '@grapevine/shared/verifier/verify-consistency.t
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { gatewayFor } from '../../calls/gateway-client.ts';
-import { addTargetOptions, type TargetOptions } from '../../calls/target.ts';
+import { addTargetOptions, type JsonOptions } from '../../calls/target.ts';
 import { CommandError } from '../../command-error.ts';
 import type { Context } from '../../context.ts';
 import { exitCodes, type SetExitCode } from '../../exit-codes.ts';
@@ -17,7 +17,7 @@ import { printableJson, printableLine } from '../../terminal/printable.ts';
 import { exportKeys, readKeys, readState, saveReport } from './audit-files.ts';
 import { describeReport } from './describe-report.ts';
 
-interface AuditOptions extends TargetOptions {
+interface AuditOptions extends JsonOptions {
   readonly state: string;
   /** In seconds. */
   readonly grace?: number;
@@ -27,7 +27,6 @@ interface AuditOptions extends TargetOptions {
   readonly acceptKey?: readonly string[];
   readonly allowUnsigned?: boolean;
   readonly evidence?: string;
-  readonly json?: boolean;
 }
 
 const exitCodeOf: Readonly<Record<Verdict, number>> = {

@@ -4,7 +4,7 @@ import { jobAuthorHeader } from '@grapevine/shared/contracts/queues/queue-header
 import { type Command, InvalidArgumentError } from 'commander';
 import { z } from 'zod';
 import { type GatewayClient, gatewayFor } from '../../calls/gateway-client.ts';
-import { addTargetOptions, type TargetOptions } from '../../calls/target.ts';
+import { addTargetOptions, type JsonOptions } from '../../calls/target.ts';
 import { CommandError } from '../../command-error.ts';
 import type { Context } from '../../context.ts';
 import { exitCodes } from '../../exit-codes.ts';
@@ -12,10 +12,9 @@ import { requireConsent } from '../../terminal/confirm.ts';
 import { parseAuthor } from '../../terminal/filter-options.ts';
 import { printableJson } from '../../terminal/printable.ts';
 
-interface EraseOptions extends TargetOptions {
+interface EraseOptions extends JsonOptions {
   readonly author?: string;
   readonly yes?: boolean;
-  readonly json?: boolean;
 }
 
 const erasedSchema = z.object({ eraseMessage: z.object({ consistencyToken: tokenSchema }) });

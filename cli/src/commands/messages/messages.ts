@@ -4,18 +4,17 @@ import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-nam
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { gatewayFor } from '../../calls/gateway-client.ts';
-import { addTargetOptions, type TargetOptions } from '../../calls/target.ts';
+import { addTargetOptions, type JsonOptions } from '../../calls/target.ts';
 import { CommandError } from '../../command-error.ts';
 import { type Context, stopSignal } from '../../context.ts';
 import { messageLine } from '../../terminal/message-line.ts';
 import { printableJson } from '../../terminal/printable.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';
 
-interface MessagesOptions extends TargetOptions {
+interface MessagesOptions extends JsonOptions {
   readonly last?: number;
   readonly key?: string;
   readonly newestPerKey?: boolean;
-  readonly json?: boolean;
 }
 
 /** `--json` prints the fields in this order, and then the others. */

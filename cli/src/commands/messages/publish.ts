@@ -9,7 +9,7 @@ import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { z } from 'zod';
 import { type GatewayClient, gatewayFor } from '../../calls/gateway-client.ts';
-import { addTargetOptions, type TargetOptions } from '../../calls/target.ts';
+import { addTargetOptions, type JsonOptions } from '../../calls/target.ts';
 import { CommandError } from '../../command-error.ts';
 import type { Context } from '../../context.ts';
 import { exitCodes } from '../../exit-codes.ts';
@@ -19,7 +19,7 @@ import { addHeader } from '../../terminal/header-option.ts';
 import { printableJson, printableLine } from '../../terminal/printable.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';
 
-interface PublishOptions extends TargetOptions {
+interface PublishOptions extends JsonOptions {
   readonly contentType?: string;
   readonly key?: string;
   readonly header: Readonly<Record<string, string>>;
@@ -28,7 +28,6 @@ interface PublishOptions extends TargetOptions {
   readonly acks?: number;
   readonly timeout?: number;
   readonly receipt?: string;
-  readonly json?: boolean;
 }
 
 const publishedSchema = z.object({

@@ -3,17 +3,13 @@ import { topicPathSegment } from '@grapevine/shared/contracts/messages/topic-nam
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { gatewayFor } from '../../calls/gateway-client.ts';
-import { addTargetOptions, type TargetOptions } from '../../calls/target.ts';
+import { addTargetOptions, type JsonOptions, type TargetOptions } from '../../calls/target.ts';
 import type { Context } from '../../context.ts';
 import { exitCodes } from '../../exit-codes.ts';
 import { readBody, readDocument } from '../../files/read-document.ts';
 import { printableJson, printableLine } from '../../terminal/printable.ts';
 import { table } from '../../terminal/table.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';
-
-interface JsonOptions extends TargetOptions {
-  readonly json?: boolean;
-}
 
 interface SetOptions extends JsonOptions {
   readonly force?: boolean;

@@ -3,7 +3,6 @@ import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { gatewayFor } from '../../calls/gateway-client.ts';
-import type { TargetOptions } from '../../calls/target.ts';
 import { CommandError } from '../../command-error.ts';
 import type { Context } from '../../context.ts';
 import { exitCodes } from '../../exit-codes.ts';
@@ -11,12 +10,7 @@ import { printableJson, printableLine } from '../../terminal/printable.ts';
 import { table } from '../../terminal/table.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';
 import { addSelection, clearSelection, type SelectionOptions, selectsSeveral } from './clear-letters.ts';
-import { groupCommand, groupSchema, pathOf, requireGroupOrRoute } from './group.ts';
-
-interface DeadOptions extends TargetOptions {
-  readonly limit?: number;
-  readonly json?: boolean;
-}
+import { groupCommand, groupSchema, type ListOptions, pathOf, requireGroupOrRoute } from './group.ts';
 
 const letterSchema = z.looseObject({
   id: z.string(),
@@ -42,7 +36,7 @@ export function addDead(queue: Command, context: Context): void {
     .option('--limit <count>', 'most messages to show (default: 20)', wholeNumber(1, limits.pageSize))
     .option('--json', 'print [{"id", "reason", "attempts", "body", …}, …]')
     .addHelpText('after', '\nExample:\n  grapevine queue dead invoices');
-  command.action(async (group: string, options: DeadOptions) => {
+  command.action(async (group: string, options: ListOptions) => {
     const client = await gatewayFor(context, options);
     const query = options.limit === undefined ? '' : `?limit=${options.limit}`;
     const { items } = await client.get(pageSchema, `${pathOf(group)}/dead-letters${query}`);

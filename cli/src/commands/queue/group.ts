@@ -5,7 +5,12 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import type { GatewayClient } from '../../calls/gateway-client.ts';
+import type { JsonOptions } from '../../calls/target.ts';
 import { CommandError } from '../../command-error.ts';
+
+export interface ListOptions extends JsonOptions {
+  readonly limit?: number;
+}
 
 /** The names of groups that fit into an error message. */
 const maxShownNames = 20;

@@ -2,21 +2,13 @@ import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { type GatewayClient, gatewayFor } from '../../calls/gateway-client.ts';
-import type { TargetOptions } from '../../calls/target.ts';
+import type { JsonOptions } from '../../calls/target.ts';
 import type { Context } from '../../context.ts';
 import { printableJson } from '../../terminal/printable.ts';
 import { table } from '../../terminal/table.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';
-import { allGroups, groupCommand, groupSchema, pathOf, requireGroup } from './group.ts';
+import { allGroups, groupCommand, groupSchema, type ListOptions, pathOf, requireGroup } from './group.ts';
 import { settingsOf } from './setting-options.ts';
-
-interface JsonOptions extends TargetOptions {
-  readonly json?: boolean;
-}
-
-interface ShowOptions extends JsonOptions {
-  readonly limit?: number;
-}
 
 const reportSchema = groupSchema.extend({
   unsettled: z.array(
@@ -83,7 +75,7 @@ Examples:
   grapevine queue show invoices
   grapevine queue show invoices --limit 100 --json | jq '.unsettled[] | select(.why == "retry") | .reason'`,
     );
-  command.action(async (group: string, options: ShowOptions) => {
+  command.action(async (group: string, options: ListOptions) => {
     const client = await gatewayFor(context, options);
     const query = options.limit === undefined ? '' : `?limit=${options.limit}`;
     const report = await client.get(reportSchema, `${pathOf(group)}${query}`);

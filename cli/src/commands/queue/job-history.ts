@@ -2,21 +2,13 @@ import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { gatewayFor } from '../../calls/gateway-client.ts';
-import type { TargetOptions } from '../../calls/target.ts';
+import type { JsonOptions } from '../../calls/target.ts';
 import type { Context } from '../../context.ts';
 import { messageId } from '../../terminal/message-id.ts';
 import { printableBlock, printableJson } from '../../terminal/printable.ts';
 import { table } from '../../terminal/table.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';
-import { groupCommand, requireGroup } from './group.ts';
-
-interface StacksOptions extends TargetOptions {
-  readonly json?: boolean;
-}
-
-interface FinishedOptions extends StacksOptions {
-  readonly limit?: number;
-}
+import { groupCommand, type ListOptions, requireGroup } from './group.ts';
 
 const attemptsQuery = `query ($group: String!, $id: ID!) {
   attempts: failedAttempts(group: $group, id: $id) { attempt failedAt worker reason stack }
@@ -56,7 +48,7 @@ export function addStacks(queue: Command, context: Context): void {
 Example:
   grapevine queue stacks invoices "$(grapevine queue dead invoices --json | jq -r '.[0].originalId')"`,
     );
-  command.action(async (group: string, id: string, options: StacksOptions) => {
+  command.action(async (group: string, id: string, options: JsonOptions) => {
     const client = await gatewayFor(context, options);
     const { attempts } = await client.graphql(attemptsSchema, attemptsQuery, { group, id });
     if (options.json === true) return void context.stdout.write(`${printableJson(attempts)}\n`);
@@ -77,7 +69,7 @@ export function addFinished(queue: Command, context: Context): void {
     .option('--limit <count>', 'most jobs to show (default: 20)', wholeNumber(1, limits.pageSize))
     .option('--json', 'print [{"id", "state", "attempts", "finishedAt", "reason", "resultStart"}, …]')
     .addHelpText('after', '\nExample:\n  grapevine queue finished reports');
-  command.action(async (group: string, { limit = limits.defaultPageSize, ...options }: FinishedOptions) => {
+  command.action(async (group: string, { limit = limits.defaultPageSize, ...options }: ListOptions) => {
     const client = await gatewayFor(context, options);
     const jobs: z.infer<typeof finishedJobSchema>[] = [];
     let after: string | null = null;

@@ -5,16 +5,15 @@ import { keepResultHeader } from '@grapevine/shared/contracts/queues/queue-heade
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { type GatewayClient, gatewayFor } from '../../calls/gateway-client.ts';
-import type { TargetOptions } from '../../calls/target.ts';
+import type { JsonOptions } from '../../calls/target.ts';
 import { CommandError } from '../../command-error.ts';
 import type { Context } from '../../context.ts';
 import { readBody } from '../../files/read-document.ts';
 import { printable, printableJson } from '../../terminal/printable.ts';
 import { groupCommand, pathOf } from './group.ts';
 
-interface JobOptions extends TargetOptions {
+interface JobOptions extends JsonOptions {
   readonly wait?: boolean;
-  readonly json?: boolean;
 }
 
 interface AddOptions extends JobOptions {

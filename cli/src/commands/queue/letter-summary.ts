@@ -1,15 +1,11 @@
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { type GatewayClient, gatewayFor } from '../../calls/gateway-client.ts';
-import type { TargetOptions } from '../../calls/target.ts';
+import type { JsonOptions } from '../../calls/target.ts';
 import type { Context } from '../../context.ts';
 import { printableJson, printableLine } from '../../terminal/printable.ts';
 import { table } from '../../terminal/table.ts';
 import { groupCommand, requireGroupOrRoute } from './group.ts';
-
-interface ReasonsOptions extends TargetOptions {
-  readonly json?: boolean;
-}
 
 const summaryQuery = `query ($group: String!) { summary: deadLetterSummary(group: $group) {
   count complete snapshot reasons { pattern count firstFailedAt lastFailedAt example exampleJobId }
@@ -43,7 +39,7 @@ In a reason, # stands for an id or a number. \`queue redrive\` and \`queue disca
 Example:
   grapevine queue reasons invoices`,
     );
-  command.action(async (group: string, options: ReasonsOptions) => {
+  command.action(async (group: string, options: JsonOptions) => {
     const client = await gatewayFor(context, options);
     const summary = await readSummary(client, group);
     if (options.json === true) return void context.stdout.write(`${printableJson(summary)}\n`);

@@ -6,7 +6,7 @@ import type { Problem } from '@grapevine/shared/health/problem.ts';
 import { isInStep } from '@grapevine/shared/verifier/agreement/finding.ts';
 import type { Command } from 'commander';
 import { gatewayFor } from '../../calls/gateway-client.ts';
-import { addTargetOptions, type TargetOptions } from '../../calls/target.ts';
+import { addTargetOptions, type JsonOptions } from '../../calls/target.ts';
 import { CommandError } from '../../command-error.ts';
 import { type Context, type Output, stopSignal } from '../../context.ts';
 import { exitCodes, type SetExitCode } from '../../exit-codes.ts';
@@ -18,8 +18,7 @@ import { headline } from './status-headline.ts';
 import { fetchStatus, type Status, senderOf } from './status-report.ts';
 import { type Snapshot, type TakeSnapshot, unreachable, watch } from './status-watch.ts';
 
-interface StatusOptions extends TargetOptions {
-  readonly json?: boolean;
+interface StatusOptions extends JsonOptions {
   readonly disk?: boolean;
   readonly check?: boolean;
   /** Seconds between two requests; true for the default. */

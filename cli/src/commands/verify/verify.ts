@@ -6,7 +6,7 @@ import type { AuditState } from '@grapevine/shared/verifier/audit/report.ts';
 import { type Expectations, verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
 import type { Command } from 'commander';
 import { type GatewayClient, gatewayFor } from '../../calls/gateway-client.ts';
-import { addTargetOptions, type TargetOptions } from '../../calls/target.ts';
+import { addTargetOptions, type JsonOptions } from '../../calls/target.ts';
 import { CommandError } from '../../command-error.ts';
 import type { Context } from '../../context.ts';
 import { exitCodes, type SetExitCode } from '../../exit-codes.ts';
@@ -17,12 +17,11 @@ import { printableJson } from '../../terminal/printable.ts';
 import { readState } from '../audit/audit-files.ts';
 import { describeResult, jsonOf } from './describe-result.ts';
 
-interface VerifyOptions extends TargetOptions {
+interface VerifyOptions extends JsonOptions {
   readonly state?: string;
   readonly origin?: readonly string[];
   readonly receipt?: string;
   readonly save?: string;
-  readonly json?: boolean;
 }
 
 export function addVerify(program: Command, context: Context, setExitCode: SetExitCode): void {
