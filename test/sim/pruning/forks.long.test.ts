@@ -1,6 +1,7 @@
 /** Retention and pruning work on both branches of a fork, also on the one that is given up later. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { topicsByRule as topics } from '../retention.ts';
 import { Scenario, shapeOf, shows } from '../scripted/scenario.ts';
 
@@ -258,20 +259,28 @@ test('a branch inside a gap stays until the disk has room to set it aside', asyn
   scenario.requireSteady();
 });
 
-test('a branch inside a gap stays if its bodies are only in the archive', async () => {
-  const scenario = await Scenario.start();
-  const [a] = scenario.nodes;
-  a.rules = { archiveAfterSeconds: 1, forgetAfterMs: 5_000 };
-  const id = await forkInsideGap(scenario, 7, async () => {
-    const ids = [];
-    for (let i = 0; i < 6; i++) ids.push(await scenario.publish(a, topics.kept, 'x'.repeat(300), undefined, 100));
-    await scenario.run(40_000);
-    assert.equal(a.node.views.message(ids[1]).entry.body, undefined);
-    return ids[1];
+for (const { hundreds, isDamaged } of [{ hundreds: 6 }, { hundreds: 3, isDamaged: true }]) {
+  const damage = isDamaged ? ', and the segment that names their object is damaged' : '';
+  test(`a branch inside a gap stays if its bodies are only in the archive${damage}`, async () => {
+    const scenario = await Scenario.start();
+    const [a] = scenario.nodes;
+    a.rules = { archiveAfterSeconds: 1, forgetAfterMs: 5_000 };
+    const id = await forkInsideGap(scenario, 7, async () => {
+      const ids = [];
+      while (ids.length < hundreds) ids.push(await scenario.publish(a, topics.kept, 'x'.repeat(300), undefined, 100));
+      await scenario.run(40_000);
+      const [, id] = ids;
+      assert.equal(a.node.views.message(id).entry.body, undefined);
+      if (isDamaged) {
+        a.flip(a.origin, a.segments(a.origin).at(-1), 0);
+        await scenario.run(10_000);
+      }
+      return id;
+    });
+    assert.ok(shows(a, id));
+    assert.equal(a.node.comparison.report().leftovers.needsDecision, true);
   });
-  assert.ok(shows(a, id));
-  assert.equal(a.node.comparison.report().leftovers.needsDecision, true);
-});
+}
 
 test('a message returns that a branch inside a gap had displaced', async () => {
   const scenario = await Scenario.start({ maxBytes: 1_300 });
@@ -284,3 +293,44 @@ test('a message returns that a branch inside a gap had displaced', async () => {
   });
   assert.deepEqual(shownAt(scenario, id), everywhere);
 });
+
+for (const [length, count] of [
+  ['longer', 7],
+  ['as long', 1],
+]) {
+  test(`votes from a branch that is ${length} erase nothing before the fork is found`, async (t) => {
+    const scenario = await Scenario.start();
+    const [a, b, c] = scenario.nodes;
+    const { origin } = a;
+    await publish(scenario, a, lasting, lasting);
+    const restores = new Map([a, b].map((host) => [host, host.snapshot()]));
+    const id = await publish(scenario, a, lasting);
+    // The third node misses a pruned entry, and begins a comparison in which nobody votes.
+    const restore = c.copyFolder();
+    await scenario.publishExpiring(b, 1);
+    await scenario.erase(b, await publish(scenario, b, lasting));
+    await scenario.run();
+    for (const { node } of [a, b]) t.mock.method(node.comparison, 'holdings', refuse);
+    await scenario.restart(c, restore);
+    await scenario.run();
+    assert.equal(c.node.comparison.isReconciled, false);
+
+    const reconnect = scenario.cutOff([c]);
+    for (const host of [a, b]) host.kill();
+    for (const [host, restore] of restores) await scenario.restart(host, restore);
+    await scenario.forget(c);
+    await scenario.publishExpiring(a, count);
+    await scenario.publishExpiring(b, 3);
+    await scenario.run();
+    assert.equal(shapeOf(b, origin), `message, gap ${count}`);
+    fill(c);
+    for (const host of [a, b]) host.alter = (message) => ({ ...message, pieces: [] });
+    reconnect();
+    await scenario.run(40_000);
+    assert.ok(shows(c, id));
+  });
+}
+
+function refuse() {
+  throw new GrapevineError('UNAVAILABLE', 'The node is busy.');
+}

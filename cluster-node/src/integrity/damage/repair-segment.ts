@@ -13,6 +13,7 @@ import { hasEverPruned } from '../../storage/erasure-notes/kept-since.ts';
 import { noteMissed, noteRepaired } from '../../storage/erasure-notes/missed-entries.ts';
 import { noteHoles } from '../../storage/erasure-notes/unchecked-holes.ts';
 import { postpone } from '../../storage/lifecycle/retention/progress.ts';
+import { archivedNamedBy } from '../../storage/store/archive-blocks.ts';
 import { lacksBodies, withRecords } from '../../storage/store/archived-segment.ts';
 import type { Batch } from '../../storage/store/batch.ts';
 import { damaged, readStored, unlessDamaged } from '../../storage/store/damage.ts';
@@ -128,6 +129,8 @@ function repairWithGap(batch: Batch, indexes: Indexes, checks: LogChecks, stretc
   }
   const head = copy.head.size <= endSeq ? copy.head : headAfter(batch, stretch);
   const gap = provenGap(batch, checks, firstSeq, head);
+  const archived = archivedNamedBy(batch, { origin, firstSeq, endSeq: head.size }, copy);
+  if (archived.length > 0) throw refused(stretch, 'it is a gap over messages that this node has in the archive');
   // The order matters: `forgetErased` has to read the stored gap, and the ids that `settleGap` removes from the tree.
   replaceSegments(batch, { kind: 'repair', after: gap });
   forgetErased(batch, indexes, gap);

@@ -7,11 +7,13 @@
  */
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
-import { entryLength, isGap, maxSharedRecordBytes, type Segment } from '../../log/segment.ts';
+import { entryLength, type Gap, isGap, maxSharedRecordBytes, type Segment } from '../../log/segment.ts';
+import { lacksBodies } from './archived-segment.ts';
 import { unlessDamaged } from './damage.ts';
 import { sizeOf } from './head-record.ts';
 import type { KeyValueReader } from './key-value.ts';
 import { seqKey, seqOfKey } from './keys.ts';
+import type { Stretch } from './quarantine.ts';
 import { decodeStoredSegment, gapAt, segmentAt, treeOf } from './stored-log.ts';
 
 export const blockEntries = 256;
@@ -90,6 +92,15 @@ export function blockName(reader: KeyValueReader, origin: string, start: number)
   // Segments have at most as many entries as a block, so the one with its last entry starts in it.
   const last = segmentAt(reader, origin, start + blockEntries - 1);
   return last === undefined || isGap(last) ? undefined : blockNameOf(last);
+}
+
+/** Where those segments inside a peer's gap start whose archived bodies cannot be found once `stretch` is pruned. */
+export function archivedNamedBy(reader: KeyValueReader, stretch: Stretch, gap: Gap): number[] {
+  const { origin, firstSeq, endSeq } = stretch;
+  const start = blockStart(firstSeq);
+  if (endSeq < start + blockEntries || gapAt(reader, origin, start + blockEntries - 1) !== undefined) return [];
+  const earlier = { from: seqKey(origin, Math.max(start, gap.firstSeq)), to: seqKey(origin, firstSeq) };
+  return [...reader.range('segments', earlier)].flatMap(([key, bytes]) => (lacksBodies(bytes) ? seqOfKey(key) : []));
 }
 
 /** The name of the object of the block that ends with this segment. */

@@ -55,6 +55,8 @@ export const holdingsSchema = z.object({
   doubted: stretch.nullable().optional(),
   /** Where it has an open fork, if it has one. Release 0.5.0 does not say. */
   fork: z.enum(['this-log', 'other-log']).optional(),
+  /** Its roots at `endSeq` and at the end of its log, which tell its branch. Release 0.5.0 does not say. */
+  roots: z.array(z.object({ size: seq, root: z.string() })).optional(),
   /** Entries that it has pruned, or erased on request. */
   final: z.array(stretch),
 });

@@ -4,9 +4,11 @@ import { nodeHeadVerifier } from '../../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
 import { archivingNode } from '../../archive/archiving-node.fixture.ts';
 import { MemoryArchive } from '../../archive/memory-archive.fixture.ts';
-import { gapAt } from '../../store/stored-log.ts';
+import { gapAt, segmentAt, treeOf } from '../../store/stored-log.ts';
 import { provenGap } from '../../views/stored-gaps.ts';
+import { applyRemovals, removableBodies, removalOf } from '../retention/body-remover.ts';
 import { RetentionRules } from '../retention/rules.ts';
+import { noWork } from '../retention/unfinished-work.ts';
 import { Leftovers } from './leftovers.ts';
 import { OpenCases } from './open-cases.ts';
 import { pruneOvertakenEnd } from './overtaken-log.ts';
@@ -33,7 +35,7 @@ async function overtakenNode(settings = {}, knowsErasures = true) {
   const parts = { store: log, archive, checks, leftovers, members: { newRollCall: () => ({ poll }) } };
   const gap = provenGap(log.flushed, checks, 256, segments.at(-1).segment.head);
   const prune = () => pruneOvertakenEnd(parts, gap, new OpenCases(), new AbortController().signal);
-  return { ...node, archive, texts, prune };
+  return { ...node, archive, texts, prune, leftovers };
 }
 
 test('what a node has stored before it knew that it was overtaken leaves the archive, even after an outage', async () => {
@@ -80,3 +82,24 @@ test('messages whose bodies are only in the archive hold up the log while the ar
   await prune();
   assert.equal(gapAt(log.flushed, own.id, 256).head.size, own.size);
 });
+
+for (const moment of ['before', 'after']) {
+  test(`bodies are not lost whose removal from the disk ends just ${moment} the end of their block is pruned`, async (t) => {
+    const { log, own, prune, leftovers } = await overtakenNode({}, false);
+    const segment = segmentAt(log.flushed, own.id, 256);
+    const seqs = removableBodies(segment, noWork);
+    const removal = removalOf(segment, seqs, segment, treeOf(log.flushed, own.id), nodeTreeHash);
+    const maintain = log.maintain.bind(log);
+    t.mock.method(log, 'maintain', async (change) => {
+      const result = await maintain(change);
+      if (moment === 'before' || gapAt(log.flushed, own.id, 511))
+        await maintain((batch) => applyRemovals(batch, [removal]));
+      return result;
+    });
+    const saving = t.mock.method(leftovers, 'saveAll').mock;
+    await prune();
+    const saved = saving.calls.flatMap((call) => call.arguments[0]).length;
+    if (moment === 'before') assert.deepEqual(segmentAt(log.flushed, own.id, 256).bytes, removal.after.bytes);
+    assert.equal(saved, own.size - (moment === 'before' ? 456 : 256));
+  });
+}

@@ -13,11 +13,11 @@ import { type Gap, isAllErased, isGap, type Segment } from '../../../log/segment
 import type { Archive } from '../../archive/archive.ts';
 import { decodeObject, erasedIn, hasKind } from '../../archive/objects.ts';
 import { notePruned } from '../../erasure-notes/archived-remains.ts';
-import { blockStart, objectsOf } from '../../store/archive-blocks.ts';
+import { archivedNamedBy, blockStart, objectsOf } from '../../store/archive-blocks.ts';
 import { sizeOf } from '../../store/head-record.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import type { LogStore } from '../../store/log-store.ts';
-import { isQuarantined, type Stretch } from '../../store/quarantine.ts';
+import { isQuarantined, quarantinedAt, type Stretch } from '../../store/quarantine.ts';
 import { entriesLeftIn, type LogChecks, segmentAt, treeOf } from '../../store/stored-log.ts';
 import { isComplete } from '../../views/stored-entry.ts';
 import { pruneSegments } from '../../views/stored-gaps.ts';
@@ -56,7 +56,13 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCas
   const votes = poll.votesOn(size).map((vote): Vote => ({ ...vote, isCurrent: true, hasCompared: true, fork: 'none' }));
   while (!stop.aborted && sizeOf(store.flushed, origin) === size) {
     const segments = lastSegments(store.flushed, { origin, firstSeq: from, endSeq: size });
+    const step = { origin, firstSeq: segments[0]?.firstSeq ?? size, endSeq: size };
+    const damaged = step.firstSeq > from ? quarantinedAt(store.flushed, origin, step.firstSeq - 1) : undefined;
+    // The repair refuses to prune this damage, so only an operator can help.
+    if (damaged && archivedNamedBy(store.flushed, damaged, gap).length > 0)
+      return openCases.addMessages(votes, 1, true);
     if (segments.length <= 1 && segments.every(isGap)) return;
+    const archived = archivedNamedBy(store.flushed, step, gap);
     const left = segments.map(leftIn);
     const kept = left.flatMap((one) => leftovers.keptAmong(one));
     const lasting = kept.filter(({ entry }) => !leftovers.endsKey(entry)).length;
@@ -66,8 +72,10 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCas
     if (!isSaved) return openCases.addMessages(votes, Math.max(1, kept.length), true);
     await leftovers.erase(left, kept);
     await store.maintain((batch) => {
-      const erased = lastSegments(batch, { origin, firstSeq: segments[0]?.firstSeq ?? from, endSeq: size });
+      const erased = lastSegments(batch, step);
       if (erased.length === 0 || !erased.every(isAllErased)) return;
+      // Bodies that have left the disk meanwhile need another check of the archive.
+      if (archivedNamedBy(batch, step, gap).some((seq) => !archived.includes(seq))) return;
       // This node may have archived these segments before it saw the gap. It notes their objects for later removal, so
       // that the log need not wait until the archive is clean.
       for (const segment of erased) notePruned(batch, segment);

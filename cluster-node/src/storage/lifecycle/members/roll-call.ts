@@ -95,10 +95,12 @@ export class RollCall {
   }
 
   /** Takes the roll, and asks the members which entries of a log they have, from entry `from` on. */
-  async poll(origin: string, from: number): Promise<Poll> {
+  async poll(origin: string, from: number, isSameBranch = (_: Holdings) => true): Promise<Poll> {
     const responses = await askEach(await this.take(), async (status) => {
       const responds = status.response === 'same-rules' || status.response === 'other-rules';
       const holdings = responds ? await this.#call(status.name, (peer) => peer.holdings(origin, from)) : undefined;
+      // Gossip can take some rounds to find a fork, and never finds one that a gap hides.
+      if (holdings !== undefined && !isSameBranch(holdings)) holdings.fork = 'this-log';
       const { name, response, isReconciled, hasCompared, common } = status;
       const [hasSameRules, isCurrent] = [response === 'same-rules', common !== undefined];
       return { name, hasSameRules, isReconciled, hasCompared, isCurrent, holdings };

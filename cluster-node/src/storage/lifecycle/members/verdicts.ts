@@ -18,7 +18,7 @@ export interface Vote {
   readonly isFinal: boolean;
   /** For a hole: whether the member says that the hole is not among its doubted ones. It may still be unchecked. */
   readonly isUndoubted: boolean;
-  /** Where it has an open fork. Its hole may then be in another branch, or made in favour of that branch. */
+  /** Where it has or may have a fork. Its hole may then be in another branch, or made in favour of that branch. */
   readonly fork: 'this-log' | 'other-log' | 'none';
   readonly hasSameRules: boolean;
   /** False while it may keep messages whose erasure it has missed. */

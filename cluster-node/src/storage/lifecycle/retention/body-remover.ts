@@ -5,6 +5,7 @@ import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import { withoutBody } from '../../../log/archived-record.ts';
 import type { Segment, SegmentRecord } from '../../../log/segment.ts';
 import { shortenSegment } from '../../erasure-notes/loose-blocks.ts';
+import { objectNameOf } from '../../store/archive-blocks.ts';
 import { archivedRecordBytes, withRecords } from '../../store/archived-segment.ts';
 import type { Batch } from '../../store/batch.ts';
 import { seqKey } from '../../store/keys.ts';
@@ -60,13 +61,15 @@ export function removalOf(
 }
 
 /**
- * Applies the removals whose segments have not changed since `removalOf`. Returns the number of bytes that this saved.
+ * Applies the removals whose segments have not changed since `removalOf`, and whose objects can still be found. Returns
+ * the number of bytes that this saved. Throws `DataDamage`.
  */
 export function applyRemovals(batch: Batch, removals: readonly Rewrite[]): number {
   let saved = 0;
   for (const { before, after } of removals) {
     const stored = batch.get('segments', seqKey(before.origin, before.firstSeq));
     if (stored === undefined || Buffer.compare(stored, before.bytes) !== 0) continue;
+    if (objectNameOf(batch, before) === undefined) continue;
     shortenSegment(batch, { kind: 'archive', before, after });
     saved += before.bytes.length - after.bytes.length;
   }
