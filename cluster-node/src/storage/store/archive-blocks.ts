@@ -94,7 +94,7 @@ export function blockName(reader: KeyValueReader, origin: string, start: number)
   return last === undefined || isGap(last) ? undefined : blockNameOf(last);
 }
 
-/** Where those segments inside a peer's gap start whose archived bodies cannot be found once `stretch` is pruned. */
+/** The starts of the segments in a peer's gap whose archived bodies may not be found once `stretch` is pruned. */
 export function archivedNamedBy(reader: KeyValueReader, stretch: Stretch, gap: Gap): number[] {
   const { origin, firstSeq, endSeq } = stretch;
   const start = blockStart(firstSeq);

@@ -57,11 +57,12 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCas
   while (!stop.aborted && sizeOf(store.flushed, origin) === size) {
     const segments = lastSegments(store.flushed, { origin, firstSeq: from, endSeq: size });
     const step = { origin, firstSeq: segments[0]?.firstSeq ?? size, endSeq: size };
-    const damaged = step.firstSeq > from ? quarantinedAt(store.flushed, origin, step.firstSeq - 1) : undefined;
-    // The repair refuses to prune this damage, so only an operator can help.
-    if (damaged && archivedNamedBy(store.flushed, damaged, gap).length > 0)
-      return openCases.addMessages(votes, 1, true);
-    if (segments.length <= 1 && segments.every(isGap)) return;
+    if (segments.length <= 1 && segments.every(isGap)) {
+      const damaged = step.firstSeq > from ? quarantinedAt(store.flushed, origin, step.firstSeq - 1) : undefined;
+      // The repair refuses to prune such damage, so only an operator can help.
+      if (damaged && archivedNamedBy(store.flushed, damaged, gap).length > 0) openCases.addMessages(votes, 1, true);
+      return;
+    }
     const archived = archivedNamedBy(store.flushed, step, gap);
     const left = segments.map(leftIn);
     const kept = left.flatMap((one) => leftovers.keptAmong(one));
