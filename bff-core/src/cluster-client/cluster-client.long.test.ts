@@ -5,12 +5,13 @@ import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
+import { NodeFailure } from '@grapevine/shared/node-calls/node-failure.ts';
 import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { pause } from '@grapevine/shared/resilience/pause.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { startFrontedCluster } from '@grapevine/test/fixtures/nodes/fronted-cluster.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { ada, clientFor, startClient, startScriptedNode } from './cluster-client.fixture.ts';
+import { ada, clientFor, clientInMemory, startClient, startScriptedNode } from './cluster-client.fixture.ts';
 import type { ClusterClient } from './cluster-client.ts';
 
 const author = (i: number) => ({ identity: { ...ada.identity, subject: `author ${i}` } });
@@ -440,10 +441,20 @@ test('a short deadline of the caller does not count against the node', async () 
 test('a read that meets a hung node still has time for another one', async () => {
   await using under = await startClient(1);
   await using hanging = await startScriptedNode(() => undefined, under.cluster.seeds);
-  const client = clientFor([hanging.url], 400);
+  const client = clientFor([hanging.url]);
   for (let i = 0; i < 6; i++) await client.call(ada, 'listTopics', { limit: 1 });
   assert.ok(hanging.asked.length > 0, 'the hanging node was tried');
   await client.stop();
+});
+
+test('a read that meets a hung node keeps half of its time for another one', async (t) => {
+  const { client, clock, sent } = clientInMemory(t, 2, ({ node, timeoutMs }) => {
+    if (node !== sent[0].node) return none;
+    clock.advance(timeoutMs);
+    return new NodeFailure('timeout', 'it hangs');
+  });
+  for (let i = 0; i < 6; i++) assert.deepEqual(await client.call(ada, 'listTopics', { limit: 1 }), none);
+  assert.deepEqual([sent[0].timeoutMs, sent[1].timeoutMs], [5_000, 5_000]);
 });
 
 test('a publish with an unknown outcome is retried only with idempotency keys', async () => {

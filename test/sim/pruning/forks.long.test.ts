@@ -259,9 +259,13 @@ test('a branch inside a gap stays until the disk has room to set it aside', asyn
   scenario.requireSteady();
 });
 
-for (const { hundreds, isDamaged } of [{ hundreds: 6 }, { hundreds: 4, isDamaged: true }]) {
+for (const { hundreds, isDamaged } of [
+  { hundreds: 6 },
+  { hundreds: 3, isDamaged: true },
+  { hundreds: 4, isDamaged: true },
+]) {
   const damage = isDamaged ? ', and the segment that names their object is damaged' : '';
-  test(`a branch inside a gap stays if its bodies are only in the archive${damage}`, async () => {
+  test(`a branch of ${hundreds}00 messages inside a gap stays if its bodies are only in the archive${damage}`, async () => {
     const scenario = await Scenario.start();
     const [a] = scenario.nodes;
     a.rules = { archiveAfterSeconds: 1, forgetAfterMs: 5_000 };
@@ -272,13 +276,13 @@ for (const { hundreds, isDamaged } of [{ hundreds: 6 }, { hundreds: 4, isDamaged
       const [, id] = ids;
       assert.equal(a.node.views.message(id).entry.body, undefined);
       if (isDamaged) {
-        a.flip(a.origin, a.segments(a.origin).at(-2), 0);
+        a.flip(a.origin, a.segments(a.origin)[3], 0);
         await scenario.run(10_000);
       }
       return id;
     });
     assert.ok(shows(a, id));
-    if (isDamaged) assert.equal(a.setAside.size, 100);
+    if (isDamaged) assert.equal(a.setAside.size, 100 * (hundreds - 3));
     assert.equal(a.node.comparison.report().leftovers.needsDecision, true);
   });
 }

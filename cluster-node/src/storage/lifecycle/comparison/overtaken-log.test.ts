@@ -99,7 +99,8 @@ for (const moment of ['before', 'after']) {
     const saving = t.mock.method(leftovers, 'saveAll').mock;
     await prune();
     const saved = saving.calls.flatMap((call) => call.arguments[0]).length;
-    if (moment === 'before') assert.equal(segmentAt(log.flushed, own.id, 256).records[0]?.kind, 'archived');
+    if (moment === 'before')
+      assert.ok(Buffer.from(removal.after.bytes).equals(segmentAt(log.flushed, own.id, 256).bytes));
     assert.equal(saved, own.size - (moment === 'before' ? 456 : 256));
   });
 }
