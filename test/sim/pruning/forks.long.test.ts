@@ -310,7 +310,7 @@ for (const [length, count] of [
     await publish(scenario, a, lasting, lasting);
     const restores = new Map([a, b].map((host) => [host, host.snapshot()]));
     const id = await publish(scenario, a, lasting);
-    // The third node misses a pruned entry, and begins a comparison in which nobody votes.
+    // The third node is restored and has to compare its messages. The others refuse to vote, so it cannot finish.
     const restore = c.copyFolder();
     await scenario.publishExpiring(b, 1);
     await scenario.erase(b, await publish(scenario, b, lasting));
