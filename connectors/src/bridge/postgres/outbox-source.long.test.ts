@@ -162,6 +162,27 @@ test('a route deletes what it has published', async () => {
   await route.copies('one', 'two');
 });
 
+for (const [name, begin, end] of [
+  ['an update', "UPDATE $table SET key = 'new' WHERE body = 'two'", "UPDATE $table SET key = 'new'"],
+  ['a migration', 'CREATE INDEX ON $table (key)', 'ALTER TABLE $table ADD note text'],
+]) {
+  test(`deleting gives way to ${name} instead of causing a deadlock, and continues afterwards`, async () => {
+    const { config, table, add } = await addOutbox(server, admin);
+    for (const body of ['one', 'two', 'three']) await add(body);
+    await using source = await open({ ...config, keepSeconds: 0 }, { ...times, waitMs: 0 });
+    source.acknowledge((await source.next())[2]);
+    await first.query(`BEGIN; ${begin.replace('$table', table)}`);
+    let hasRead = false;
+    const read = source.next().finally(() => {
+      hasRead = true;
+    });
+    await until(async () => hasRead || (await admin.query('SELECT FROM pg_locks WHERE NOT granted')).rowCount > 0);
+    await Promise.all([read, first.query(end.replace('$table', table)).finally(() => first.query('COMMIT'))]);
+    await source.next();
+    assert.deepEqual(await bodiesIn(table), ['three']);
+  });
+}
+
 test('a table that is emptied, or replaced by its dump, continues, and nothing is stored twice', async () => {
   const { config, table, add } = await addOutbox(server, admin);
   await using route = startRoute(config);

@@ -73,14 +73,15 @@ export class OutboxTable {
    * there may be more.
    */
   async deleteBefore(anchors: Anchors, keepSeconds: number): Promise<boolean> {
-    const deleted = await this.#connection.query(
+    // SKIP LOCKED would need the privilege to update.
+    const deleted = await this.#connection.changeUnlessLocked(
+      this.name,
       `DELETE FROM ${this.name} old USING ${anchorsTable}
        WHERE old.id = ANY (ARRAY(SELECT id FROM ${this.name} ORDER BY id LIMIT ${maxDeleted}))
          AND old.server = anchor.server AND (old.turn, old.id) < (anchor.turn, anchor.id) AND old.id <= anchor."maxId"
-         AND old.turn >= ${firstTurn} AND old.created_at < now() - make_interval(secs => $2) AND ${hasAnchor(this.name)}
-       RETURNING old.id`,
+         AND old.turn >= ${firstTurn} AND old.created_at < now() - make_interval(secs => $2) AND ${hasAnchor(this.name)}`,
       [JSON.stringify(anchors), keepSeconds],
     );
-    return deleted.length > 0;
+    return deleted > 0;
   }
 }

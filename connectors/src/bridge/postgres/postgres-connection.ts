@@ -5,6 +5,7 @@ import { readClientCertificates } from '@grapevine/shared/run-service/client-cer
 import pg from 'pg';
 
 const defaultPort = 5_432;
+const lockNotAvailable = '55P03';
 
 type TransactionMode = 'REPEATABLE READ, READ ONLY' | 'READ COMMITTED';
 
@@ -53,6 +54,19 @@ export class PostgresConnection {
   async query<Row extends object>(text: string, values: readonly unknown[] = []): Promise<Row[]> {
     const { rows } = await this.#client.query<Row>(text, [...values]).catch((error: Error) => this.#fail(error));
     return rows;
+  }
+
+  /**
+   * Runs the only statement of a transaction, and returns how many rows it has changed. If it meets a lock, it changes
+   * none: waiting could cause a deadlock, for which PostgreSQL may abort the application's transaction.
+   */
+  async changeUnlessLocked(table: string, text: string, values: readonly unknown[]): Promise<number> {
+    try {
+      await this.#client.query(`SET LOCAL lock_timeout = '10ms'; LOCK TABLE ${table} IN ROW EXCLUSIVE MODE NOWAIT`);
+      return (await this.#client.query(text, [...values])).rowCount ?? 0;
+    } catch (error) {
+      return error instanceof pg.DatabaseError && error.code === lockNotAvailable ? 0 : this.#fail(error as Error);
+    }
   }
 
   /**
