@@ -105,11 +105,7 @@ function countCost(planned: PlannedOperation, variable: (name: string) => unknow
 
 /** Returns the root fields of an operation, including those in fragments. */
 export function rootFieldsOf(planned: PlannedOperation): readonly GraphQLField<unknown, unknown>[] {
-  const before = knownRootFields.get(planned.operation);
-  if (before !== undefined) return before;
-  const fields = collectRootFields(planned);
-  knownRootFields.set(planned.operation, fields);
-  return fields;
+  return knownRootFields.getOrInsertComputed(planned.operation, () => collectRootFields(planned));
 }
 
 function collectRootFields(planned: PlannedOperation): readonly GraphQLField<unknown, unknown>[] {

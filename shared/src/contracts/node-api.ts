@@ -117,7 +117,6 @@ export const consistencyResponseSchema = z.object({
   to: sizeSchema,
   path: z.array(hashSchema),
 });
-export type ConsistencyResponse = z.infer<typeof consistencyResponseSchema>;
 
 export const subtreeResponseSchema = z.object({
   origin: originSchema,

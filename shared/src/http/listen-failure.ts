@@ -1,11 +1,12 @@
 import { GrapevineError } from '../errors/grapevine-error.ts';
 
 export interface ListenAddress {
-  /** What error messages call the listener, such as `gateway` or `node-1 gossip`. */
+  /** What error messages and metrics call the listener, such as `gateway` or `node-1 gossip`. */
   readonly name: string;
   readonly host: string;
+  /** 0 picks a free port. */
   readonly port: number;
-  /** The option or flag that changes the port. */
+  /** The option or flag that changes the port; the error for a port in use names it. */
   readonly portFlag: string;
 }
 

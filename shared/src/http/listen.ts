@@ -4,16 +4,9 @@ import { setImmediate as eventLoopRound } from 'node:timers/promises';
 import { Server as TlsServer } from 'node:tls';
 import type { Stoppable } from '../process/lifecycle.ts';
 import { supportHalfClose } from './half-close.ts';
-import { listenFailure } from './listen-failure.ts';
+import { type ListenAddress, listenFailure } from './listen-failure.ts';
 
-export interface ListenOptions {
-  /** What error messages and metrics call the listener, such as `gateway` or `node-1 HTTP`. */
-  readonly name: string;
-  readonly host: string;
-  /** 0 picks a free port. */
-  readonly port: number;
-  /** The option or flag that changes the port; the error for a port in use names it. */
-  readonly portFlag: string;
+export interface ListenOptions extends ListenAddress {
   /**
    * Whether several processes listen on the port and the kernel distributes connections among them (`SO_REUSEPORT`).
    */

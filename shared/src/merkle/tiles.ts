@@ -66,7 +66,7 @@ export class TileReader implements NodeReader {
     const { group, tile, offset } = locate(level, index);
     const bytes = this.#tile(group, tile);
     const end = (offset + 1) * hashLength;
-    if (bytes === undefined || bytes.length < end || !isTileLength(bytes.length)) {
+    if (bytes === undefined || bytes.length < end || !tileLengths.has(bytes.length)) {
       throw new DecodeError(
         `Tile ${group}/${tile}: expected ${end} bytes or more, found ${bytes?.length ?? 'no tile'} (node ${level}/${index}).`,
       );
@@ -220,10 +220,6 @@ function offsetOf(local: number, place: number): number {
 
 const hashesByLeaves = Array.from({ length: tileWidth + 1 }, (_, leaves) => hashesInTile(leaves));
 const tileLengths = new Set(hashesByLeaves.map((hashes) => hashes * hashLength));
-
-function isTileLength(length: number): boolean {
-  return tileLengths.has(length);
-}
 
 function keyOf(group: number, tile: number): number {
   return tile * maxGroups + group;

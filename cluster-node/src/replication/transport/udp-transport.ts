@@ -1,21 +1,10 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { lookup as systemLookup } from 'node:dns';
-import { listenFailure } from '@grapevine/shared/http/listen-failure.ts';
+import { type ListenAddress, listenFailure } from '@grapevine/shared/http/listen-failure.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import type { Address } from '../wire/messages.ts';
 import { HostLookup, systemResolve } from './host-lookup.ts';
 import type { DatagramListener, Transport } from './transport.ts';
-
-export interface UdpOptions {
-  /** Name for messages, such as `node-1 UDP`. */
-  readonly name: string;
-  /** IP address or host name to bind to; the address family follows from it (IPv4 for names). */
-  readonly host: string;
-  /** 0 selects a free port. */
-  readonly port: number;
-  /** The flag with which users choose another port. Shown if the port is in use. */
-  readonly portFlag: string;
-}
 
 /** Totals since the socket was opened, for metrics. */
 export interface UdpCounts {
@@ -43,9 +32,9 @@ const wantedBufferBytes = 8 * 1024 * 1024;
 
 /**
  * Binds a UDP socket. Throws `PORT_TAKEN` with the port and the flag, or `CONFIG_INVALID` if this machine cannot listen
- * on the host.
+ * on the host. The address family follows from `host` (IPv4 for names).
  */
-export async function openUdpTransport(options: UdpOptions): Promise<UdpTransport> {
+export async function openUdpTransport(options: ListenAddress): Promise<UdpTransport> {
   const hosts = new HostLookup(systemResolve, systemClock);
   let isBound = false;
   const socket = createSocket({
@@ -135,7 +124,7 @@ export class UdpTransport implements Transport {
   }
 }
 
-async function bind(socket: Socket, options: UdpOptions): Promise<void> {
+async function bind(socket: Socket, options: ListenAddress): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   socket.once('error', reject);
   socket.bind({ address: options.host, port: options.port, exclusive: true }, resolve);

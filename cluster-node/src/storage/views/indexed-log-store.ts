@@ -14,7 +14,7 @@ import { isGap, type Segment, segmentFirstSeq } from '../../log/segment.ts';
 import { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
 import { lacksBodies } from '../store/archived-segment.ts';
 import { Batch } from '../store/batch.ts';
-import { DataDamage, unlessDamaged } from '../store/damage.ts';
+import { type DataDamage, unlessDamaged } from '../store/damage.ts';
 import { readHeads, sizeOf } from '../store/head-record.ts';
 import { Indexes } from '../store/indexes/indexes.ts';
 import type { KeyValueReader, KeyValueStore } from '../store/key-value.ts';
@@ -155,7 +155,7 @@ export class IndexedLogStore implements LogStore {
   segmentsFrom(origin: string, seq: number, maxBytes: number): Uint8Array[] {
     const segments: Uint8Array[] = [];
     let bytes = 0;
-    try {
+    unlessDamaged(() => {
       for (const stored of segmentBytesFrom(this.flushed, origin, seq)) {
         const segment = lacksBodies(stored)
           ? this.#restore(decodeStoredSegment(origin, segmentFirstSeq(stored), stored))
@@ -165,10 +165,7 @@ export class IndexedLogStore implements LogStore {
         if (segments.length > 0 && bytes > maxBytes) break;
         segments.push(segment);
       }
-    } catch (error) {
-      if (!(error instanceof DataDamage)) throw error;
-      this.#onDamage(error);
-    }
+    }, this.#onDamage);
     return segments;
   }
 

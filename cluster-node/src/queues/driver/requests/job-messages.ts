@@ -62,16 +62,11 @@ export class JobMessages {
       this.#isArchiveDown = fetched === undefined;
       return fetched ?? 'damaged';
     } catch (error) {
-      if (!isArchiveFailure(error)) return this.#damaged(error);
-      this.#isArchiveDown = true;
+      if (isArchiveFailure(error)) this.#isArchiveDown = true;
+      else if (error instanceof DataDamage) this.#parts.node.suspect(error);
+      else throw error;
       return 'damaged';
     }
-  }
-
-  #damaged(error: unknown): 'damaged' {
-    if (!(error instanceof DataDamage)) throw error;
-    this.#parts.node.suspect(error);
-    return 'damaged';
   }
 }
 

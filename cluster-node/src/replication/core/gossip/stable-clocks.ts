@@ -1,11 +1,9 @@
+import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import type { OriginSize } from '../../wire/messages.ts';
 import type { FlushedLog } from '../flushed-log.ts';
 
 /** This node's own log at one of its commits. */
-interface OwnHead {
-  readonly size: number;
-  readonly hlc: bigint;
-}
+type OwnHead = Pick<SignedHead, 'size' | 'hlc'>;
 
 /** What a report will prove once this node has flushed the first `size` entries of the peer's log. */
 interface Pending {
