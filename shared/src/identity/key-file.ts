@@ -1,21 +1,17 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Logger } from 'pino';
 import { GrapevineError } from '../errors/grapevine-error.ts';
-import { WatchedFiles } from '../files/watched-files.ts';
+import { WatchedFiles, type WatchedFilesOptions } from '../files/watched-files.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Stoppable } from '../process/lifecycle.ts';
 import { type IdentityKeys, identityKeyOf, type KeyPurpose } from './identity-keys.ts';
 import { type ActiveKeys, KeyRotation } from './key-rotation.ts';
 import { parsePassphrases } from './passphrases.ts';
 
-export interface KeyFileOptions {
+export interface KeyFileOptions extends Pick<WatchedFilesOptions<unknown>, 'logger' | 'pollMs'> {
   readonly path: string;
   /** Milliseconds for which a new passphrase only opens before it also seals; see `KeyRotation`. */
   readonly rotateAfterMs: number;
   readonly clock: Clock;
-  readonly logger: Logger;
-  /** Milliseconds between two checks for a changed file. Default: 1,000. */
-  readonly pollMs?: number;
 }
 
 /** Gets the keys of a file that has changed, and throws to refuse them. */

@@ -1,14 +1,10 @@
-import type { Logger } from 'pino';
 import { GrapevineError } from '../errors/grapevine-error.ts';
-import { WatchedFiles } from '../files/watched-files.ts';
+import { WatchedFiles, type WatchedFilesOptions } from '../files/watched-files.ts';
 import { distinctPeers, maxWeight, type PeerAddress, parsePeerAddress, samePeers } from './peer-address.ts';
 import type { PeerRegistry, PeersListener } from './peer-registry.ts';
 
-export interface FileRegistryOptions {
+export interface FileRegistryOptions extends Pick<WatchedFilesOptions<unknown>, 'logger' | 'pollMs'> {
   readonly path: string;
-  readonly logger: Logger;
-  /** Milliseconds between checks of the file; 1,000 by default. */
-  readonly pollMs?: number;
 }
 
 /**

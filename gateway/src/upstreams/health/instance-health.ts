@@ -1,6 +1,7 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { Breaker } from '@grapevine/shared/resilience/breaker.ts';
 import { TrackRecord } from '@grapevine/shared/resilience/track-record.ts';
+import type { ExchangeOptions } from '../engines/exchange.ts';
 import type { FailedCallers } from './failed-callers.ts';
 import type { ServedKinds } from './served-kinds.ts';
 
@@ -33,16 +34,7 @@ export interface Peers {
 }
 
 /** What the health of an instance needs to know about a request. */
-export interface JudgedRequest {
-  readonly route: string;
-  readonly method: string;
-  readonly path: string;
-  /** The caller's principal, or without one its address. */
-  readonly caller: string;
-  /** Whether the instance decides how long the response takes, unlike for a long poll or an upload. */
-  readonly isTimed: boolean;
-  readonly upgrade: boolean;
-}
+export type JudgedRequest = Pick<ExchangeOptions, 'route' | 'method' | 'path' | 'caller' | 'isTimed' | 'upgrade'>;
 
 /** A request at one instance. */
 export interface Call {
