@@ -61,15 +61,15 @@ export function removalOf(
 }
 
 /**
- * Applies the removals whose segments have not changed since `removalOf`, and whose objects can still be found. Returns
- * the number of bytes that this saved. Throws `DataDamage`.
+ * Applies the removals of one object, if it can still be found. Leaves out segments that have changed since
+ * `removalOf`. Returns the number of bytes that this saved. Throws `DataDamage`.
  */
 export function applyRemovals(batch: Batch, removals: readonly Rewrite[]): number {
+  if (removals[0] === undefined || objectNameOf(batch, removals[0].before) === undefined) return 0;
   let saved = 0;
   for (const { before, after } of removals) {
     const stored = batch.get('segments', seqKey(before.origin, before.firstSeq));
     if (stored === undefined || Buffer.compare(stored, before.bytes) !== 0) continue;
-    if (objectNameOf(batch, before) === undefined) continue;
     shortenSegment(batch, { kind: 'archive', before, after });
     saved += before.bytes.length - after.bytes.length;
   }
