@@ -1,6 +1,7 @@
 import type { Task } from '../background/scheduler.ts';
 import { TransferLimit } from '../background/transfer-limit.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
+import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { httpUrl } from '../replication/membership-report.ts';
 import { PeerClient } from '../replication/peers/peer-client.ts';
 import { Members } from '../storage/lifecycle/members/members.ts';
@@ -24,10 +25,11 @@ export function createMembers(
   { config, clock }: Startup,
   { store }: NodeData,
   { access }: NodeNetwork,
-  { replica }: ClusterNode,
+  node: ClusterNode,
   stopping: AbortSignal,
 ): Members {
   const { pruneAfterSeconds, gossip, retention, queues } = config.node;
+  const { replica } = node;
   return new Members({
     rules: new RetentionRules(retention),
     pruneAfterSeconds,
@@ -35,6 +37,8 @@ export function createMembers(
     forgetAfterMs: gossip.forgetAfterMs,
     store: store.log,
     views: store.views,
+    hash: nodeTreeHash,
+    onDamage: (damage) => node.suspect(damage),
     replica,
     clock,
     peerNamed(name) {

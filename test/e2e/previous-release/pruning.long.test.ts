@@ -14,20 +14,53 @@ const retention = { GRAPEVINE_NODE__RETENTION: JSON.stringify([{ topics: 'events
 const pruning = { ...retention, GRAPEVINE_NODE__PRUNE_AFTER_SECONDS: '1' };
 const deadlineMs = 120_000;
 
+const publish = async (node, topic) => (await node.publish({ messages: [{ topic, body: topic }] })).results[0].id;
+const statusOf = async (node, id) => (await node.raw(`/v1/messages/${id}`)).status;
+
+/** Copies a node's folder, and runs it with this release. Returns a function that starts it from the copy. */
+async function backUp(cluster, folder, { name }) {
+  const [dataDir, backup] = [join(folder, name), join(folder, 'backup')];
+  await cluster.stop(name);
+  await cp(dataDir, backup, { recursive: true });
+  await cluster.run(name, root, pruning);
+  return async () => {
+    await rm(dataDir, { recursive: true });
+    await rename(backup, dataDir);
+    await cluster.run(name, root, pruning);
+  };
+}
+
+/** Waits until the first node's log ends with one gap from `firstSeq` to `lastSeq`, on every node. */
+async function untilPrunedFrom({ nodes }, firstSeq, lastSeq) {
+  const { origin } = await nodes[0].root();
+  const isAllPruned = async (node) => {
+    const { held, prunedFrom } = JSON.parse((await node.raw(`/v1/origins/${origin}/holdings?from=${lastSeq}`)).text);
+    return held.length === 0 && prunedFrom === firstSeq;
+  };
+  for (const node of nodes) await until('the erasure is pruned too', () => isAllPruned(node), deadlineMs);
+}
+
+async function idSetAsideIn(dataDir) {
+  const [file] = await readdir(join(dataDir, 'set-aside'));
+  return JSON.parse(await readFile(join(dataDir, 'set-aside', file), 'utf8')).id;
+}
+
 test('pruning waits for the last node of 0.3.0, which then refuses the data, and whose backup revives nothing', async () => {
   const released = releasedCheckout('0.3.0');
   await using folder = await temporaryFolder();
   await using cluster = await MixedCluster.create(folder.path);
   const [first, , last] = cluster.nodes;
-  const publish = async (topic) => (await first.publish({ messages: [{ topic, body: topic }] })).results[0].id;
-  const statusOf = async (node, id) => (await node.raw(`/v1/messages/${id}`)).status;
   const untilPruned = async (id) => {
     await untilRootsEqual(cluster.nodes, deadlineMs);
     for (const node of cluster.nodes)
       await until('it is pruned', async () => (await statusOf(node, id)) === 404, deadlineMs);
   };
   await Promise.all(cluster.nodes.map(({ name }) => cluster.run(name, released, retention)));
-  const [regretted, kept, expired] = [await publish('regretted'), await publish('kept'), await publish('events')];
+  const [regretted, kept, expired] = [
+    await publish(first, 'regretted'),
+    await publish(first, 'kept'),
+    await publish(first, 'events'),
+  ];
   await untilRootsEqual(cluster.nodes, deadlineMs);
 
   for (const name of ['node-1', 'node-2']) await cluster.run(name, root, pruning);
@@ -38,29 +71,37 @@ test('pruning waits for the last node of 0.3.0, which then refuses the data, and
   await until('the old node holds up pruning', waitsForLast, deadlineMs);
   assert.equal(await statusOf(first, expired), 410);
 
-  const [dataDir, backup] = [join(folder.path, last.name), join(folder.path, 'backup')];
-  await cluster.stop(last.name);
-  await cp(dataDir, backup, { recursive: true });
-  await cluster.run(last.name, root, pruning);
+  const restore = await backUp(cluster, folder.path, last);
   await first.erase([regretted]);
-  await publish('events');
-  const isAllPruned = async (node) => {
-    const { held, prunedFrom } = JSON.parse(
-      (await node.raw(`/v1/origins/${(await first.root()).origin}/holdings?from=4`)).text,
-    );
-    return held.length === 0 && prunedFrom === 2;
-  };
-  for (const node of cluster.nodes) await until('the erasure is pruned too', () => isAllPruned(node), deadlineMs);
+  await publish(first, 'events');
+  await untilPrunedFrom(cluster, 2, 4);
   assert.deepEqual(cluster.errors, []);
 
   await assert.rejects(cluster.run(last.name, released, retention), /The data has layout 2.*DATA_FORMAT_UNKNOWN/s);
   await assert.rejects(cluster.stop(last.name), /did not stop gracefully/);
 
-  await rm(dataDir, { recursive: true });
-  await rename(backup, dataDir);
-  await cluster.run(last.name, root, pruning);
+  await restore();
   await untilPruned(regretted);
   assert.ok(verifyMessageProof(JSON.parse((await last.raw(`/v1/messages/${kept}/proof`)).text)).entry);
-  const [file] = await readdir(join(dataDir, 'set-aside'));
-  assert.equal(JSON.parse(await readFile(join(dataDir, 'set-aside', file), 'utf8')).id, regretted);
+  assert.equal(await idSetAsideIn(join(folder.path, last.name)), regretted);
+});
+
+test('a restored node gives up an erased message by the votes of nodes of 0.5.0', async () => {
+  await using folder = await temporaryFolder();
+  await using cluster = await MixedCluster.create(folder.path);
+  const [first, second, last] = cluster.nodes;
+  for (const { name } of [first, second]) await cluster.run(name, releasedCheckout('0.5.0'), pruning);
+  await cluster.run(last.name, root, pruning);
+  const [regretted, kept] = [await publish(first, 'regretted'), await publish(first, 'kept')];
+  await untilRootsEqual(cluster.nodes, deadlineMs);
+  const restore = await backUp(cluster, folder.path, last);
+  await first.erase([regretted]);
+  await publish(first, 'events');
+  await untilPrunedFrom(cluster, 2, 3);
+
+  await cluster.stop(last.name);
+  await restore();
+  await until('it is given up', async () => [404, 410].includes(await statusOf(last, regretted)), deadlineMs);
+  assert.equal(await statusOf(last, kept), 200);
+  assert.equal(await idSetAsideIn(join(folder.path, last.name)), regretted);
 });

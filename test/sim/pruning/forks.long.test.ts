@@ -299,9 +299,10 @@ test('a message returns that a branch inside a gap had displaced', async () => {
   assert.deepEqual(shownAt(scenario, id), everywhere);
 });
 
-for (const [length, count] of [
-  ['longer', 7],
-  ['as long', 1],
+for (const [length, count, tellRoots] of [
+  ['longer', 7, true],
+  ['as long', 1, true],
+  ['as long, by nodes of 0.5.0,', 1, false],
 ]) {
   test(`votes from a branch that is ${length} erase nothing before the fork is found`, async (t) => {
     const scenario = await Scenario.start();
@@ -330,10 +331,16 @@ for (const [length, count] of [
     assert.equal(shapeOf(b, origin), `message, gap ${count}`);
     fill(c);
     for (const host of [a, b]) host.alter = (message) => ({ ...message, pieces: [] });
+    if (!tellRoots) for (const host of [a, b]) voteWithoutRoots(host);
     reconnect();
     await scenario.run(40_000);
     assert.ok(shows(c, id));
   });
+}
+
+function voteWithoutRoots({ node: { comparison } }) {
+  const holdings = comparison.holdings.bind(comparison);
+  comparison.holdings = (...request) => ({ ...holdings(...request), roots: undefined });
 }
 
 function refuse() {

@@ -203,3 +203,26 @@ test('an overtaken backup catches up if the others have removed its bodies from 
   await scenario.run(40_000);
   scenario.requireSteady();
 });
+
+test('votes do not count if the members adopt the branch of a node before they tell their roots', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const kept = await scenario.publish(a, topics.kept);
+  const restore = await eraseAfterBackup(scenario, await scenario.publish(a, topics.kept));
+  for (const { comparison } of [a.node, b.node]) {
+    const [state, holdings] = [comparison.state.bind(comparison), comparison.holdings.bind(comparison)];
+    // Each poll begins with a roll call, and its first response describes a branch without messages.
+    let responses = 0;
+    comparison.state = () => {
+      responses = 0;
+      return state();
+    };
+    comparison.holdings = (...request) => ({
+      ...holdings(...request),
+      ...(responses++ === 0 && { held: [], roots: [] }),
+    });
+  }
+  await scenario.restart(c, restore);
+  await scenario.run();
+  assert.ok(shows(c, kept));
+});

@@ -1,12 +1,9 @@
 import type { Holdings } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
-import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import { isGap, type Segment, segmentFirstSeq } from '../../../log/segment.ts';
 import { requestedIn } from '../../erasure-notes/erased-on-request.ts';
-import { unlessDamaged } from '../../store/damage.ts';
-import { readHead, sizeOf } from '../../store/head-record.ts';
+import { readHead } from '../../store/head-record.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
-import { decodeStoredSegment, gapAt, segmentBytesFrom, treeOf } from '../../store/stored-log.ts';
+import { decodeStoredSegment, segmentBytesFrom } from '../../store/stored-log.ts';
 
 /** Limits of one read of `nextSegments`, which then takes some milliseconds. */
 const maxEntries = 1_024;
@@ -27,15 +24,6 @@ export function holdingsFrom(reader: KeyValueReader, origin: string, from: numbe
   const ends = [segments.at(-1), readHead(reader, origin)].filter((one) => one !== undefined);
   const roots = ends.map(({ head }) => ({ size: head.size, root: head.root.toHex() }));
   return { prunedFrom: isGap(first) ? first.firstSeq : from, endSeq, held, final, roots };
-}
-
-/** Whether this node's tree proves that a member describes the same branch. Without roots, only the size is checked. */
-export function isOfOwnBranch(reader: KeyValueReader, hash: TreeHash, origin: string, { endSeq, roots }: Holdings) {
-  const ownRootAt = (size: number): string | undefined => {
-    if (size > sizeOf(reader, origin) || size < (gapAt(reader, origin, size - 1)?.head.size ?? 0)) return undefined;
-    return unlessDamaged(() => rootAt(treeOf(reader, origin), hash, size).toHex());
-  };
-  return roots?.some(({ size, root }) => ownRootAt(size) === root) ?? endSeq <= sizeOf(reader, origin);
 }
 
 /** Some segments in a row, starting with the one that contains entry `from`. Throws `DataDamage`. */

@@ -12,11 +12,10 @@ import type { Batch } from '../../store/batch.ts';
 import { readHeads } from '../../store/head-record.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import { contains, type Stretch } from '../../store/quarantine.ts';
-import { entriesLeftIn, type LogChecks } from '../../store/stored-log.ts';
+import { entriesLeftIn } from '../../store/stored-log.ts';
 import type { Members } from '../members/members.ts';
 import type { RollCall } from '../members/roll-call.ts';
 import { verdictOnMessage } from '../members/verdicts.ts';
-import { isOfOwnBranch } from './holdings.ts';
 import type { Leftover, Leftovers } from './leftovers.ts';
 import type { OpenCases } from './open-cases.ts';
 import { type PolledPart, type Search, type WalkParts, walkStretch } from './walk-stretch.ts';
@@ -24,7 +23,6 @@ import { type PolledPart, type Search, type WalkParts, walkStretch } from './wal
 export interface LeftoverSearchParts extends WalkParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly members: Pick<Members, 'newRollCall'>;
-  readonly checks: LogChecks;
   readonly leftovers: Leftovers;
 }
 
@@ -57,7 +55,7 @@ export class LeftoverSearch {
 
   /** Call it again after a pause while the node may have missed an erasure, even if it throws. */
   async round(openCases: OpenCases, stop: AbortSignal): Promise<void> {
-    const { store, checks, members } = this.#parts;
+    const { store, members } = this.#parts;
     if (!(await this.#isWorthwhile(openCases))) return;
     if (this.#rest === undefined || hasNewMisses(store.flushed)) {
       this.#hasEndedRound = false;
@@ -65,10 +63,8 @@ export class LeftoverSearch {
       // A new roll call accepts only witnesses that have the entries which this node has missed.
       this.#rollCall = members.newRollCall();
     }
-    const poll = (origin: string, from: number) =>
-      this.#rollCall.poll(origin, from, (holdings) => isOfOwnBranch(store.flushed, checks.hash, origin, holdings));
     const search: Search = {
-      rollCall: { poll },
+      rollCall: this.#rollCall,
       isRelevant: (segment) => !isAllErased(segment),
       decide: (part) => this.#decide(part, openCases),
     };

@@ -35,12 +35,14 @@ const responses = {
   undoubted: { hasSameRules: true, holdings: { ...lacking, unchecked, doubted: null } },
   undoubtedByOtherRules: { hasSameRules: false, holdings: { ...lacking, unchecked, doubted: null } },
   otherRules: { hasSameRules: false, holdings: lacking },
+  otherBranch: { hasSameRules: true, isOfOwnBranch: false, holdings: lacking },
+  knowsOfFork: { hasSameRules: true, holdings: { ...lacking, fork: 'this-log' } },
   keeps: { hasSameRules: true, holdings: { ...lacking, held: [0] } },
   down: { hasSameRules: false, holdings: undefined },
 };
 
 async function isDoubtedAfter(store, others) {
-  const votes = others.map((name) => ({ name, ...responses[name] }));
+  const votes = others.map((name) => ({ name, isOfOwnBranch: true, ...responses[name] }));
   const members = { isAlone: others.length === 0, newRollCall: () => ({ poll: async () => new Poll(0, votes) }) };
   await askToVouch({ store, members, pause: async () => {} }, new OpenCases(), new AbortController().signal);
   return !doubtedHoles.isEmpty(store.flushed);
@@ -50,6 +52,9 @@ test('a copied hole is doubted until a sound member has it too, or no member kee
   for (const [others, isDoubted] of [
     [['keeps', 'unchecked'], true],
     [['keeps', 'otherRules'], true],
+    [['keeps', 'otherBranch'], true],
+    [['down', 'otherBranch'], true],
+    [['down', 'knowsOfFork'], false],
     [['down', 'unchecked'], true],
     [['down', 'doubted'], true],
     [['down', 'undoubtedByOtherRules'], true],

@@ -23,7 +23,7 @@ import { Roster } from './roster.ts';
 import { otherVotersAmong, retentionOf, sharedRulesAmong } from './settings.ts';
 import { isErasedEverywhere } from './verdicts.ts';
 
-export interface MembersParts extends Pick<RollCallParts, 'peerNamed' | 'views'> {
+export interface MembersParts extends Pick<RollCallParts, 'peerNamed' | 'views' | 'hash' | 'onDamage'> {
   readonly rules: RetentionRules;
   /** Undefined if this node does not prune. */
   readonly pruneAfterSeconds: number | undefined;

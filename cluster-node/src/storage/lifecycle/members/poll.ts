@@ -40,7 +40,7 @@ export class Poll {
       copy: held.has(seq) ? 'kept' : absenceOf(seq, holdings, member.hasSameRules),
       isFinal: holdings?.final.some((stretch) => contains(stretch, seq)) ?? true,
       isUndoubted: holdings?.doubted === null || (holdings?.doubted !== undefined && !contains(holdings.doubted, seq)),
-      fork: holdings?.fork ?? 'none',
+      fork: member.isOfOwnBranch ? (holdings?.fork ?? 'none') : 'this-log',
     }));
   }
 }

@@ -3,6 +3,7 @@ import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/po
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Views } from '../../views/views.ts';
 import type { AgreedClock } from './agreed-clock.ts';
+import { type BranchParts, provenEnd } from './own-branch.ts';
 import { Poll } from './poll.ts';
 import type { Roster } from './roster.ts';
 
@@ -10,11 +11,12 @@ import type { Roster } from './roster.ts';
 export interface Peer {
   rollCall(): Promise<RollCallResponse>;
   holdings(origin: string, from: number): Promise<Holdings>;
+  rootAt(origin: string, size: number): Promise<string | undefined>;
   /** Some segments in a row, starting with the one that contains entry `from`. They are not verified. */
   segmentsFrom(origin: string, from: number): Promise<Uint8Array[]>;
 }
 
-export interface RollCallParts {
+export interface RollCallParts extends BranchParts {
   /** The name of this node. */
   readonly self: string;
   readonly roster: Pick<Roster, 'names' | 'update'>;
@@ -95,15 +97,23 @@ export class RollCall {
   }
 
   /** Takes the roll, and asks the members which entries of a log they have, from entry `from` on. */
-  async poll(origin: string, from: number, isSameBranch = (_: Holdings) => true): Promise<Poll> {
+  async poll(origin: string, from: number): Promise<Poll> {
     const responses = await askEach(await this.take(), async (status) => {
       const responds = status.response === 'same-rules' || status.response === 'other-rules';
       const holdings = responds ? await this.#call(status.name, (peer) => peer.holdings(origin, from)) : undefined;
-      // Gossip can take some rounds to find a fork, and never finds one that a gap hides.
-      if (holdings !== undefined && !isSameBranch(holdings)) holdings.fork = 'this-log';
+      const askForRoot = (size: number) =>
+        this.#call(status.name, async (peer) => {
+          const [root, { held }] = [await peer.rootAt(origin, size), await peer.holdings(origin, from)];
+          // If the member has further messages now, it may have changed its branch between the responses.
+          const isKnown = (seq: number) => holdings && (seq >= holdings.endSeq || holdings.held.includes(seq));
+          return held.every(isKnown) ? root : undefined;
+        });
+      const endSeq = holdings === undefined ? 0 : await provenEnd(this.#parts, origin, holdings, askForRoot);
+      const isOfOwnBranch = endSeq > from;
+      if (holdings !== undefined && isOfOwnBranch) holdings.endSeq = endSeq;
       const { name, response, isReconciled, hasCompared, common } = status;
       const [hasSameRules, isCurrent] = [response === 'same-rules', common !== undefined];
-      return { name, hasSameRules, isReconciled, hasCompared, isCurrent, holdings };
+      return { name, hasSameRules, isReconciled, hasCompared, isCurrent, isOfOwnBranch, holdings };
     });
     return new Poll(from, responses);
   }

@@ -20,6 +20,8 @@ export interface Vote {
   readonly isUndoubted: boolean;
   /** Where it has or may have a fork. Its hole may then be in another branch, or made in favour of that branch. */
   readonly fork: 'this-log' | 'other-log' | 'none';
+  /** Whether its Merkle root proves that it has this node's branch of the log. */
+  readonly isOfOwnBranch: boolean;
   readonly hasSameRules: boolean;
   /** False while it may keep messages whose erasure it has missed. */
   readonly isReconciled: boolean;
@@ -68,17 +70,17 @@ export function verdictOnHole(votes: readonly Vote[]): 'fetch' | 'leave' | 'unde
   // The word of members with a fork is not enough against a member that may become a witness by comparing.
   if (erased.every(({ fork }) => fork !== 'none') && kept.some(({ hasCompared }) => !hasCompared)) return 'undecided';
   // Otherwise this node must not wait for members that may have missed the erasure, because they wait for its vote.
-  if (erased.length > 0) return 'leave';
+  if (erased.some(({ fork }) => fork !== 'this-log')) return 'leave';
   return kept.length === 0 && votes.every(({ hasSameRules }) => hasSameRules) ? 'leave' : 'undecided';
 }
 
 /**
  * Whether a node may rely on the message of a hole being gone when it decides for the cluster. That is so if a member
- * with the same rules has the hole too and does not doubt it, or if all members respond and none has the message.
+ * with the same rules and branch has the hole too and does not doubt it, or if all respond and none has the message.
  */
 export function isVouchedFor(votes: readonly Vote[]): boolean {
-  const vouches = ({ copy, hasSameRules, isUndoubted }: Vote): boolean =>
-    copy === 'erased' || (copy === 'hole' && hasSameRules && isUndoubted);
+  const vouches = ({ copy, hasSameRules, isUndoubted, isOfOwnBranch }: Vote): boolean =>
+    isOfOwnBranch && (copy === 'erased' || (copy === 'hole' && hasSameRules && isUndoubted));
   return votes.some(vouches) || votes.every(({ copy }) => copy !== 'kept' && copy !== 'unknown');
 }
 

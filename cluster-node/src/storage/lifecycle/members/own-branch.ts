@@ -1,0 +1,36 @@
+import type { Holdings } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
+import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
+import { type DataDamage, unlessDamaged } from '../../store/damage.ts';
+import { sizeOf } from '../../store/head-record.ts';
+import type { LogStore } from '../../store/log-store.ts';
+import { gapAt, treeOf } from '../../store/stored-log.ts';
+
+export interface BranchParts {
+  readonly store: Pick<LogStore, 'flushed'>;
+  readonly hash: TreeHash;
+  readonly onDamage: (damage: DataDamage) => void;
+}
+
+/**
+ * Returns the entry before which Merkle roots prove that a member's holdings are of this node's branch; 0 without a
+ * proof. Gossip is not enough: it can take some rounds to find a fork, and never finds one that a gap hides.
+ */
+export async function provenEnd(
+  { store, hash, onDamage }: BranchParts,
+  origin: string,
+  { endSeq, final, roots = [] }: Holdings,
+  askForRoot: (size: number) => Promise<string | undefined>,
+): Promise<number> {
+  const outsideGap = (size: number): number => gapAt(store.flushed, origin, size - 1)?.head.size ?? size;
+  const isOwnRoot = (size: number, root: string | undefined): boolean =>
+    size <= sizeOf(store.flushed, origin) &&
+    size === outsideGap(size) &&
+    unlessDamaged(() => rootAt(treeOf(store.flushed, origin), hash, size).toHex() === root, onDamage) === true;
+  if (roots.some(({ size, root }) => isOwnRoot(size, root))) return endSeq;
+  // Release 0.5.0 sends no roots, and a node that lags cannot check those that it gets. Gaps have none inside.
+  const common = Math.min(endSeq, sizeOf(store.flushed, origin));
+  const end = final.find((gap) => gap.firstSeq < common && common < gap.endSeq)?.firstSeq ?? common;
+  const size = end === 0 ? 0 : outsideGap(end);
+  return size > 0 && isOwnRoot(size, await askForRoot(size)) ? end : 0;
+}
