@@ -97,7 +97,7 @@ test('one member vouches for the holes before a gap in which the log of a node e
   const last = await scenario.publish(a, topics.kept);
   await scenario.run(10_000);
   await scenario.restart(b);
-  while (!shows(b, last)) await scenario.run(1);
+  for (let ms = 0; ms < 5_000 && !shows(b, last); ms++) await scenario.run(1);
   assert.ok(b.node.comparison.hasDoubtedHoles);
   const restore = b.copyFolder();
   await scenario.erase(a, last);

@@ -210,16 +210,12 @@ test('votes do not count if the members adopt the branch of a node before they t
   const kept = await scenario.publish(a, topics.kept);
   const restore = await eraseAfterBackup(scenario, await scenario.publish(a, topics.kept));
   for (const { comparison } of [a.node, b.node]) {
-    const [state, holdings] = [comparison.state.bind(comparison), comparison.holdings.bind(comparison)];
-    // Each poll begins with a roll call, and its first response describes a branch without messages.
+    const holdings = comparison.holdings.bind(comparison);
+    // Every other response describes a branch without messages.
     let responses = 0;
-    comparison.state = () => {
-      responses = 0;
-      return state();
-    };
-    comparison.holdings = (...request) => ({
-      ...holdings(...request),
-      ...(responses++ === 0 && { held: [], roots: [] }),
+    comparison.holdings = (origin, from) => ({
+      ...holdings(origin, from),
+      ...(origin === a.origin && from === 0 && responses++ % 2 === 0 && { held: [], roots: [] }),
     });
   }
   await scenario.restart(c, restore);

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Holdings } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
@@ -12,6 +13,8 @@ export interface BranchParts {
   readonly onDamage: (damage: DataDamage) => void;
 }
 
+export type AskAgain = (size: number) => Promise<[rootAtSize: string | undefined, afterwards: Holdings] | undefined>;
+
 /**
  * Returns the entry before which Merkle roots prove that a member's holdings are of this node's branch; 0 without a
  * proof. Gossip is not enough: it can take some rounds to find a fork, and never finds one that a gap hides.
@@ -19,18 +22,21 @@ export interface BranchParts {
 export async function provenEnd(
   { store, hash, onDamage }: BranchParts,
   origin: string,
-  { endSeq, final, roots = [] }: Holdings,
-  askForRoot: (size: number) => Promise<string | undefined>,
+  holdings: Holdings,
+  askAgain: AskAgain,
 ): Promise<number> {
   const outsideGap = (size: number): number => gapAt(store.flushed, origin, size - 1)?.head.size ?? size;
   const isOwnRoot = (size: number, root: string | undefined): boolean =>
     size <= sizeOf(store.flushed, origin) &&
     size === outsideGap(size) &&
     unlessDamaged(() => rootAt(treeOf(store.flushed, origin), hash, size).toHex() === root, onDamage) === true;
-  if (roots.some(({ size, root }) => isOwnRoot(size, root))) return endSeq;
+  if (holdings.roots?.some(({ size, root }) => isOwnRoot(size, root))) return holdings.endSeq;
   // Release 0.5.0 sends no roots, and a node that lags cannot check those that it gets. Gaps have none inside.
-  const common = Math.min(endSeq, sizeOf(store.flushed, origin));
-  const end = final.find((gap) => gap.firstSeq < common && common < gap.endSeq)?.firstSeq ?? common;
+  const common = Math.min(holdings.endSeq, sizeOf(store.flushed, origin));
+  const end = holdings.final.find((gap) => gap.firstSeq < common && common < gap.endSeq)?.firstSeq ?? common;
   const size = end === 0 ? 0 : outsideGap(end);
-  return size > 0 && isOwnRoot(size, await askForRoot(size)) ? end : 0;
+  const [root, again] = size > 0 ? ((await askAgain(size)) ?? []) : [];
+  // A member that votes otherwise after telling its root may have changed its branch between the responses.
+  const votes = (one: Holdings) => [one.endSeq >= end, one.held.filter((seq) => seq < end), one.unchecked, one.doubted];
+  return again && isOwnRoot(size, root) && isDeepStrictEqual(votes(again), votes(holdings)) ? end : 0;
 }

@@ -3,7 +3,7 @@ import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/po
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Views } from '../../views/views.ts';
 import type { AgreedClock } from './agreed-clock.ts';
-import { type BranchParts, provenEnd } from './own-branch.ts';
+import { type AskAgain, type BranchParts, provenEnd } from './own-branch.ts';
 import { Poll } from './poll.ts';
 import type { Roster } from './roster.ts';
 
@@ -99,19 +99,14 @@ export class RollCall {
   /** Takes the roll, and asks the members which entries of a log they have, from entry `from` on. */
   async poll(origin: string, from: number): Promise<Poll> {
     const responses = await askEach(await this.take(), async (status) => {
-      const responds = status.response === 'same-rules' || status.response === 'other-rules';
-      const holdings = responds ? await this.#call(status.name, (peer) => peer.holdings(origin, from)) : undefined;
-      const askForRoot = (size: number) =>
-        this.#call(status.name, async (peer) => {
-          const [root, { held }] = [await peer.rootAt(origin, size), await peer.holdings(origin, from)];
-          // If the member has further messages now, it may have changed its branch between the responses.
-          const isKnown = (seq: number) => holdings && (seq >= holdings.endSeq || holdings.held.includes(seq));
-          return held.every(isKnown) ? root : undefined;
-        });
-      const endSeq = holdings === undefined ? 0 : await provenEnd(this.#parts, origin, holdings, askForRoot);
+      const { name, response, isReconciled, hasCompared, common } = status;
+      const responds = response === 'same-rules' || response === 'other-rules';
+      const holdings = responds ? await this.#call(name, (peer) => peer.holdings(origin, from)) : undefined;
+      const askAgain: AskAgain = (size) =>
+        this.#call(name, async (peer) => [await peer.rootAt(origin, size), await peer.holdings(origin, from)]);
+      const endSeq = holdings === undefined ? 0 : await provenEnd(this.#parts, origin, holdings, askAgain);
       const isOfOwnBranch = endSeq > from;
       if (holdings !== undefined && isOfOwnBranch) holdings.endSeq = endSeq;
-      const { name, response, isReconciled, hasCompared, common } = status;
       const [hasSameRules, isCurrent] = [response === 'same-rules', common !== undefined];
       return { name, hasSameRules, isReconciled, hasCompared, isCurrent, isOfOwnBranch, holdings };
     });
