@@ -29,7 +29,6 @@ export function createMembers(
   stopping: AbortSignal,
 ): Members {
   const { pruneAfterSeconds, gossip, retention, queues } = config.node;
-  const { replica } = node;
   return new Members({
     rules: new RetentionRules(retention),
     pruneAfterSeconds,
@@ -39,10 +38,10 @@ export function createMembers(
     views: store.views,
     hash: nodeTreeHash,
     onDamage: (damage) => node.suspect(damage),
-    replica,
+    replica: node.replica,
     clock,
     peerNamed(name) {
-      const member = replica.membership.reachable().find((one) => one.name === name);
+      const member = node.replica.membership.reachable().find((one) => one.name === name);
       if (member === undefined) return undefined;
       const limit = new TransferLimit(clock, requestMs);
       return new PeerClient({ name, http: httpUrl(member) }, access, stopping, limit);

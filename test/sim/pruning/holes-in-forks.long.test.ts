@@ -98,6 +98,7 @@ test('one member vouches for the holes before a gap in which the log of a node e
   await scenario.run(10_000);
   await scenario.restart(b);
   for (let ms = 0; ms < 5_000 && !shows(b, last); ms++) await scenario.run(1);
+  assert.ok(shows(b, last));
   assert.ok(b.node.comparison.hasDoubtedHoles);
   const restore = b.copyFolder();
   await scenario.erase(a, last);

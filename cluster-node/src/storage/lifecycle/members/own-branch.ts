@@ -32,8 +32,9 @@ export async function provenEnd(
     unlessDamaged(() => rootAt(treeOf(store.flushed, origin), hash, size).toHex() === root, onDamage) === true;
   if (holdings.roots?.some(({ size, root }) => isOwnRoot(size, root))) return holdings.endSeq;
   // Release 0.5.0 sends no roots, and a node that lags cannot check those that it gets. Gaps have none inside.
-  const common = Math.min(holdings.endSeq, sizeOf(store.flushed, origin));
-  const end = holdings.final.find((gap) => gap.firstSeq < common && common < gap.endSeq)?.firstSeq ?? common;
+  const ownSize = sizeOf(store.flushed, origin);
+  const theirGap = holdings.final.find(({ firstSeq, endSeq }) => firstSeq < ownSize && ownSize < endSeq);
+  const end = ownSize < holdings.endSeq ? (theirGap?.firstSeq ?? ownSize) : holdings.endSeq;
   const size = end === 0 ? 0 : outsideGap(end);
   const [root, again] = size > 0 ? ((await askAgain(size)) ?? []) : [];
   // A member that votes otherwise after telling its root may have changed its branch between the responses.
