@@ -12,6 +12,11 @@ const patientMs = 60_000;
 /** 500 requests per second: five every ten milliseconds, however long the responses take. */
 const intervalMs = 10;
 const atOnce = 5;
+/**
+ * The gateway serves idle connections for one second. If this process stalls, it must read which of them have closed
+ * before it sends again. That takes some rounds of the event loop.
+ */
+const stalledMs = 500;
 /** Response time of the upstream, so that some requests are always in flight. */
 const answerMs = 30;
 const streamCount = 5;
@@ -79,7 +84,12 @@ for (const workers of [1, 2]) {
       outgoing.once('close', () => pending--);
       outgoing.end('a message');
     };
+    let lastTickMs = performance.now();
+    let ticksToSkip = 0;
     const load = setInterval(() => {
+      if (performance.now() - lastTickMs > stalledMs) ticksToSkip = 5;
+      lastTickMs = performance.now();
+      if (ticksToSkip-- > 0) return;
       for (let count = 0; count < atOnce; count++) send();
     }, intervalMs);
     await until('the load flows', () => counts.answered > 500, patientMs);
