@@ -4,6 +4,7 @@ import { Agent, createServer, type IncomingMessage, request, type ServerResponse
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { setImmediate as eventLoopRound } from 'node:timers/promises';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { listen } from './listen.ts';
 
@@ -36,6 +37,32 @@ test('a request on a connection that was not accepted yet when the server stops 
   socket.write('GET / HTTP/1.1\r\nHost: test\r\n\r\n');
   const stopped = http.stop();
   assert.match(await text(socket), /^HTTP\/1\.1 200 OK/);
+  await stopped;
+});
+
+test('a request that arrives during a stall extends the grace period of other connections', async (t) => {
+  const server = createServer((_request, response) => response.end('ok'));
+  const options = { name: 'test', host: '127.0.0.1', port: 0, portFlag: '-', drainMs: 60_000, idleGraceMs: 30_000 };
+  const http = await listen(server, options);
+  const get = 'GET / HTTP/1.1\r\nHost: test\r\n\r\n';
+  const idleConnection = async () => {
+    const socket = connect(http.port, '127.0.0.1');
+    socket.write(get);
+    await once(socket, 'data');
+    return socket.pause();
+  };
+  const [first, second] = [await idleConnection(), await idleConnection()];
+  t.mock.timers.enable({ apis: ['setTimeout', 'setInterval'] });
+  const stopped = http.stop();
+  await eventLoopRound();
+  // The grace period passes before the event loop looks at the network again.
+  first.write(get);
+  t.mock.timers.tick(options.idleGraceMs);
+  assert.match(await text(first), /^HTTP\/1\.1 200 OK/);
+  t.mock.timers.tick(1_000);
+  await eventLoopRound();
+  second.write(get);
+  assert.match(await text(second), /^HTTP\/1\.1 200 OK/);
   await stopped;
 });
 

@@ -66,16 +66,16 @@ async function close(server: Server, options: ListenOptions): Promise<void> {
     // A connection may be accepted, or finish its TLS handshake, after the deadline.
     overdue = setInterval(() => server.closeAllConnections(), idleCheckMs);
   }, drainMs);
-  let checks: NodeJS.Timeout | undefined;
+  let isGraceOver = false;
   // Timers run before network events. After `setImmediate`, a connection whose request has arrived is not idle.
-  const closeIdle = (): void => void setImmediate(() => server.closeIdleConnections());
+  const checks = setInterval(() => setImmediate(() => isGraceOver && server.closeIdleConnections()), idleCheckMs);
   const grace = setTimeout(() => {
-    closeIdle();
-    checks ??= setInterval(closeIdle, idleCheckMs);
+    isGraceOver = true;
   }, idleMs);
   server.prependListener('request', (_request, response) => {
     response.shouldKeepAlive = false;
     // Callers that still use their connections may be about to send the next request on another one.
+    isGraceOver = false;
     grace.refresh();
   });
   // The system resets connections that were not accepted yet. On a busy machine, many can be waiting.
