@@ -60,7 +60,7 @@ export const badMemberMutants: readonly Mutant[] = [
     'new Set(erased)',
   ]),
   mutant('leaves expired bodies in the archive', 'lifecycle/members/verdicts.ts', [
-    "votes.every(({ copy }) => copy === 'erased' || copy === 'hole')",
+    "votes.every(({ copy, isOfOwnBranch }) => isOfOwnBranch && (copy === 'erased' || copy === 'hole'))",
     'false',
   ]),
   mutant(

@@ -64,6 +64,32 @@ for (const [knows, onStart] of [
   });
 }
 
+test('holes on another branch do not let a body leave the archive, until the fork is resolved', async () => {
+  const scenario = await Scenario.start({ pruneAfterSeconds: 3_600 });
+  const [a, b, c] = scenario.nodes;
+  const { origin } = a;
+  await scenario.publish(a, topics.kept);
+  await scenario.run(500);
+  const [restoreA, restoreC] = [a.snapshot(), c.snapshot()];
+  await scenario.publishExpiring(a, 1);
+  await scenario.run();
+
+  for (const host of [b, c]) host.kill();
+  await scenario.restart(a, restoreA);
+  await scenario.restart(c, restoreC);
+  await scenario.run(10_000);
+  await scenario.publishExpiring(a, 1);
+  await scenario.run();
+  await scenario.restart(b);
+  await scenario.run();
+  const mayLeaveArchive = () => scenario.until(b.node.fitness.members.erasedEverywhere(origin, [1]));
+  assert.deepEqual(await mayLeaveArchive(), new Set());
+
+  for (const { node } of [a, c]) await scenario.until(node.repair({ adopt: b.name, dryRun: false }));
+  await scenario.run();
+  assert.deepEqual(await mayLeaveArchive(), new Set([1]));
+});
+
 test('a lag behind a busy log is not taken for a fork, so one member is enough to vouch for holes', async () => {
   const scenario = await Scenario.start();
   const [a, b, c] = scenario.nodes;

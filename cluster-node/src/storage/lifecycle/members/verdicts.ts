@@ -84,9 +84,9 @@ export function isVouchedFor(votes: readonly Vote[]): boolean {
   return votes.some(vouches) || votes.every(({ copy }) => copy !== 'kept' && copy !== 'unknown');
 }
 
-/** Whether no other member can need the archive's copy of a message. */
+/** Whether no other member can need the archive's copy of a message. A hole in another branch does not show that. */
 export function isErasedEverywhere(votes: readonly Vote[]): boolean {
-  return votes.every(({ copy }) => copy === 'erased' || copy === 'hole');
+  return votes.every(({ copy, isOfOwnBranch }) => isOfOwnBranch && (copy === 'erased' || copy === 'hole'));
 }
 
 export function withCopy(votes: readonly Vote[], copy: Vote['copy']): Vote[] {
