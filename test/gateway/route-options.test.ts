@@ -327,3 +327,30 @@ test('the main issuer of a standalone gateway is a provider, and gets the warnin
   const { config } = checkConfig({ text: `gateway: {standalone: true, auth: ${auth}}`, environment: {} });
   assert.match([...authWarnings(config.gateway)].join('\n'), /^gateway\.auth accepts the tokens of all[^\n]*$/);
 });
+
+test('a page may read another spelling of a path only if all its routes allow the origin', async (t) => {
+  const gateway = await start(t, [
+    { path: '/office/**', ipAccess: { allow: ['127.0.0.0/8'] } },
+    { path: '/partners/**', cors: { origins: ['https://partner.test'], methods: ['GET'] } },
+    { path: '/plain/**' },
+    { path: '/**', cors: { origins: ['*'] } },
+  ]);
+  const allowed = async (path, origin) => (await gateway.raw(path, { origin })).headers['access-control-allow-origin'];
+  assert.equal(await allowed('/PLAIN/a', 'https://any.test'), '*');
+  assert.equal(await allowed('/OFFICE/a', 'https://any.test'), undefined);
+  assert.equal(await allowed('/PARTNERS/a', 'https://any.test'), undefined);
+  assert.equal(await allowed('/PARTNERS/a', 'https://partner.test'), 'https://partner.test');
+  const headers = { origin: 'https://partner.test', 'access-control-request-method': 'PUT' };
+  const preflight = await ask(`${gateway.url}/PARTNERS/a`, { method: 'OPTIONS', headers });
+  assert.equal(preflight.headers['access-control-allow-methods'], 'GET');
+});
+
+test('Host must be a name or an address, with at most a numeric port', async (t) => {
+  const gateway = await start(t, [{ path: '/**' }]);
+  for (const host of ['a.test', 'A.test.:80', 'my_app:', '10.0.0.1:1', '[::1]', '[::ffff:10.0.0.1]:80']) {
+    assert.equal(await gateway.status('/', { host }), 200, host);
+  }
+  for (const host of ['a.test:x', 'a.test:80:80', 'a.test..', '.a.test', ':80', '[a.test]', 'a.test]', '[::1]x']) {
+    assert.equal(await gateway.status('/', { host }), 400, host);
+  }
+});

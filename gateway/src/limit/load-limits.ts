@@ -118,13 +118,14 @@ export class LoadLimits {
     return this.#addsToDelay(context) ? 'loop-delay' : undefined;
   }
 
-  #sizeOf(limit: RequestLimit, { route, cell }: RequestContext): number {
+  #sizeOf(limit: RequestLimit, { verdict, cell }: RequestContext): number {
     if (limit === 'in-flight') return this.#options.maxInFlight;
-    return (limit === 'cell' ? cell?.maxInFlight : route?.config.maxInFlight) ?? Infinity;
+    return (limit === 'cell' ? cell?.maxInFlight : verdict?.maxInFlight.config.maxInFlight) ?? Infinity;
   }
 
   #isFull(limit: RequestLimit, context: RequestContext): boolean {
-    const { route, cell } = context;
+    const { cell } = context;
+    const route = context.verdict?.maxInFlight;
     const size = this.#sizeOf(limit, context);
     if (size === Infinity) return false;
     if (limit === 'route') return route !== undefined && this.#openOn(route, cell) >= size;
@@ -133,9 +134,9 @@ export class LoadLimits {
   }
 
   #makeRoom(limit: RequestLimit, context: RequestContext): boolean {
-    const isHeldBy = ({ route, cell, countsAsStream }: RequestContext): boolean =>
+    const isHeldBy = ({ verdict, cell, countsAsStream }: RequestContext): boolean =>
       (limit === 'in-flight' || cell?.name === context.cell?.name) &&
-      (limit === 'route' ? route?.name === context.route?.name : !countsAsStream);
+      (limit === 'route' ? verdict?.maxInFlight.name === context.verdict?.maxInFlight.name : !countsAsStream);
     const hasRoom = (): boolean => !this.#isFull(limit, context);
     return this.stalled.makeRoom(context.address, { size: this.#sizeOf(limit, context), isHeldBy, hasRoom });
   }
@@ -161,7 +162,8 @@ export class LoadLimits {
     return this.#byRoute.get(keyIn(cell, route.name)) ?? 0;
   }
 
-  #countOnRoute({ route, cell }: RequestContext, change: number): void {
+  #countOnRoute({ verdict, cell }: RequestContext, change: number): void {
+    const route = verdict?.maxInFlight;
     if (route === undefined) return;
     // Entries of 0 stay: there are only as many as route names, and a Map whose only entry comes and goes is rebuilt
     // constantly.

@@ -4,6 +4,7 @@ import type { Duplex, Readable } from 'node:stream';
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { headerIndex } from '../http/header-index.ts';
 import type { Route } from '../routes/route.ts';
+import type { Verdict } from '../routes/verdict.ts';
 import type { CacheVerdict } from './cache-verdict.ts';
 import type { Caller } from './caller.ts';
 import type { Cell } from './cell.ts';
@@ -39,8 +40,8 @@ export class RequestContext {
    */
   readonly responseHeaders: string[] = [];
   route: Route | undefined = undefined;
-  /** Protected routes whose path the request spells differently; undefined if there are none. */
-  guards: readonly Route[] | undefined;
+  /** The rules for the request; undefined until it has a route that accepts its method. */
+  verdict: Verdict | undefined = undefined;
   /** Whether it is a preflight request that the upstream responds to. Browsers send these without credentials. */
   isPreflight = false;
   identity: Caller | undefined = undefined;
@@ -103,11 +104,6 @@ export class RequestContext {
   isBackpressure = false;
   /** Code of the error that the gateway itself returned. */
   errorCode: ErrorCode | undefined = undefined;
-
-  /** Whether the request's route, or one that it spells differently, refuses callers without credentials. */
-  get needsCaller(): boolean {
-    return this.route?.needsCaller !== false || this.guards?.some(({ needsCaller }) => needsCaller) === true;
-  }
 
   /** Whether a session cookie has proved `identity`. */
   get hasSession(): boolean {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gateway } from '@grapevine/shared/config/gateway/gateway-schema.ts';
 import { type GatewayRouteConfig, routeList } from '@grapevine/shared/config/gateway/route-schema.ts';
+import { hostNameOf } from '@grapevine/shared/http/host-name.ts';
 import { pathSegments } from './request-target.ts';
 import { Route } from './route.ts';
 
@@ -50,23 +51,23 @@ test('hosts: in any case, with any port, with the dot of the root, and below a d
     'a.example.net',
     'a.b.example.net',
   ]) {
-    assert.ok(some.matchesHostAndHeaders({ host }), host);
+    assert.ok(some.matchesHost(hostNameOf(host)), host);
   }
   for (const host of ['example.org', 'xapi.example.org', 'example.net', 'aexample.net', '', undefined]) {
-    assert.ok(!some.matchesHostAndHeaders({ host }), String(host));
+    assert.ok(!some.matchesHost(hostNameOf(host)), String(host));
   }
 });
 
 test('headers: absent, present, equal, containing', () => {
   const some = route({ headers: { a: 'absent', b: 'present', c: { equals: '1' }, d: { contains: 'x/y' } } });
-  assert.ok(some.matchesHostAndHeaders({ b: '', c: '1', d: 'a, x/y;q=1' }));
+  assert.ok(some.matchesHeaders({ b: '', c: '1', d: 'a, x/y;q=1' }));
   for (const headers of [
     { c: '1', d: 'x/y' },
     { a: '', b: '', c: '1', d: 'x/y' },
     { b: '', c: '11', d: 'x/y' },
     { b: '', c: '1' },
   ]) {
-    assert.ok(!some.matchesHostAndHeaders(headers), JSON.stringify(headers));
+    assert.ok(!some.matchesHeaders(headers), JSON.stringify(headers));
   }
 });
 

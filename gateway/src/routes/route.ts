@@ -1,9 +1,10 @@
 import type { IncomingHttpHeaders } from 'node:http';
+import { acceptedMethods } from '@grapevine/shared/config/gateway/all-routes.ts';
+import { covers, type PathPattern, parsePattern } from '@grapevine/shared/config/gateway/reach/path-pattern.ts';
+import { type Rewrite, rewriteOf } from '@grapevine/shared/config/gateway/reach/rewrite.ts';
 import type { GatewayRouteConfig } from '@grapevine/shared/config/gateway/route-schema.ts';
-import { hostNameOf, isSameHost } from '@grapevine/shared/http/host-name.ts';
+import { isSameHost } from '@grapevine/shared/http/host-name.ts';
 import { AddressRules } from '../http/address-rules.ts';
-import { Rewrite } from './rewrite.ts';
-import { foldPath } from './spellings.ts';
 
 export const safeMethods = ['GET', 'HEAD', 'OPTIONS'];
 
@@ -49,12 +50,8 @@ export class Route {
   readonly versionHeaders: readonly string[];
   /** The configured methods, and HEAD if there is GET (RFC 9110 section 9.3.2). */
   readonly methods: ReadonlySet<string>;
-  readonly #segments: readonly string[];
-  readonly #foldedSegments: readonly string[];
-  readonly #isPrefix: boolean;
+  readonly #path: PathPattern;
   readonly #conditions: readonly ((headers: IncomingHttpHeaders) => boolean)[];
-  /** By configured method. */
-  readonly #scopes: ReadonlyMap<string, readonly string[]>;
 
   constructor(config: GatewayRouteConfig, { isExtra = false, callerHeaders = [] }: RoutePlace = {}) {
     this.config = config;
@@ -66,79 +63,49 @@ export class Route {
     this.needsCaller = config.scopes !== 'public';
     this.addresses = config.ipAccess && new AddressRules(config.ipAccess);
     this.requestRules = headerRules(config.requestHeaders, callerHeaders);
-    const rules = headerRules(config.answerHeaders);
-    this.responseRules =
-      config.cors === 'upstream' ? { set: [], dropped: new Set(), ...rules, keepsCors: true } : rules;
+    this.responseRules = headerRules(config.answerHeaders);
     this.claimHeaders = Object.keys(config.claimHeaders).length === 0 ? undefined : config.claimHeaders;
     this.versionHeaders = versionHeaders(config);
-    this.methods = new Set(config.methods.flatMap((method) => (method === 'GET' ? ['GET', 'HEAD'] : [method])));
-    this.#scopes = new Map([...this.methods].map((method) => [method, scopesOf(config, method)]));
-    this.#isPrefix = config.path.endsWith('/**');
-    const path = this.#isPrefix ? config.path.slice(0, -'/**'.length) : config.path;
-    this.#segments = path.split('/').slice(1);
-    this.#foldedSegments = foldPath(this.#segments);
-    this.rewrite = config.rewrite === undefined ? undefined : new Rewrite(this.#segments, config.rewrite);
+    this.methods = acceptedMethods(config);
+    this.#path = parsePattern(config.path);
+    this.rewrite = rewriteOf(config);
     this.#conditions = Object.entries(config.headers).map(([name, condition]) => conditionOn(name, condition));
   }
 
   /** Whether the decoded segments match the path. */
   matchesPath(segments: readonly string[]): boolean {
-    return this.#matches(this.#segments, segments);
+    return covers(this.#path, { segments, isPrefix: false });
   }
 
-  /** Whether the result of `foldPath` matches some spelling of the path. */
-  matchesFoldedPath(folded: readonly string[]): boolean {
-    return this.#matches(this.#foldedSegments, folded);
+  /** `name` is the result of `hostNameOf`. */
+  matchesHost(name: string | undefined): boolean {
+    const { hosts } = this.config;
+    return hosts === undefined || (name !== undefined && hosts.some((pattern) => isSameHost(pattern, name)));
   }
 
-  #matches(own: readonly string[], segments: readonly string[]): boolean {
-    if (this.#isPrefix ? segments.length < own.length : segments.length !== own.length) return false;
-    for (let position = 0; position < own.length; position++) {
-      const expected = own[position];
-      const found = segments[position];
-      if (expected === found) continue;
-      // A parameter does not match the empty segment after a final slash.
-      if (!isParameter(expected) || found === '') return false;
-    }
-    return true;
-  }
-
-  /** Whether it accepts requests with these headers, of which one names the host. */
-  matchesHostAndHeaders(headers: IncomingHttpHeaders): boolean {
-    return this.#matchesHost(headers.host) && this.#conditions.every((holds) => holds(headers));
+  matchesHeaders(headers: IncomingHttpHeaders): boolean {
+    return this.#conditions.every((holds) => holds(headers));
   }
 
   /** Whether encoded slashes appear only in segments that are parameters of the path. */
   allowsSlashes(segments: readonly string[]): boolean {
-    return segments.every((segment, position) => !segment.includes('/') || isParameter(this.#segments[position]));
+    const own = this.#path.segments;
+    const isParameter = (position: number): boolean => position < own.length && own[position] === undefined;
+    return segments.every((segment, position) => !segment.includes('/') || isParameter(position));
   }
 
   /** Returns the scopes of which a method requires one; none if the route is public or accepts every caller. */
   scopesFor(method: string): readonly string[] {
-    return this.#scopes.get(method) ?? scopesOf(this.config, method);
+    const { scopes } = this.config;
+    if (typeof scopes === 'string') return [];
+    const own = scopes[method as keyof typeof scopes] ?? (method === 'HEAD' ? scopes.GET : undefined);
+    return [own ?? (safeMethods.includes(method) ? scopes.read : scopes.write)].flat();
   }
 
   /** Returns the path and query for the upstream. */
   targetFor(target: string): string {
     return this.rewrite?.apply(target) ?? target;
   }
-
-  #matchesHost(host: string | undefined): boolean {
-    const { hosts } = this.config;
-    if (hosts === undefined) return true;
-    const name = hostNameOf(host);
-    return name !== undefined && hosts.some((pattern) => isSameHost(pattern, name));
-  }
-}
-
-function scopesOf({ scopes }: GatewayRouteConfig, method: string): readonly string[] {
-  if (typeof scopes === 'string') return [];
-  const own = scopes[method as keyof typeof scopes] ?? (method === 'HEAD' ? scopes.GET : undefined);
-  return [own ?? (safeMethods.includes(method) ? scopes.read : scopes.write)].flat();
-}
-
-function isParameter(segment: string | undefined): boolean {
-  return segment?.startsWith('{') === true;
 }
 
 type Condition = GatewayRouteConfig['headers'][string];

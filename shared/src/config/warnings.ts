@@ -2,6 +2,7 @@ import { TargetRules } from '../http/target-rules.ts';
 import { isWildcard } from '../registry/one-machine.ts';
 import { authWarnings } from './gateway/auth-warnings.ts';
 import { bffWarnings } from './gateway/bff-routes.ts';
+import { guardWarnings } from './gateway/reach/guard-warnings.ts';
 import type { ConfigSources } from './load.ts';
 import { describeMisplaced, type MissingFile, missingFiles } from './missing-files.ts';
 import { misspellings } from './misspellings.ts';
@@ -11,6 +12,7 @@ import type { Config } from './schema.ts';
 export function configWarnings(config: Config, options: unknown, sources: ConfigSources): readonly string[] {
   return [
     ...bffWarnings(config.gateway),
+    ...guardWarnings(config.gateway),
     ...misspellings(config.gateway),
     ...authWarnings(config.gateway),
     ...refusedEndpoints(config.webhooks),

@@ -43,7 +43,7 @@ export function cacheResponses(
       context.onResponse.push((upstreamResponse) => currentCache().invalidate(uri, upstreamResponse));
       return next();
     }
-    if (!route.config.cache) return next();
+    if (context.verdict?.cache !== true) return next();
     const bypass = (reason: ForwardReason): void => {
       context.cache = 'bypass';
       cache.count('bypass');

@@ -4,7 +4,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { AddressRates } from '../../limit/address-rates.ts';
 import { originMatcher } from '../../listen/steps/cors.ts';
 import type { Session } from '../../request/credential.ts';
-import type { EdgeRequest, RequestContext } from '../../request/request-context.ts';
+import type { EdgeRequest } from '../../request/request-context.ts';
 import { offeredSession } from '../bearer-subprotocol.ts';
 import { type Sessions, signedOut } from './sessions.ts';
 
@@ -79,19 +79,14 @@ export class SessionGate {
   }
 }
 
-/** Another spelling must not let links of other sites reach a route that relies on the header. */
-function hasPages({ route, guards = [] }: RequestContext): boolean {
-  return route?.config.pages === true && guards.every(({ isPublic, config }) => isPublic || config.pages);
-}
-
 /** Whether a browser opens a page of a route with `pages`. Scripts cannot set or change `Sec-Fetch-*`. */
 function isNavigation({ context, method, headers }: EdgeRequest): boolean {
-  return hasPages(context) && method === 'GET' && headers['sec-fetch-mode'] === 'navigate';
+  return context.verdict?.pages === true && method === 'GET' && headers['sec-fetch-mode'] === 'navigate';
 }
 
 /** Links, forms and images cannot send a tag. On routes with `pages`, the browser vouches for them. */
 function tagOfPage(request: EdgeRequest): string | undefined {
-  const isOwnPage = hasPages(request.context) && request.headers['sec-fetch-site'] === 'same-origin';
+  const isOwnPage = request.context.verdict?.pages === true && request.headers['sec-fetch-site'] === 'same-origin';
   return isOwnPage || isNavigation(request) ? anyUser : undefined;
 }
 

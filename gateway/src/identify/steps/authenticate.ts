@@ -45,8 +45,8 @@ export function authenticate(
   };
   return (request, response, next) => {
     const { context, headers } = request;
-    const { needsCaller } = context;
-    if (context.isPreflight || (!needsCaller && context.route?.isPublic === true)) return next();
+    if (context.isPreflight || context.verdict?.isPublic === true) return next();
+    const needsCaller = context.verdict?.needsCaller !== false;
     const reject = (error: unknown): never => {
       context.setResponseHeader('www-authenticate', challenge(headers));
       throw error;
@@ -108,7 +108,7 @@ export function sendsCredential(request: EdgeRequest): boolean {
 
 /** Returns the key in the route's own header for API keys. */
 function ownApiKey({ context, headers }: EdgeRequest): SentCredential | undefined {
-  const name = context.route?.config.apiKeyHeader;
+  const name = context.verdict?.apiKeyHeader;
   return name === undefined || headers[name] === undefined ? undefined : { apiKey: String(headers[name]) };
 }
 

@@ -4,17 +4,13 @@ import { hasScope } from '@grapevine/shared/identity/identity.ts';
 import type { Caller } from '../../request/caller.ts';
 import type { RequestContext, Step } from '../../request/request-context.ts';
 
-/**
- * Requires a scope that the route defines for this method, and one of each route whose path the request spells
- * differently.
- */
+/** Requires one scope of each list in the verdict. */
 export function authorize(): Step {
-  return ({ context, method }, _response, next) => {
-    const { route, guards } = context;
-    if (route === undefined) throw new Error('the request has no route');
+  return ({ context }, _response, next) => {
+    const { verdict } = context;
+    if (verdict === undefined) throw new Error('the request has no route');
     if (context.isPreflight) return next();
-    requireOneOf(route.scopesFor(method), context);
-    if (guards !== undefined) for (const guard of guards) requireOneOf(guard.scopesFor(method), context);
+    for (const scopes of verdict.scopes) requireOneOf(scopes, context);
     next();
   };
 }

@@ -8,7 +8,7 @@ import { announcedBytes, tooLarge } from '../body-size.ts';
 export function bodyLimit(maxBytes: number): Step {
   return (request, _response, next) => {
     const { context } = request;
-    context.maxBodyBytes = context.route?.config.maxBodyBytes ?? maxBytes;
+    context.maxBodyBytes = context.verdict?.maxBodyBytes(maxBytes) ?? maxBytes;
     if (announcedBytes(request) > context.maxBodyBytes) throw tooLarge(context.maxBodyBytes);
     next();
   };

@@ -94,13 +94,12 @@ export function limitRoute(limiters: ReadonlyMap<Route, KeyedRateLimiter>): Step
     const key = identity === undefined || route?.isPublic ? rateKeyOf(address) : keyIn(cell, identity.subject);
     return limiter.admit(key, context, { whose: 'this caller on this route' });
   };
-  /** Another spelling of a path also counts against the rate of that path. */
-  const admitGuarded = async (guards: readonly Route[], context: RequestContext): Promise<void> => {
-    for (const route of [...guards, context.route]) await admit(route, context);
+  const admitAll = async (routes: readonly Route[], context: RequestContext): Promise<void> => {
+    for (const route of routes) await admit(route, context);
   };
   return ({ context }, _response, next) => {
-    const { route, guards } = context;
-    return after(guards === undefined ? admit(route, context) : admitGuarded(guards, context), context, next);
+    const routes = context.verdict?.rate ?? [];
+    return after(routes.length > 1 ? admitAll(routes, context) : admit(routes[0], context), context, next);
   };
 }
 

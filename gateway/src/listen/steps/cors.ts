@@ -2,7 +2,9 @@ import type { CorsConfig } from '@grapevine/shared/config/gateway/cors-schema.ts
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { announcedBytes } from '../../limit/body-size.ts';
 import type { EdgeRequest, RequestContext, Step } from '../../request/request-context.ts';
+import type { Route } from '../../routes/route.ts';
 import type { RouteTable } from '../../routes/route-table.ts';
+import type { Verdict } from '../../routes/verdict.ts';
 
 /**
  * Implements the CORS protocol of the Fetch standard: tells browsers which origins may send requests and read
@@ -15,23 +17,39 @@ export function cors(
   table: RouteTable,
   isReserved: (request: EdgeRequest) => boolean,
 ): Step | undefined {
-  const usual = config && applyRules(config, 'gateway.cors.origins');
-  const byRoute = new Map<unknown, Step>();
-  for (const route of table.routes) {
-    const own = route.config.cors;
-    if (own !== undefined)
-      byRoute.set(
-        route,
-        own === 'upstream' ? leaveToUpstream : applyRules(own, `cors.origins of the route ${route.name}`),
-      );
-  }
-  if (byRoute.size === 0) return usual;
+  const usual = config && rulesOf(config, 'gateway.cors.origins');
+  const ofRoutes = new Map(table.routes.map((route) => [route, rulesOfRoute(route, usual)]));
+  const applyUsual = usual && applyRules([usual]);
+  if (table.routes.every((route) => route.config.cors === undefined)) return applyUsual;
+  const stepFor = ({ cors: routes, leavesCorsToUpstream }: Verdict): Step | undefined => {
+    if (leavesCorsToUpstream) return leaveToUpstream;
+    const all = routes.map((route) => ofRoutes.get(route));
+    return all.every((rules) => rules !== undefined) ? applyRules(all) : undefined;
+  };
+  const steps = new WeakMap<Verdict, Step | undefined>();
   return (request, response, next) => {
     const { url, headers, method } = request;
     const match = table.find({ url, headers, method: askedMethod(request) ?? method });
-    const step = (!isReserved(request) && 'route' in match && byRoute.get(match.route)) || usual;
+    const step = 'route' in match && !isReserved(request) ? steps.getOrInsertComputed(match, stepFor) : applyUsual;
     return step === undefined ? next() : step(request, response, next);
   };
+}
+
+/** One set of rules, with the name of the option that lists its origins. */
+interface Rules {
+  readonly config: CorsConfig;
+  readonly option: string;
+  allows(origin: string): boolean;
+}
+
+function rulesOf(config: CorsConfig, option: string): Rules {
+  return { config, option, allows: config.origins.includes('*') ? () => true : originMatcher(config.origins) };
+}
+
+/** Returns undefined if the gateway itself allows no other origin on this route. */
+function rulesOfRoute({ name, config }: Route, usual: Rules | undefined): Rules | undefined {
+  if (config.cors === undefined) return usual;
+  return config.cors === 'upstream' ? undefined : rulesOf(config.cors, `cors.origins of the route ${name}`);
 }
 
 /** Returns the method that a preflight request asks about; undefined for other requests. */
@@ -45,9 +63,10 @@ const leaveToUpstream: Step = (request, _response, next) => {
   next();
 };
 
-function applyRules(config: CorsConfig, option: string): Step {
-  const isOpen = config.origins.includes('*');
-  const isListed = originMatcher(config.origins);
+/** Allows what all of the rules allow. */
+function applyRules(all: readonly Rules[]): Step {
+  const isOpen = all.every((rules) => rules.config.origins.includes('*'));
+  const config = all.map((rules): Permissions => rules.config).reduce(commonPermissions);
   return (request, response, next) => {
     const { context, headers } = request;
     // Also without an origin: a cache must not use that response for a page.
@@ -55,8 +74,9 @@ function applyRules(config: CorsConfig, option: string): Step {
     const { origin } = headers;
     if (origin === undefined) return next();
     const isPreflight = askedMethod(request) !== undefined;
-    if (isOpen || isListed(origin)) allow(context, config, isOpen ? '*' : origin);
-    else if (isPreflight) throw new GrapevineError('FORBIDDEN', `${option} does not contain ${origin}.`);
+    const refusing = all.find((rules) => !rules.allows(origin));
+    if (refusing === undefined) allow(context, config, isOpen ? '*' : origin);
+    else if (isPreflight) throw new GrapevineError('FORBIDDEN', `${refusing.option} does not contain ${origin}.`);
     if (!isPreflight) return next();
     context.setResponseHeader('vary', 'origin, access-control-request-method, access-control-request-headers');
     response.writeHead(204, [
@@ -72,6 +92,19 @@ function applyRules(config: CorsConfig, option: string): Step {
   };
 }
 
+/** What the pages of an allowed origin may do. */
+type Permissions = Omit<CorsConfig, 'origins'>;
+
+function commonPermissions(first: Permissions, second: Permissions): Permissions {
+  return {
+    methods: first.methods.filter((method) => second.methods.includes(method)),
+    requestHeaders: first.requestHeaders.filter((name) => second.requestHeaders.includes(name)),
+    exposedHeaders: first.exposedHeaders.filter((name) => second.exposedHeaders.includes(name)),
+    credentials: first.credentials && second.credentials,
+    maxAgeSeconds: Math.min(first.maxAgeSeconds, second.maxAgeSeconds),
+  };
+}
+
 /** Returns a test for the origins and patterns in `listed`. The entry `*` is not a pattern. */
 export function originMatcher(listed: readonly string[]): (origin: string) => boolean {
   const sources = listed.map((origin) =>
@@ -84,7 +117,7 @@ export function originMatcher(listed: readonly string[]): (origin: string) => bo
   return (origin) => origin !== '' && pattern.test(origin);
 }
 
-function allow(context: RequestContext, { credentials, exposedHeaders }: CorsConfig, origin: string): void {
+function allow(context: RequestContext, { credentials, exposedHeaders }: Permissions, origin: string): void {
   context.setResponseHeader('access-control-allow-origin', origin);
   if (credentials) context.setResponseHeader('access-control-allow-credentials', 'true');
   if (exposedHeaders.length > 0) context.setResponseHeader('access-control-expose-headers', exposedHeaders.join(', '));

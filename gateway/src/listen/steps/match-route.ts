@@ -2,19 +2,20 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { EdgeRequest, Step } from '../../request/request-context.ts';
 import type { Route } from '../../routes/route.ts';
 import type { Match, RouteTable } from '../../routes/route-table.ts';
+import type { Verdict } from '../../routes/verdict.ts';
 import { rpcProtocolOf } from '../../rpc/rpc-protocol.ts';
 import { allowOwnPages } from './security-headers.ts';
 
 /**
- * Finds the request's route for the steps after it. It handles redirects itself, and also OPTIONS requests without
- * credentials, which browsers send, when the upstream would reject them.
+ * Finds the request's route and verdict for the steps after it. It handles redirects itself, and also OPTIONS
+ * requests without credentials, which browsers send, when the upstream would reject them.
  */
 export function matchRoute(table: RouteTable): Step {
   return (request, response, next) => {
     const { context } = request;
     const match = table.find(request);
     // The route for OPTIONS can be another than that for the method in question.
-    context.isPreflight &&= 'route' in match && match.route.config.cors === 'upstream' && match.guards === undefined;
+    context.isPreflight &&= 'route' in match && match.leavesCorsToUpstream;
     if (request.method === 'OPTIONS' && !context.isPreflight && !reachesUpstream(match, request)) {
       const methods = table.methodsFor(request);
       if (methods.size === 0) throw notFound();
@@ -23,11 +24,11 @@ export function matchRoute(table: RouteTable): Step {
         .end();
       return;
     }
-    const route = routeOf(match, request);
+    const verdict = verdictOf(match, request);
+    const { route } = verdict;
     context.route = route;
-    if ('guards' in match) context.guards = match.guards;
-    route.addresses?.require(context.address, request.socket);
-    for (const guard of context.guards ?? []) guard.addresses?.require(context.address, request.socket);
+    context.verdict = verdict;
+    for (const rules of verdict.ipAccess) rules.require(context.address, request.socket);
     context.responseHeaders.push(...route.versionHeaders);
     if (route.isExtra) allowOwnPages(context);
     const { redirect, webSockets } = route.config;
@@ -78,12 +79,11 @@ function lostHttp2({ httpVersion, headers }: EdgeRequest): boolean {
 
 function reachesUpstream(match: Match, { headers }: EdgeRequest): boolean {
   if (!('route' in match)) return false;
-  const isOpen = ![match.route, ...(match.guards ?? [])].some(({ needsCaller }) => needsCaller);
-  return isOpen || headers.authorization !== undefined || headers['x-api-key'] !== undefined;
+  return !match.needsCaller || headers.authorization !== undefined || headers['x-api-key'] !== undefined;
 }
 
-function routeOf(match: Match, request: EdgeRequest): Route {
-  if ('route' in match) return match.route;
+function verdictOf(match: Match, request: EdgeRequest): Verdict {
+  if ('route' in match) return match;
   const [route] = match.otherMethods;
   if (route === undefined) throw notFound();
   request.context.route = route;

@@ -1,4 +1,5 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { isValidHost } from '@grapevine/shared/http/host-name.ts';
 import type { EdgeRequest, Step } from '../../request/request-context.ts';
 import { maxHeaderBytes } from '../protocol-errors.ts';
 
@@ -6,7 +7,6 @@ import { maxHeaderBytes } from '../protocol-errors.ts';
 const maxHeaderLines = 100;
 /** If these were repeated, the gateway and a service behind it could each use another one. */
 const onlyOnce = ['host', 'authorization'];
-const hostPattern = /^[A-Za-z0-9.\-_:[\]]{1,255}$/;
 
 /**
  * Rejects requests that parsers may interpret differently: a repeated or invalid `Host` (RFC 9112 section 3.2), a
@@ -29,7 +29,7 @@ export function wellFormed(): Step {
 }
 
 function checkHost({ headers: { host }, httpVersion }: EdgeRequest): void {
-  if (host === undefined ? httpVersion === '1.0' : hostPattern.test(host)) return;
+  if (host === undefined ? httpVersion === '1.0' : isValidHost(host)) return;
   const found = 'The Host header is missing or is not a host name with an optional port.';
   // Clients of gRPC send a target with several addresses as it is.
   const isList = /,|%2C/i.test(host ?? '');

@@ -27,7 +27,7 @@ export function deliverResponse(original: UpstreamResponse, request: EdgeRequest
   const own = context.hasSession ? asPrivate(received.headers) : received.headers;
   // A response without a body must not have a length (RFC 9110 section 8.6).
   const allowed = status === 204 ? { ...own, 'content-length': undefined } : own;
-  const headers = returnedHeaders(allowed, context.responseHeaders, context.route?.responseRules);
+  const headers = returnedHeaders(allowed, context.responseHeaders, context.verdict?.answerHeaders);
   if (Buffer.isBuffer(body)) deliverWhole(received, body, headers, request, response);
   else if (body instanceof LinkedSocket) acceptClient(body, headers, request, response);
   else if (body instanceof Duplex) {

@@ -93,7 +93,7 @@ const notReturned = new Set([
 export function forwardedHeaders(headers: IncomingHttpHeaders, context: RequestContext): string[] {
   const forwarded: string[] = [];
   const { route, identity: caller } = context;
-  const rules = route?.requestRules;
+  const rules = context.verdict?.requestHeaders;
   const named = namedByConnection(headers.connection);
   for (const name in headers) {
     if (isForwarded(name) && !named.includes(name) && rules?.dropped.has(name) !== true) {

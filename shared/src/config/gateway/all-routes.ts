@@ -30,9 +30,9 @@ export function isOwnRoute({ standalone, extraRoutes }: RouteLists, route: Gatew
   return standalone === true || extraRoutes.includes(route);
 }
 
-/** Whether a route has checks besides its scopes, which other spellings of its path must pass too. */
-export function isRestricted({ rate, ipAccess }: GatewayRouteConfig): boolean {
-  return rate !== undefined || ipAccess !== undefined;
+/** Returns the configured methods, and HEAD if there is GET (RFC 9110 section 9.3.2). */
+export function acceptedMethods({ methods }: GatewayRouteConfig): ReadonlySet<string> {
+  return new Set(methods.flatMap((method) => (method === 'GET' ? ['GET', 'HEAD'] : [method])));
 }
 
 /** Whether a route is there to block its path. */

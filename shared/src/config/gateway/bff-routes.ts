@@ -1,5 +1,8 @@
 import { allRoutes, type RouteLists } from './all-routes.ts';
 import { allUpstreams, type UpstreamLists } from './all-upstreams.ts';
+import { builtInRoutes } from './built-in-routes.ts';
+import { covers, parsePattern } from './reach/path-pattern.ts';
+import type { Reach } from './reach/reach.ts';
 
 /** How the paths of each BFF's API begin. An upstream with such a name but other routes is somebody's own service. */
 const apiPaths = { mobile: '/mobile/', web: '/web/', service: '/grapevine.v1.' };
@@ -12,15 +15,26 @@ export function routedBffs(gateway: RouteLists): readonly string[] {
     .map(([name]) => name);
 }
 
+/** Returns a test for whether a route leads to a BFF, and there to the paths of a built-in route. */
+export function leadsToBffApi(gateway: UpstreamLists): (reach: Reach) => boolean {
+  const bffs = bffNames(gateway);
+  const paths = builtInRoutes.map(({ path }) => parsePattern(path));
+  return (reach) => bffs.has(reach.upstream) && paths.some((path) => covers(path, reach.path));
+}
+
 /** Returns a warning if upstreams count as BFFs only by default, and their routes do not look like those of one. */
 export function bffWarnings(gateway: RouteLists & UpstreamLists): readonly string[] {
   if (gateway.bffs !== undefined) return [];
   const known = routedBffs(gateway);
-  const assumed = new Set(allUpstreams(gateway).flatMap(({ nameInRoutes, isBff }) => (isBff ? [nameInRoutes] : [])));
+  const assumed = bffNames(gateway);
   const routed = new Set(allRoutes(gateway).flatMap(({ upstream }) => upstream ?? []));
   const doubtful = [...routed].filter((name) => assumed.has(name) && !known.includes(name));
   if (doubtful.length === 0) return [];
   return [
     `gateway.bffs is not set, so these upstreams get an identity with which they can call every BFF in the caller's name: ${doubtful.join(', ')}. Set it to the upstreams that are BFFs.`,
   ];
+}
+
+function bffNames(gateway: UpstreamLists): ReadonlySet<string> {
+  return new Set(allUpstreams(gateway).flatMap(({ nameInRoutes, isBff }) => (isBff ? [nameInRoutes] : [])));
 }

@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isSameHost } from '../../http/host-name.ts';
-import { allRoutes, isLeftOut, isOwnRoute, isRestricted, type RouteLists, refuses } from './all-routes.ts';
+import { acceptedMethods, allRoutes, isLeftOut, isOwnRoute, type RouteLists, refuses } from './all-routes.ts';
 import { placeholder } from './compose-schema.ts';
+import { covers, parsePattern } from './reach/path-pattern.ts';
 import type { GatewayRouteConfig } from './route-schema.ts';
 
 /** A problem with its path in the gateway's configuration. */
@@ -79,7 +80,8 @@ function* bypasses(route: GatewayRouteConfig, config: RouteLists): Generator<Opt
   const all = allRoutes(config);
   for (const other of all.slice(0, all.indexOf(route))) {
     const hasOtherScopes = other.scopes !== 'public' && !isDeepStrictEqual(other.scopes, route.scopes);
-    const isStricter = refuses(other) || (other.upstream === route.upstream && (hasOtherScopes || isRestricted(other)));
+    const isRestricted = other.rate !== undefined || other.ipAccess !== undefined;
+    const isStricter = refuses(other) || (other.upstream === route.upstream && (hasOtherScopes || isRestricted));
     if (!isStricter || !mayOverlap(other.path, route.path)) continue;
     const message = `such paths could get around the route ${other.name} (${other.path}); choose a path that does not contain it`;
     yield { path: ['rawPaths'], message };
@@ -109,14 +111,15 @@ function* hiddenRoutes(config: RouteLists, upstreams: readonly string[]): Genera
 
 /** Whether `first` matches every request that `second` matches. */
 function hides(first: GatewayRouteConfig, second: GatewayRouteConfig): boolean {
-  const hasMethods = second.methods.every(
-    (method) => first.methods.includes(method) || (method === 'HEAD' && first.methods.includes('GET')),
+  return (
+    coversPath(first.path, second.path) &&
+    coversConditions(first, second) &&
+    acceptedMethods(second).isSubsetOf(acceptedMethods(first))
   );
-  return hasMethods && coversConditions(first, second) && coversPath(first.path, second.path);
 }
 
 /** Whether `first` applies to all hosts and headers to which `second` applies, in every mode. */
-function coversConditions(
+export function coversConditions(
   { hosts, headers, developmentOnly }: GatewayRouteConfig,
   second: GatewayRouteConfig,
 ): boolean {
@@ -128,13 +131,5 @@ function coversConditions(
 
 /** Whether the pattern `first` matches every path that `second` stands for. */
 export function coversPath(first: string, second: string): boolean {
-  const outer = first.split('/');
-  const inner = second.split('/');
-  for (const [position, segment] of outer.entries()) {
-    if (segment === '**') return true;
-    const other = inner[position];
-    if (other === undefined || other === '**') return false;
-    if (segment !== other && !(segment.startsWith('{') && other !== '')) return false;
-  }
-  return outer.length === inner.length;
+  return covers(parsePattern(first), parsePattern(second));
 }

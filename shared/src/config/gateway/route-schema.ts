@@ -8,11 +8,12 @@ import { corsRules } from './cors-schema.ts';
 
 /** Each request is compared with the routes in order, so their number is limited. */
 const maxRoutes = 256;
-const methods = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'] as const;
+/** The methods of a route that names none. */
+export const usualMethods = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'] as const;
 
 /** Those of WebDAV and CalDAV, and two more that services use. A route has to name them. */
 const furtherMethods = 'PROPFIND PROPPATCH MKCOL MKCALENDAR COPY MOVE LOCK UNLOCK REPORT SEARCH QUERY PURGE'.split(' ');
-export const allMethods: readonly string[] = [...methods, ...furtherMethods];
+export const allMethods: readonly string[] = [...usualMethods, ...furtherMethods];
 
 const method = z.enum(allMethods);
 const oneScope = z.string().refine((text) => scopes.some((one) => one === text) || isOwnScope(text), {
@@ -65,9 +66,9 @@ const scopeRules = z.strictObject({
   read: scope.describe('For GET, HEAD and OPTIONS.'),
   write: scope.describe('For all other methods.'),
   ...Object.fromEntries(
-    methods.map((one) => [one, scope.optional().describe(`For ${one}, instead of \`read\` or \`write\`.`)]),
+    usualMethods.map((one) => [one, scope.optional().describe(`For ${one}, instead of \`read\` or \`write\`.`)]),
   ),
-} as { read: typeof scope; write: typeof scope } & Record<(typeof methods)[number], z.ZodOptional<typeof scope>>);
+} as { read: typeof scope; write: typeof scope } & Record<(typeof usualMethods)[number], z.ZodOptional<typeof scope>>);
 
 const scopeForAll = scope.transform((needed): z.output<typeof scopeRules> => ({ read: needed, write: needed }));
 
@@ -86,8 +87,10 @@ const routeSchema = z
     methods: z
       .array(method)
       .min(1)
-      .default([...methods])
-      .describe('Allowed methods. Others get 405, unless a later route accepts them.'),
+      .default([...usualMethods])
+      .describe(
+        'Allowed methods. Others get 405, unless a later route accepts them. With the default, the rules of the route apply to these too.',
+      ),
     headers: z
       .record(headerName, headerCondition)
       .default({})

@@ -1,4 +1,10 @@
-import { pathOf } from './request-target.ts';
+import type { GatewayRouteConfig } from '../route-schema.ts';
+
+export function rewriteOf({ path, rewrite }: GatewayRouteConfig): Rewrite | undefined {
+  if (rewrite === undefined) return undefined;
+  const segments = path.split('/').slice(1);
+  return new Rewrite(segments.at(-1) === '**' ? segments.slice(0, -1) : segments, rewrite);
+}
 
 /** Turns the paths of a route into those of its upstream, and back. */
 export class Rewrite {
@@ -27,6 +33,11 @@ export class Rewrite {
   undo(target: string): string | undefined {
     // A service that follows `X-Forwarded-Prefix` has done that itself.
     if (this.prefix !== undefined && startsWith(target, this.#from)) return target;
+    return this.reverse(target);
+  }
+
+  /** Returns the target that `apply` turns into this one; undefined if there is none, or several. */
+  reverse(target: string): string | undefined {
     if (!startsWith(target, this.#to)) return undefined;
     const isComplete = this.#from.every((segment) => !segment.startsWith('{') || this.#to.includes(segment));
     return isComplete ? replaceStart(target, this.#to, this.#from) : undefined;
@@ -34,6 +45,7 @@ export class Rewrite {
 }
 
 const joined = (segments: readonly string[]): string => segments.map((segment) => `/${segment}`).join('');
+const pathOf = (target: string): string => target.split('?', 1)[0] ?? '';
 const segmentsOf = (target: string): string[] => pathOf(target).split('/').slice(1);
 
 function startsWith(target: string, pattern: readonly string[]): boolean {

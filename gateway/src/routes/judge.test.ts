@@ -1,0 +1,298 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { loadConfig } from '@grapevine/shared/config/load.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { RouteTable } from './route-table.ts';
+
+const dav = ['GET', 'PUT', 'DELETE', 'PROPFIND', 'COPY', 'MOVE'];
+const open = (path, more = {}) => ({ path, upstream: 'app', scopes: 'public', ...more });
+const needs = (scopes, path, more = {}) => open(path, { scopes, ...more });
+const block = (path, more = {}) => ({ path, scopes: 'public', respond: { status: 403 }, ...more });
+
+function tableOf(...routes) {
+  const gateway = {
+    standalone: true,
+    upstreams: { app: ['http://app.test'], other: ['http://other.test'] },
+    routes: routes.map((route, index) => ({ name: `r${index}`, ...route })),
+  };
+  const config = loadConfig({ text: JSON.stringify({ gateway }), environment: {} });
+  return new RouteTable(config.gateway, { development: false });
+}
+
+/** Returns what a request needs: its scopes, `open`, `blocked`, or the code of its error. */
+function outcomeOf(table, line, headers = {}) {
+  const [url, method = 'GET'] = line.split(' ').reverse();
+  try {
+    const verdict = table.find({ url, method, headers: { host: 'www.test', ...headers } });
+    if (verdict.route.config.respond !== undefined) return 'blocked';
+    return [...new Set(verdict.scopes.flat())].sort().join(' ') || 'open';
+  } catch (error) {
+    if (error instanceof GrapevineError) return error.code;
+    throw error;
+  }
+}
+
+/** Each case is a request, what it needs, and perhaps its headers. */
+function expectOutcomes(routes, cases) {
+  const table = tableOf(...routes);
+  for (const [line, expected, headers] of [...cases, ...cases]) {
+    assert.equal(outcomeOf(table, line, headers), expected, `${line} ${JSON.stringify(headers ?? {})}`);
+  }
+}
+
+test('an encoded slash needs what its path needs as a name and as a path, in any order of the routes', () => {
+  const routes = [open('/users/{id}'), needs('orders', '/users/{id}/orders'), needs('admin', '/admin/**')];
+  for (const ordered of [routes, routes.toReversed()]) {
+    expectOutcomes(ordered, [
+      ['/users/ada', 'open'],
+      ['/users/https%3A%2F%2Fa.test%2Fb', 'open'],
+      ['/users/ada%2Forders', 'orders'],
+      ['/users/ada%2F%2FORDERS%2F', 'orders'],
+      ['/users/.%2Fada%2Forders', 'orders'],
+      ['/users/..%2Fadmin', 'admin'],
+      ['/users/..%20%2Fadmin', 'admin'],
+      [`/users/${'a%2F'.repeat(200)}`, 'admin orders'],
+    ]);
+  }
+});
+
+test('a server may split a path without resolving its dots', () => {
+  expectOutcomes(
+    [open('/users/{id}'), needs('orders', '/users/{id}/orders'), open('/**')],
+    [['/users/..%2Forders', 'orders']],
+  );
+});
+
+test('an encoded .. does not lead where no route does', () => {
+  expectOutcomes(
+    [open('/files/{name}'), open('/docs/**', { methods: ['GET'] })],
+    [
+      ['/files/a%2F..%2Fb', 'open'],
+      ['/files/..%2Fdocs%2Fa', 'open'],
+      ['PUT /files/..%2Fdocs%2Fa', 'BAD_REQUEST'],
+      ['/files/..%2Fsecret', 'BAD_REQUEST'],
+    ],
+  );
+});
+
+test('a route opens what lies within a broader one, but not what a narrower one protects', () => {
+  expectOutcomes(
+    [open('/assets/**'), open('/login'), needs('maps', '/{any}/maps/**'), needs('user', '/**')],
+    [
+      ['/assets/app.js', 'open'],
+      ['POST /login', 'open'],
+      ['/LOGIN', 'user'],
+      ['/assets/maps/app.js', 'maps'],
+    ],
+  );
+});
+
+test('a rewritten request needs what a direct one for the same path needs', () => {
+  expectOutcomes(
+    [
+      open('/admin/login'),
+      needs('admin', '/admin/**'),
+      needs('cart', '/carts/{user}', { rewrite: '/users/{user}/cart' }),
+      open('/shop/**', { rewrite: '/' }),
+      open('/blog/**', { rewrite: '/', upstream: 'other' }),
+    ],
+    [
+      ['/shop/', 'open'],
+      ['/shop/admin/users', 'admin'],
+      ['/shop/admin/login', 'open'],
+      ['/shop/admin/LOGIN', 'admin'],
+      ['/shop/users/ada/cart', 'cart'],
+      ['/blog/admin/users', 'open'],
+    ],
+  );
+});
+
+test('a route that never gets its requests is no exception', () => {
+  expectOutcomes(
+    [needs('admin', '/admin/**', { methods: ['POST'] }), open('/admin/login'), open('/shop/**', { rewrite: '/' })],
+    [
+      ['/shop/admin/login', 'open'],
+      ['POST /shop/admin/login', 'admin'],
+    ],
+  );
+});
+
+test('of two routes to the same paths, each is on purpose, unless the other has only some methods', () => {
+  expectOutcomes(
+    [
+      needs('old', '/v1/**', { rewrite: '/' }),
+      open('/v2/**', { rewrite: '/' }),
+      needs('erase', '/**', { methods: ['DELETE'] }),
+    ],
+    [
+      ['/v1/a', 'old'],
+      ['/v2/a', 'open'],
+      ['DELETE /v2/a', 'erase'],
+    ],
+  );
+});
+
+test('hosts separate the resources of an upstream only if it gets Host', () => {
+  const routes = (more) => [needs('admin', '/admin/**', { hosts: ['admin.test'], ...more }), open('/**', more)];
+  expectOutcomes(routes({}), [['/admin/a', 'admin']]);
+  expectOutcomes(routes({ keepHeaders: ['host'] }), [
+    ['/admin/a', 'open'],
+    ['/ADMIN/a', 'admin', { host: 'Admin.test.:80' }],
+  ]);
+  const to = (host) => ({ requestHeaders: { set: { host } } });
+  expectOutcomes(
+    [
+      needs('admin', '/admin/**', to('a.test')),
+      open('/a/**', { rewrite: '/', ...to('A.test:81') }),
+      open('/**', to('b.test')),
+    ],
+    [
+      ['/a/admin', 'admin'],
+      ['/ADMIN', 'open'],
+    ],
+  );
+});
+
+test('a block protects what its path would lead to, for the hosts that it names', () => {
+  expectOutcomes(
+    [
+      block('/metrics', { hosts: ['www.test'] }),
+      block('/shop/debug/**'),
+      open('/shop/**', { rewrite: '/store' }),
+      open('/all/**', { rewrite: '/' }),
+      open('/other/**', { rewrite: '/', upstream: 'other' }),
+      open('/**'),
+    ],
+    [
+      ['/METRICS', 'blocked'],
+      ['/all/metrics', 'blocked'],
+      ['/all/metrics', 'open', { host: 'inside.test' }],
+      ['/other/metrics', 'open'],
+      ['/shop/DEBUG', 'blocked'],
+      ['/store/debug/a', 'blocked'],
+      ['/store/a', 'open'],
+    ],
+  );
+});
+
+test('a block whose path no route would forward protects that path of every upstream', () => {
+  expectOutcomes([block('/admin/**'), open('/shop/**', { rewrite: '/' })], [['/shop/admin', 'blocked']]);
+});
+
+test('a final block closes no route, but what an encoded slash reaches beside them', () => {
+  expectOutcomes(
+    [
+      open('/users/{id}'),
+      open('/shop/**', { rewrite: '/store' }),
+      open('/all/**', { rewrite: '/', upstream: 'other' }),
+      block('/**'),
+    ],
+    [
+      ['/users/ada', 'open'],
+      ['/shop/a', 'open'],
+      ['/all/a', 'open'],
+      ['/users/ada%2Forders', 'blocked'],
+    ],
+  );
+});
+
+test('a raw path needs what anything below its plain beginning needs', () => {
+  expectOutcomes(
+    [needs('admin', '/git/team/admin'), open('/raw/**', { rewrite: '/git', rawPaths: true })],
+    [
+      ['/raw/team/a', 'open'],
+      ['/raw/other/a;b', 'open'],
+      ['/raw/team/admin;b', 'admin'],
+      ['/raw/%2574eam/admin', 'admin'],
+      ['/raw//team/admin', 'admin'],
+    ],
+  );
+});
+
+test('WebDAV needs the rules of source and destination, and of everything below them', () => {
+  const routes = [
+    needs('admin', '/docs/private/**'),
+    needs({ read: 'reader', write: 'writer' }, '/drop/**', { methods: dav }),
+    needs('reader', '/reports/**', { methods: ['GET'] }),
+    open('/**', { methods: dav }),
+  ];
+  expectOutcomes(routes, [
+    ['COPY /a', 'open', { destination: 'https://www.test/b c' }],
+    ['COPY /docs/private/a', 'admin', { destination: '/b' }],
+    ['COPY /docs/', 'admin', { destination: '/b/' }],
+    ['COPY /reports/a', 'reader', { destination: '/b' }],
+    ['COPY /drop/a', 'reader writer', { destination: '/b' }],
+    ['MOVE /a', 'admin', { destination: 'http://any.test/DOCS/%70rivate/a' }],
+    ['MOVE /a/', 'admin', { destination: '/docs' }],
+    ['DELETE /docs/', 'admin'],
+    ['DELETE /docs/a', 'open'],
+    ['PROPFIND /', 'open', { depth: '1' }],
+    ['PROPFIND /docs', 'admin'],
+    ['PROPFIND /docs', 'admin', { depth: '1', connection: 'Depth' }],
+    ['/a', 'open', { destination: 'Berlin' }],
+    ...['b', '//www.test/b', '/a/../b', '/a%2Fb', '/a?/../b', '/a;b', 'http://a@www.test/b', 'ftp://www.test/b'].map(
+      (destination) => ['COPY /a', 'BAD_REQUEST', { destination }],
+    ),
+  ]);
+});
+
+test('DELETE reaches nothing below its path on a server without WebDAV', () => {
+  expectOutcomes([open('/users/{id}'), needs('orders', '/users/{id}/orders')], [['DELETE /users/ada', 'open']]);
+});
+
+test('a destination must be a path that a route accepts writes for, with or without the prefix', () => {
+  expectOutcomes(
+    [open('/inbox/**', { methods: dav }), open('/docs/**', { methods: ['GET'] }), open('/uploads/**')],
+    [
+      ['MOVE /inbox/a', 'open', { destination: '/uploads/a' }],
+      ['MOVE /inbox/a', 'BAD_REQUEST', { destination: '/docs/a' }],
+      ['MOVE /inbox/a', 'BAD_REQUEST', { destination: '/secret' }],
+    ],
+  );
+  expectOutcomes(
+    [needs('admin', '/private/**'), open('/dav/**', { rewrite: '/', methods: dav })],
+    [
+      ['MOVE /dav/a', 'open', { destination: '/dav/b' }],
+      ['MOVE /dav/a', 'admin', { destination: '/D%41V/private/b' }],
+      ['MOVE /dav/a', 'admin', { destination: '/private/b' }],
+    ],
+  );
+});
+
+test('a verdict has the strictest rules of its route and its guards', () => {
+  const table = tableOf(
+    needs('admin', '/admin/**', {
+      maxBodyBytes: 10,
+      maxInFlight: 1,
+      apiKeyHeader: 'apikey',
+      requestHeaders: { set: { 'x-tenant': 'a' } },
+      answerHeaders: { remove: ['x-debug'] },
+    }),
+    open('/**', { cache: true, cors: 'upstream' }),
+  );
+  const rulesFor = (url) => {
+    const verdict = table.find({ url, method: 'GET', headers: { host: 'www.test' } });
+    return [
+      verdict.route.name,
+      verdict.maxBodyBytes(100),
+      verdict.maxInFlight.name,
+      verdict.apiKeyHeader,
+      verdict.cache,
+      verdict.leavesCorsToUpstream,
+      verdict.requestHeaders.dropped.has('x-tenant'),
+      verdict.answerHeaders.dropped.has('x-debug'),
+    ];
+  };
+  assert.deepEqual(rulesFor('/a'), ['r1', 100, 'r1', undefined, true, true, false, false]);
+  assert.deepEqual(rulesFor('/ADMIN'), ['r1', 10, 'r0', 'apikey', false, false, true, true]);
+});
+
+test('the name of a topic is no path, also below another prefix', () => {
+  const extraRoutes = [
+    { name: 'rooms', path: '/rooms/{topic}/**', rewrite: '/mobile/v1/topics', upstream: 'mobile', scopes: 'rooms' },
+  ];
+  const { gateway } = loadConfig({ text: JSON.stringify({ gateway: { extraRoutes } }), environment: {} });
+  const table = new RouteTable(gateway, { development: false });
+  assert.equal(outcomeOf(table, '/rooms/a%2Fpresence/messages'), 'rooms');
+  assert.equal(outcomeOf(table, '/mobile/v1/topics/..%2F..%2F..%2Fa/messages'), 'messages:read');
+});

@@ -1,0 +1,99 @@
+import type { RuleOption } from '@grapevine/shared/config/gateway/option-kinds.ts';
+import type { AddressRules } from '../http/address-rules.ts';
+import type { HeaderRules, Route } from './route.ts';
+
+/** A route whose rules apply to a request, and the method for which they do. */
+export interface Check {
+  readonly route: Route;
+  readonly method: string;
+}
+
+/**
+ * The rules for one request: those of the route that handles it, and of all routes that guard one of its resources.
+ * Steps take rules from here, and never from a route.
+ */
+export class Verdict implements Record<RuleOption, unknown> {
+  /** The route that handles the request. */
+  readonly route: Route;
+  /** The caller needs one scope of each list that is not empty. */
+  readonly scopes: readonly (readonly string[])[];
+  /** Whether credentials are required, and whether they are ignored. With `optionalToken`, neither is true. */
+  readonly needsCaller: boolean;
+  readonly isPublic: boolean;
+  readonly apiKeyHeader: string | undefined;
+  /** Whether a session alone admits links and forms. One route that relies on the session's header prevents that. */
+  readonly pages: boolean;
+  readonly ipAccess: readonly AddressRules[];
+  /** The routes that must all allow an origin. */
+  readonly cors: readonly Route[];
+  /** Whether all of these leave CORS to the upstream. */
+  readonly leavesCorsToUpstream: boolean;
+  /** The routes whose rates count the request. */
+  readonly rate: readonly Route[];
+  /** The route with the fewest places for open requests, of which the request takes one. */
+  readonly maxInFlight: Route;
+  readonly cache: boolean;
+  /** The route's own rules. Headers that a guard sets or removes do not pass either. */
+  readonly requestHeaders: HeaderRules | undefined;
+  readonly answerHeaders: HeaderRules | undefined;
+  readonly #guardedBodyBytes: number;
+
+  /** `checks` include those of `route`. */
+  constructor(route: Route, checks: readonly Check[]) {
+    const all = [...new Set([route, ...checks.map((check) => check.route)])];
+    const guards = all.slice(1);
+    const withCredentials = all.filter(({ isPublic }) => !isPublic);
+    // What every caller may read needs no protection from caches and from the pages of other sites.
+    const isConfidential = (one: Route): boolean => one.needsCaller || one.addresses !== undefined;
+
+    this.route = route;
+    this.scopes = checks.map((check) => check.route.scopesFor(check.method));
+    this.needsCaller = all.some(({ needsCaller }) => needsCaller);
+    this.isPublic = route.isPublic && !this.needsCaller;
+    this.apiKeyHeader = all.find(({ config }) => config.apiKeyHeader !== undefined)?.config.apiKeyHeader;
+    this.pages = withCredentials.length > 0 && withCredentials.every(({ config }) => config.pages);
+    this.ipAccess = all.flatMap(({ addresses }) => addresses ?? []);
+    this.cors = [route, ...guards.filter((guard) => isConfidential(guard) || guard.config.cors !== undefined)];
+    this.leavesCorsToUpstream = this.cors.every(({ config }) => config.cors === 'upstream');
+    this.rate = [...guards, route].filter(({ config }) => config.rate !== undefined);
+    this.maxInFlight = all.reduce((fewest, one) => (placesOf(one) < placesOf(fewest) ? one : fewest));
+    this.#guardedBodyBytes = Math.min(...guards.map(({ config }) => config.maxBodyBytes ?? Infinity));
+    this.cache = route.config.cache && guards.every((guard) => guard.config.cache || !isConfidential(guard));
+    this.requestHeaders = alsoDropping(
+      route.requestRules,
+      guards.flatMap(({ requestRules }) => [...(requestRules?.dropped ?? [])]),
+    );
+    const answerHeaders = alsoDropping(
+      route.responseRules,
+      guards.flatMap(({ config }) => config.answerHeaders.remove),
+    );
+    this.answerHeaders = this.leavesCorsToUpstream ? { ...noRules, ...answerHeaders, keepsCors: true } : answerHeaders;
+  }
+
+  /** Returns the size of the largest body. `usual` applies if the route has no limit of its own. */
+  maxBodyBytes(usual: number): number {
+    return Math.min(this.route.config.maxBodyBytes ?? usual, this.#guardedBodyBytes);
+  }
+}
+
+/** By route and method. Nearly all requests have no guard, and share these. */
+const ownVerdicts = new WeakMap<Route, Map<string, Verdict>>();
+
+/** Returns the verdict on a request to which only the rules of its own route apply. */
+export function ownVerdict(route: Route, method: string): Verdict {
+  return ownVerdicts
+    .getOrInsertComputed(route, () => new Map())
+    .getOrInsertComputed(method, () => new Verdict(route, [{ route, method }]));
+}
+
+const noRules: HeaderRules = { set: [], dropped: new Set() };
+
+function placesOf({ config }: Route): number {
+  return config.maxInFlight ?? Infinity;
+}
+
+function alsoDropping(rules: HeaderRules | undefined, names: readonly string[]): HeaderRules | undefined {
+  if (names.length === 0) return rules;
+  const { set, dropped } = rules ?? noRules;
+  return { set, dropped: new Set([...dropped, ...names]) };
+}

@@ -1,0 +1,52 @@
+/** What a request of WebDAV (RFC 4918) touches besides its own target. */
+import type { IncomingHttpHeaders } from 'node:http';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { isValidHost } from '@grapevine/shared/http/host-name.ts';
+
+export const webDavMethods = ['PROPFIND', 'PROPPATCH', 'MKCOL', 'COPY', 'MOVE', 'LOCK', 'UNLOCK'];
+
+/** What COPY and MOVE do to their source. */
+const sourceMethods = new Map([
+  ['COPY', ['COPY', 'GET']],
+  ['MOVE', ['MOVE', 'GET', 'DELETE']],
+]);
+
+/** A path, or a URL without user (section 10.3). Servers disagree on where a query begins, so there must be none. */
+const destinationPattern = /^(?:https?:\/\/([^/]+))?(\/[^?#]*)$/i;
+
+export interface Destination {
+  /** The host and port in its URL; undefined if it is only a path. */
+  readonly host: string | undefined;
+  readonly path: string;
+}
+
+/** Returns the method of a request, and those whose effect it has on its own target. */
+export function methodsOnTarget(method: string): readonly string[] {
+  return sourceMethods.get(method) ?? [method];
+}
+
+/**
+ * Whether a request also touches everything below its target. DELETE does so only on a server for WebDAV. Without
+ * `Depth`, PROPFIND and LOCK have no limit (sections 9.1 and 9.10.3).
+ */
+export function reachesBelow(method: string, headers: IncomingHttpHeaders, isWebDavServer: boolean): boolean {
+  if (method === 'PROPFIND' || method === 'LOCK') return !hasLimitedDepth(headers);
+  return method === 'DELETE' ? isWebDavServer : sourceMethods.has(method);
+}
+
+/** The upstream does not get a header that `Connection` names. */
+function hasLimitedDepth({ depth, connection = '' }: IncomingHttpHeaders): boolean {
+  return (depth === '0' || depth === '1') && !/depth/i.test(connection);
+}
+
+/** Returns where COPY or MOVE writes. Throws `BAD_REQUEST` if that is not certain. */
+export function destinationOf(method: string, { destination }: IncomingHttpHeaders): Destination | undefined {
+  if (destination === undefined || !sourceMethods.has(method)) return undefined;
+  const [, host, path] = destinationPattern.exec(String(destination)) ?? [];
+  if (path === undefined || (host !== undefined && !isValidHost(host))) {
+    throw new GrapevineError('BAD_REQUEST', 'Destination must be a path or an HTTP URL, without a user or a query.');
+  }
+  // Some clients do not encode the names of files. Node gives each byte of a header one character.
+  const encoded = path.replace(/[ \x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`);
+  return { host, path: encoded };
+}

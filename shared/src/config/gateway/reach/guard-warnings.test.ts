@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { loadConfig } from '../../load.ts';
+import { guardWarnings } from './guard-warnings.ts';
+
+const route = (name, path, scopes = 'public', more = {}) => ({ name, path, upstream: 'app', scopes, ...more });
+
+function warningsOf(...routes) {
+  const gateway = { standalone: true, upstreams: { app: ['http://app.test'] }, routes };
+  return guardWarnings(loadConfig({ text: JSON.stringify({ gateway }), environment: {} }).gateway).join('\n');
+}
+
+test('a warning names the route, its guard, and the requests as clients write them', () => {
+  const admin = route('admin', '/admin/**', 'admin');
+  const cases = [
+    [
+      [admin, route('shop', '/shop/**', 'public', { rewrite: '/' })],
+      /route shop .*: admin guards \/shop\/admin\/\*\*\./,
+    ],
+    [[admin, route('dav', '/**', 'public', { methods: ['GET', 'COPY'] })], /route dav .*: admin guards COPY \/admin/],
+    [[route('files', '/files/**'), route('repo', '/{user}/{repo}', 'user')], /repo guards \/files\/\{name\}\./],
+    [[{ ...admin, hosts: ['admin.test'] }, route('all', '/**')], /route all .*: admin guards \/admin\/\*\*\./],
+  ];
+  for (const [routes, expected] of cases) assert.match(warningsOf(...routes), expected);
+});
+
+test('routes that get their own requests, and those that add no rule, cause no warning', () => {
+  const keep = { keepHeaders: ['host'] };
+  const cases = [
+    [route('login', '/admin/login'), route('admin', '/admin/**', 'admin'), route('all', '/**')],
+    [{ name: 'metrics', path: '/metrics', scopes: 'public', respond: { status: 403 } }, route('all', '/**')],
+    [route('admin', '/admin/**', 'admin', { hosts: ['admin.test'], ...keep }), route('all', '/**', 'public', keep)],
+    [route('docs', '/docs/**'), route('shop', '/shop/**', 'public', { rewrite: '/' })],
+    [route('files', '/files/**', 'user'), route('repo', '/{user}/{repo}', 'user')],
+  ];
+  for (const routes of cases) assert.equal(warningsOf(...routes), '');
+  assert.deepEqual(guardWarnings(loadConfig({ environment: {} }).gateway), []);
+});
+
+test('the route that a warning suggests ends it', () => {
+  const shop = route('shop', '/shop/**', 'public', { rewrite: '/' });
+  const stated = route('shop-admin', '/shop/admin/**', 'admin', { rewrite: '/admin' });
+  assert.equal(warningsOf(route('admin', '/admin/**', 'admin'), stated, shop), '');
+});

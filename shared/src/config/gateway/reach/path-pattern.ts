@@ -1,0 +1,81 @@
+/** A set of paths. The path of one request is a pattern without parameters. */
+export interface PathPattern {
+  /** Decoded. `undefined` is a parameter, which stands for any one segment. A final slash leaves an empty segment. */
+  readonly segments: readonly (string | undefined)[];
+  /** Whether everything below these segments belongs to it too. */
+  readonly isPrefix: boolean;
+}
+
+/** Reads a pattern as routes have it, such as `/users/{id}/**`. */
+export function parsePattern(text: string): PathPattern {
+  const written = text.split('/').slice(1);
+  const isPrefix = written.at(-1) === '**';
+  const segments = isPrefix ? written.slice(0, -1) : written;
+  return { segments: segments.map((segment) => (segment.startsWith('{') ? undefined : segment)), isPrefix };
+}
+
+export function formatPattern({ segments, isPrefix }: PathPattern): string {
+  const written = segments.map((segment) => segment ?? '{name}');
+  return `/${(isPrefix ? [...written, '**'] : written).join('/')}`;
+}
+
+/** Whether `outer` has every path of `inner`. */
+export function covers(outer: PathPattern, inner: PathPattern): boolean {
+  const { length } = outer.segments;
+  const hasDepth = outer.isPrefix
+    ? inner.segments.length >= length
+    : !inner.isPrefix && inner.segments.length === length;
+  if (!hasDepth) return false;
+  for (let position = 0; position < length; position++) {
+    const expected = outer.segments[position];
+    const found = inner.segments[position];
+    // A parameter does not stand for the empty segment after a final slash.
+    if (expected === undefined ? found === '' : expected !== found) return false;
+  }
+  return true;
+}
+
+/** Whether some path belongs to both. */
+export function overlaps(first: PathPattern, second: PathPattern): boolean {
+  const shorter = first.segments.length <= second.segments.length ? first : second;
+  if (!shorter.isPrefix && first.segments.length !== second.segments.length) return false;
+  for (let position = 0; position < shorter.segments.length; position++) {
+    const one = first.segments[position];
+    const other = second.segments[position];
+    if (one !== other && one !== undefined && other !== undefined) return false;
+  }
+  return true;
+}
+
+/** Returns the paths that belong to both of two patterns that overlap. */
+export function commonPart(first: PathPattern, second: PathPattern): PathPattern {
+  const length = Math.max(first.segments.length, second.segments.length);
+  return {
+    segments: Array.from({ length }, (_, position) => first.segments[position] ?? second.segments[position]),
+    isPrefix: first.isPrefix && second.isPrefix,
+  };
+}
+
+export function withAllBelow(pattern: PathPattern): PathPattern {
+  return { segments: withoutFinalSlash(pattern), isPrefix: true };
+}
+
+/**
+ * Returns a pattern that is equal for all spellings. Express, ASP.NET and file systems ignore case, most routers a
+ * final slash, and Windows the dots and spaces at the end of a name.
+ */
+export function fold(pattern: PathPattern): PathPattern {
+  const segments = withoutFinalSlash(pattern).map((segment) => segment && foldSegment(segment));
+  return { segments, isPrefix: pattern.isPrefix };
+}
+
+function withoutFinalSlash({ segments }: PathPattern): PathPattern['segments'] {
+  return segments.at(-1) === '' ? segments.slice(0, -1) : segments;
+}
+
+/** Upper case first, because `ſ` and `ı` are equal to `s` and `i` there. */
+function foldSegment(segment: string): string {
+  let end = segment.length;
+  while (end > 1 && (segment[end - 1] === '.' || segment[end - 1] === ' ')) end--;
+  return segment.slice(0, end).toUpperCase().toLowerCase();
+}
