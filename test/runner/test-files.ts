@@ -30,7 +30,7 @@ const longest = [
 /** Beside other files, these take several times as long, and come near their deadlines. */
 const saturating = [
   'test/e2e/http2/http2.long.test.ts',
-  'test/e2e/previous-release/from-0.5.0.long.test.ts',
+  'test/e2e/previous-release/from-0.6.0.long.test.ts',
   'test/e2e/several-machines/several-machines.long.test.ts',
 ];
 
