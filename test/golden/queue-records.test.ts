@@ -65,13 +65,19 @@ describe('the records of work queues', () => {
     }
   });
 
-  it('name the rules of a group if every member reads that', () => {
+  it('are read with the rules in topics, as releases up to 0.6.0 wrote them', () => {
+    for (const { hex, rules } of JSON.parse(readFileSync(new URL('rules-in-topics.json', import.meta.url), 'utf8'))) {
+      assert.deepEqual(decodeRecord(Uint8Array.fromHex(hex)), { ...records.define, rules });
+    }
+  });
+
+  it('name the rules of a group', () => {
     const more = { filter: { key: 'größe' }, rateLimit: { jobs: 1, perMs: 2 }, maxDepth: 3 };
     const record = {
       ...records.define,
       rules: { ...rules, ...more, keepsResults: true, isOrderedAcrossAuthors: true },
     };
-    const [body] = encodeRecord(record, true);
+    const [body] = encodeRecord(record);
     const start = Buffer.from('ff010d08696e766f6963657300000000000200000000012c', 'hex');
     const withJson = (value) => Buffer.concat([start, Buffer.from(JSON.stringify(value))]);
     assert.deepEqual(Buffer.from(body), withJson(record.rules));

@@ -99,8 +99,8 @@ function startQueues(
 ): OpenQueues | undefined {
   const { config, folder, clock, random, logger, metrics, opened } = startup;
   const ports = { folder, clock: startup.lastingClock, random, logger };
-  const ofMembers = { usualMs: () => members.clock.usualMs(), allRead: (form: string) => members.allRead(form) };
-  const queues = openQueues({ ...ports, ...ofMembers, settings: config.node, node, store, bootEpoch, access });
+  const usualMs = () => members.clock.usualMs();
+  const queues = openQueues({ ...ports, usualMs, settings: config.node, node, store, bootEpoch, access });
   if (queues === undefined) return undefined;
   const { driver, newQueues } = queues;
   const depthLimits = new DepthLimits({

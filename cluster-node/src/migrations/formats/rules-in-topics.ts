@@ -1,17 +1,13 @@
 /**
- * Converts between the rules of a group and the form of its `define` record, which has fields for only five of them.
- * The others take the form of further topics, which never have messages. A group with a filter or a rate limit is
- * stored as paused, and one that is ordered across authors with room for no job in flight. The true values are among
+ * Reads the rules of a group from the `define` records that releases up to 0.6.0 wrote, which have fields for only five
+ * of them. The others take the form of further topics, which never have messages. A group with a filter or a rate limit
+ * is stored as paused, and one that is ordered across authors with room for no job in flight. The true values are among
  * the added rules.
- *
- * Nodes write this form until every member reads `named-rules.ts`. One of release 0.5.0 skips records of an unknown
- * kind, and would deliver by outdated rules. `fromStoredRules` stays after that release, for old logs.
  */
-import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { messageFilterSchema } from '@grapevine/shared/contracts/messages/message-filter.ts';
 import { rateLimitSchema } from '@grapevine/shared/contracts/queues/group-settings.ts';
-import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
+import { fromHex } from '@grapevine/shared/encoding/bytes.ts';
 import { z } from 'zod';
 
 /** The fields of the record. */
@@ -33,8 +29,6 @@ interface StorableRules extends StoredRules, Readonly<AddedRules> {
 
 /** Followed by a part of the JSON of `addedRulesSchema`, as hexadecimal UTF-8. */
 const prefix = '.grapevine/rules/';
-/** Bytes in one part, so that it is a valid topic name. */
-const partBytes = 90;
 
 /** The stored `maxInFlight` of a group that is ordered across authors. No request can choose it. */
 const noRoom = 0;
@@ -49,34 +43,6 @@ const addedRulesSchema = z.object({
   /** The true value, if the group is stored with `noRoom`. */
   maxInFlight: z.int().exactOptional(),
 });
-
-/** Does not compile for rules with a member that would be lost. */
-export function toStoredRules<Rules extends StorableRules>(
-  all: Rules & Record<Exclude<keyof Rules, keyof StorableRules>, never>,
-): StoredRules {
-  const { filter, rateLimit, maxDepth, keepsResults, isOrderedAcrossAuthors = false, ...rules }: StorableRules = all;
-  const mustPause = filter !== undefined || rateLimit !== undefined;
-  const isPaused = mustPause ? rules.isPaused : undefined;
-  const maxInFlight = isOrderedAcrossAuthors ? rules.maxInFlight : undefined;
-  const added = JSON.stringify({
-    filter,
-    rateLimit,
-    maxDepth,
-    keepsResults,
-    isPaused,
-    maxInFlight,
-  } satisfies EveryField<AddedRules>);
-  if (added === '{}') return rules;
-  const bytes = new TextEncoder().encode(added);
-  const topics = [...rules.topics];
-  for (let at = 0; at < bytes.length; at += partBytes) topics.push(prefix + toHex(bytes.subarray(at, at + partBytes)));
-  return {
-    ...rules,
-    topics,
-    isPaused: mustPause || rules.isPaused,
-    ...(isOrderedAcrossAuthors && { maxInFlight: noRoom }),
-  };
-}
 
 export function fromStoredRules(stored: StoredRules): StorableRules {
   if (stored.maxInFlight !== noRoom) return withAddedRules(stored);

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { toStoredRules } from '../../migrations/formats/rules-in-topics.ts';
 import { isSkippedBy } from './groups/job-filter.ts';
 import { SingleNode } from './queues.fixture.ts';
 import { decodeRecord, encodeRecord } from './records/record-bytes.ts';
@@ -101,12 +100,6 @@ describe('a stored filter', () => {
     for (const record of [definition(long), definition({ ...long, isPaused: true })]) {
       assert.deepEqual(encodeRecord(record).map(decodeRecord), [record]);
     }
-  });
-
-  it('has the bytes of a paused group without a filter, as release 0.4.0 stores it', () => {
-    const stored = toStoredRules(long);
-    assert.deepEqual([stored.isPaused, stored.topics.slice(0, 2), 'filter' in stored], [true, ['a', 'b'], false]);
-    assert.deepEqual(encodeRecord(definition(stored)), encodeRecord(definition(long)));
   });
 });
 

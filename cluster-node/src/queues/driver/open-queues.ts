@@ -35,7 +35,6 @@ export interface OpenQueuesParts {
   readonly access: PeerAccess;
   /** The wall-clock time that most members show, in milliseconds. */
   readonly usualMs: () => number;
-  readonly allRead: QueueNode['allRead'];
   readonly folder: DataFolder;
   /** Its monotonic time has to count while the machine is suspended. */
   readonly clock: Clock;
@@ -80,7 +79,6 @@ export function openQueues({
     unfitness: () => node.fitness.whyUnfit('own'),
     flushed: () => node.replica.flushed.vector,
     members: () => node.replica.members(),
-    allRead: parts.allRead,
     heldBy: (origin) => node.replica.heldBy(origin),
     append: (drafts, kind, window) => node.append(drafts, kind, window),
     suspect: (damage) => node.suspect(damage),

@@ -33,7 +33,6 @@ async function startDriver(t, voters, others = {}) {
     options: { name: 'node-1', origin: origin.id, boot: 1, voters, leaseMs: 30_000, hasLostVotes: false },
     node: {
       hasJoined: () => true,
-      allRead: () => true,
       canWrite: () => true,
       unfitness: () => undefined,
       flushed,

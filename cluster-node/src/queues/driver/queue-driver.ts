@@ -1,4 +1,3 @@
-import { newForms } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import type { Unfitness } from '@grapevine/shared/contracts/cluster/unfitness.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -61,8 +60,6 @@ export interface QueueNode {
   /** What is on disk of each log. */
   flushed(): Vector;
   members(): readonly MemberDigest[];
-  /** Whether every member has said that it reads records of this form. */
-  allRead(form: string): boolean;
   /** How many entries of this node's log the member with this origin has on disk. */
   heldBy(origin: string): number;
   /**
@@ -520,7 +517,7 @@ export class QueueDriver {
         drafts.push(results.draftOf(record, author));
         continue;
       }
-      for (const body of encodeRecord(record, record.kind === 'define' && node.allRead(newForms.namedRules))) {
+      for (const body of encodeRecord(record)) {
         drafts.push({ topic: queuesTopic, author, contentType: 'application/octet-stream', headers: {}, body });
       }
     }

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { toStoredRules } from '../../../migrations/formats/rules-in-topics.ts';
 import { SingleNode } from '../queues.fixture.ts';
 import { decodeRecord, encodeRecord } from '../records/record-bytes.ts';
 
@@ -60,14 +59,10 @@ describe('a group with a rate limit', () => {
     assert.equal(short.lease(9).length, 2);
   });
 
-  it('is stored as paused, unlike one with only a depth limit', () => {
+  it('is read as it was written, and so is a depth limit', () => {
     const usual = { topics: ['jobs'], isOrdered: false, maxAttempts: 5, maxInFlight: 9, isPaused: false };
-    for (const [added, isPaused] of [
-      [{ rateLimit: { jobs: 1, perMs: 2 }, maxDepth: 3 }, true],
-      [{ maxDepth: 3 }, false],
-    ]) {
+    for (const added of [{ rateLimit: { jobs: 1, perMs: 2 }, maxDepth: 3 }, { maxDepth: 3 }]) {
       const record = { kind: 'define', group: 'jobs', token: { epoch: 1, counter: 1 }, rules: { ...usual, ...added } };
-      assert.equal(toStoredRules(record.rules).isPaused, isPaused);
       assert.deepEqual(encodeRecord(record).map(decodeRecord), [record]);
     }
   });

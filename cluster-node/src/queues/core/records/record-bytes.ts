@@ -5,7 +5,7 @@
  * 0xff · version u8 = 1 · kind u8
  * 1 claim       slot u8 · epoch u48 · origin 16 · boot epoch u48
  * 2 release     the claim in favour of which the owner stopped, as in 1 · if leases are unknown: lease u48 ms · vector
- * 3 define      group · token · rules
+ * 3 define      group · token · rules; only read, from logs of releases up to 0.6.0
  * 4 settle      group · replay token · ranges
  * 5 retry       group · replay token · failures
  * 6 hold        group · replay token · holds
@@ -34,7 +34,7 @@ import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.
 import { entryLimits } from '@grapevine/shared/log/entry.ts';
 import { recordMark } from '@grapevine/shared/log/internal-topics.ts';
 import { unlessMalformed } from '../../../log/unless-malformed.ts';
-import { fromStoredRules, type StoredRules, toStoredRules } from '../../../migrations/formats/rules-in-topics.ts';
+import { fromStoredRules, type StoredRules } from '../../../migrations/formats/rules-in-topics.ts';
 import { readOrigin } from '../../../replication/wire/fields.ts';
 import type { Range } from '../collections/range-set.ts';
 import { parseRules } from './named-rules.ts';
@@ -80,10 +80,10 @@ const maxItems = 256;
 
 /**
  * Returns the bodies of one entry or several, which together say the same as the record. They have to be written in
- * this order. `namesRules` needs a cluster in which every member reads kind 13.
+ * this order.
  */
-export function encodeRecord(record: QueueRecord, namesRules = false): Uint8Array[] {
-  return partsOf(record).map((part) => encodeOne(part, namesRules));
+export function encodeRecord(record: QueueRecord): Uint8Array[] {
+  return partsOf(record).map(encodeOne);
 }
 
 /** Returns the record in the body of an entry; undefined if it is none that this release knows. */
@@ -100,19 +100,19 @@ export function decodeRecord(body: Uint8Array): QueueRecord | undefined {
 // One writer is enough for all calls, because encoding is synchronous.
 const writer = new ByteWriter(entryLimits.body);
 
-function encodeOne(record: QueueRecord, namesRules: boolean): Uint8Array {
+function encodeOne(record: QueueRecord): Uint8Array {
   writer.reset();
   writer.u8(recordMark);
   writer.u8(version);
-  writer.u8(kinds.indexOf(record.kind === 'define' && namesRules ? 'named define' : record.kind) + 1);
+  writer.u8(kinds.indexOf(record.kind === 'define' ? 'named define' : record.kind) + 1);
   if (record.kind === 'claim' || record.kind === 'accounted') writeClaim(writer, record.claim);
   else if (record.kind === 'release') writeRelease(writer, record);
   else if (record.kind === 'refusals') writeRefusals(writer, record);
-  else writeGroupRecord(writer, record, namesRules);
+  else writeGroupRecord(writer, record);
   return writer.finishPooled();
 }
 
-function writeGroupRecord(writer: ByteWriter, record: GroupRecord | ChangeMark, namesRules: boolean): void {
+function writeGroupRecord(writer: ByteWriter, record: GroupRecord | ChangeMark): void {
   writer.text8(record.group);
   switch (record.kind) {
     case 'change':
@@ -125,8 +125,7 @@ function writeGroupRecord(writer: ByteWriter, record: GroupRecord | ChangeMark, 
       break;
     case 'define':
       writeToken(writer, record.token);
-      if (namesRules) writer.bytes(new TextEncoder().encode(JSON.stringify(record.rules)));
-      else writeRules(writer, toStoredRules(record.rules));
+      writer.bytes(new TextEncoder().encode(JSON.stringify(record.rules)));
       break;
     case 'settle':
       writeToken(writer, record.replay);
@@ -215,13 +214,6 @@ function readRefusals(reader: ByteReader): RefusalsRecord {
 }
 
 const flags = { ordered: 1, paused: 2 } as const;
-
-function writeRules(writer: ByteWriter, { isOrdered, isPaused, maxAttempts, maxInFlight, topics }: StoredRules): void {
-  writer.u8((isOrdered ? flags.ordered : 0) + (isPaused ? flags.paused : 0));
-  writer.u16(maxAttempts);
-  writer.u16(maxInFlight);
-  writeList(writer, topics, (topic) => writer.text8(topic));
-}
 
 function readRules(reader: ByteReader): StoredRules {
   const flag = reader.u8();

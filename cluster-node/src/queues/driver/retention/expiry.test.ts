@@ -34,7 +34,6 @@ async function ownerOfRetriedJob(t) {
   const flushed = () => new Map(log.heads().map((head) => [head.origin, head.size]));
   const node = {
     hasJoined: () => true,
-    allRead: () => true,
     canWrite: () => true,
     unfitness: () => undefined,
     flushed,
