@@ -302,7 +302,7 @@ test('a message returns that a branch inside a gap had displaced', async () => {
 for (const [length, count, tellRoots] of [
   ['longer', 7, true],
   ['as long', 1, true],
-  ['as long, by nodes of 0.5.0,', 1, false],
+  ['as long, and whose root has to be requested,', 1, false],
 ]) {
   test(`votes from a branch that is ${length} erase nothing before the fork is found`, async (t) => {
     const scenario = await Scenario.start();
@@ -340,7 +340,7 @@ for (const [length, count, tellRoots] of [
 
 function voteWithoutRoots({ node: { comparison } }) {
   const holdings = comparison.holdings.bind(comparison);
-  comparison.holdings = (...request) => ({ ...holdings(...request), roots: undefined });
+  comparison.holdings = (...request) => ({ ...holdings(...request), roots: [] });
 }
 
 function refuse() {

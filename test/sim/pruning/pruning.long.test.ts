@@ -285,7 +285,14 @@ test('a false gap over messages that a node has removes none of them', async () 
   await scenario.publish(a, topics.kept);
   await scenario.run(5_000);
   for (const liar of [a, b]) sendFalseGaps(liar, a.origin);
-  a.node.comparison.holdings = () => ({ prunedFrom: 0, endSeq: 2, held: [], final: [{ firstSeq: 0, endSeq: 3 }] });
+  a.node.comparison.holdings = () => ({
+    prunedFrom: 0,
+    endSeq: 2,
+    held: [],
+    final: [{ firstSeq: 0, endSeq: 3 }],
+    doubted: null,
+    roots: [],
+  });
   c.start();
   await scenario.run();
   assert.equal(c.node.replica.overtaken.size, 1);
@@ -305,7 +312,14 @@ test('a node does not prune the expired end of a log that a member can continue'
   const later = await scenario.publish(a, topics.kept);
   await scenario.run(5_000);
   for (const liar of [a, b]) sendFalseGaps(liar, origin);
-  a.node.comparison.holdings = () => ({ prunedFrom: 0, endSeq: 2, held: [], final: [{ firstSeq: 0, endSeq: 3 }] });
+  a.node.comparison.holdings = () => ({
+    prunedFrom: 0,
+    endSeq: 2,
+    held: [],
+    final: [{ firstSeq: 0, endSeq: 3 }],
+    doubted: null,
+    roots: [],
+  });
   c.start();
   await scenario.run();
   assert.equal(shapeOf(c, origin), 'erased');
@@ -336,7 +350,14 @@ test('one member that claims to have erased everything takes nothing from a new 
   await scenario.publishExpiring(a, 2);
   const id = await scenario.publish(a, topics.kept);
   await scenario.run();
-  b.node.comparison.holdings = () => ({ prunedFrom: 0, endSeq: 3, held: [], final: [{ firstSeq: 0, endSeq: 3 }] });
+  b.node.comparison.holdings = () => ({
+    prunedFrom: 0,
+    endSeq: 3,
+    held: [],
+    final: [{ firstSeq: 0, endSeq: 3 }],
+    doubted: null,
+    roots: [],
+  });
   await scenario.restart(c, () => c.loseData());
   await scenario.run();
   assert.ok(shows(c, id));

@@ -38,7 +38,14 @@ test('one wrong member takes nothing from a node while the third is down', async
   const [a, b, c] = scenario.nodes;
   const kept = await scenario.publish(a, topics.kept);
   const restore = await eraseAfterBackup(scenario, await scenario.publish(a, topics.kept));
-  b.node.comparison.holdings = () => ({ prunedFrom: 0, endSeq: 2, held: [], final: [{ firstSeq: 0, endSeq: 3 }] });
+  b.node.comparison.holdings = () => ({
+    prunedFrom: 0,
+    endSeq: 2,
+    held: [],
+    final: [{ firstSeq: 0, endSeq: 3 }],
+    doubted: null,
+    roots: [],
+  });
   a.kill();
   await scenario.restart(c, restore);
   await scenario.run();

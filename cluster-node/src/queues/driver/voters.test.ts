@@ -77,8 +77,8 @@ test('an unfit voter still takes part, and slots go to the voters of the best ra
   }
 });
 
-test('an unfit voter doubts itself, so that voters of release 0.5.0 take its slots', () => {
-  assert.deepEqual(votersWith(vote, undefined, 'unfit').voters.assessment(), { doubts: ['node-1'], rank: 'unfit' });
+test('an unfit voter tells its rank, and does not doubt itself', () => {
+  assert.deepEqual(votersWith(vote, undefined, 'unfit').voters.assessment(), { doubts: [], rank: 'unfit' });
 });
 
 test('a voter that is too slow gets one request at a time, because each timeout costs it a connection', async () => {

@@ -20,10 +20,7 @@ export function rankOf(unfitness: Unfitness | undefined): Rank {
 
 export interface Vote extends VoteResponse {
   readonly doubts: Doubts;
-  /**
-   * Set if the voter takes part, but is not fit. It then also names itself in `doubts`, because only that makes voters
-   * of release 0.5.0 take its slots.
-   */
+  /** Set if the voter takes part, but is not fit. */
   readonly rank?: Exclude<Rank, 'fit'> | undefined;
   /** Those of the `addedSettings` of groups that its release follows. */
   readonly knownSettings?: readonly string[];
@@ -157,7 +154,7 @@ export class Voters {
   assessment(): Pick<Vote, 'doubts' | 'rank'> {
     const { name } = this.#parts;
     const [doubts, rank] = [this.#ownDoubts(), this.#parts.rank()];
-    return rank === 'fit' || doubts.includes(name) ? { doubts } : { doubts: [name, ...doubts], rank };
+    return rank === 'fit' || doubts.includes(name) ? { doubts } : { doubts, rank };
   }
 
   /** A voter that is about to stop should own nothing any more. */
@@ -259,6 +256,7 @@ export class Voters {
   #responded({ name, bootEpoch }: MemberDigest, vote: Vote): void {
     const { doubts, rank } = vote;
     this.#capable.set(name, bootEpoch);
+    // A voter of release 0.6.0 that has a rank also names itself, although it takes part.
     this.#doubts.responded(name, rank === undefined ? doubts : doubts.filter((doubted) => doubted !== name));
     if (rank === undefined) this.#ranks.delete(name);
     else this.#ranks.set(name, rank);

@@ -8,7 +8,10 @@ const seq = z
 
 const stretch = z.object({ firstSeq: seq, endSeq: seq });
 
-/** Forms of records that the previous release cannot read. Nodes write one only while every member reads it. */
+/**
+ * Forms of records that not every release can read. Nodes write a new one only while every member reads it. An entry
+ * stays while nodes of the previous release look for it: 0.6.0 does so for `namedRules`, which ours always write.
+ */
 export const newForms = { namedRules: 'named-rules' } as const;
 
 export const pruningStateSchema = z.object({
@@ -24,10 +27,10 @@ export const pruningStateSchema = z.object({
   keptSinceMs: z.int().min(0),
   /** The other members that it has not forgotten. */
   members: z.array(z.string()),
-  /** Its `node.queues.voters`. Release 0.5.0 does not name them. */
-  voters: z.array(z.string()).readonly().optional(),
+  /** Its `node.queues.voters`. */
+  voters: z.array(z.string()).readonly(),
   /** The `newForms` that it reads. */
-  reads: z.array(z.string()).optional(),
+  reads: z.array(z.string()),
 });
 export type PruningState = z.infer<typeof pruningStateSchema>;
 
@@ -51,12 +54,12 @@ export const holdingsSchema = z.object({
   held: z.array(seq),
   /** Entries that the node may lack by mistake, if it lacks them. */
   unchecked: stretch.optional(),
-  /** Unchecked entries outside this stretch are not doubted; null if none is. Release 0.5.0 does not say. */
-  doubted: stretch.nullable().optional(),
-  /** Where it has an open fork, if it has one. Release 0.5.0 does not say. */
+  /** Unchecked entries outside this stretch are not doubted; null if none is. */
+  doubted: stretch.nullable(),
+  /** Where it has an open fork, if it has one. */
   fork: z.enum(['this-log', 'other-log']).optional(),
-  /** Its roots at `endSeq` and at the end of its log, which tell its branch. Release 0.5.0 does not say. */
-  roots: z.array(z.object({ size: seq, root: z.string() })).optional(),
+  /** Its roots at `endSeq` and at the end of its log, which tell its branch. */
+  roots: z.array(z.object({ size: seq, root: z.string() })),
   /** Entries that it has pruned, or erased on request. */
   final: z.array(stretch),
 });

@@ -252,7 +252,7 @@ export const voteResponseSchema = z.object({
   agreed: z.array(count),
   vector: z.string(),
   isRecovering: z.boolean(),
-  /** The voters that this one considers unable to take part. With `rank`, it names itself although it takes part. */
+  /** The voters that this one considers unable to take part. With `rank`, one of release 0.6.0 also names itself. */
   doubts: z.array(z.string()),
   /** Set if the voter is not fit to own slots. */
   rank: z.enum(['last-resort', 'unfit']).optional(),

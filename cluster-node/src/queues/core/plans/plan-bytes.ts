@@ -6,8 +6,7 @@
  * ```
  *
  * Each message is encoded as an entry whose origin, sequence number and clock value are zero. A renewable plan has the
- * header `role`, and a renewal has the version 2. Nodes of release 0.5.0 ignore both, and so wait for all of
- * `validMs`.
+ * header `role`, and a renewal has the version 2.
  */
 import { ByteReader, ByteWriter } from '@grapevine/shared/encoding/bytes.ts';
 import { decodeEntry, encodeEntry, entryLimits } from '@grapevine/shared/log/entry.ts';

@@ -10,7 +10,7 @@ const maxEntries = 1_024;
 const maxBytes = 2 * 1024 * 1024;
 
 /** Describes the next part of a log from entry `from` on. Throws `DataDamage`. */
-export function holdingsFrom(reader: KeyValueReader, origin: string, from: number): Holdings {
+export function holdingsFrom(reader: KeyValueReader, origin: string, from: number): Omit<Holdings, 'doubted'> {
   const segments = nextSegments(reader, origin, from);
   const [first] = segments;
   const held = segments.flatMap(({ firstSeq, records }) =>

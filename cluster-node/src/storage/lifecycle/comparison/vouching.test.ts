@@ -26,11 +26,10 @@ async function storeWithHole() {
   return { log, segment: checked.segment };
 }
 
-const lacking = { prunedFrom: 0, endSeq: 1, held: [], final: [] };
+const lacking = { prunedFrom: 0, endSeq: 1, held: [], final: [], doubted: null };
 const unchecked = { firstSeq: 0, endSeq: 1 };
 const responses = {
   erased: { hasSameRules: true, holdings: lacking },
-  unchecked: { hasSameRules: true, holdings: { ...lacking, unchecked } },
   doubted: { hasSameRules: true, holdings: { ...lacking, unchecked, doubted: unchecked } },
   undoubted: { hasSameRules: true, holdings: { ...lacking, unchecked, doubted: null } },
   undoubtedByOtherRules: { hasSameRules: false, holdings: { ...lacking, unchecked, doubted: null } },
@@ -50,17 +49,16 @@ async function isDoubtedAfter(store, others) {
 
 test('a copied hole is doubted until a sound member has it too, or no member keeps its message', async () => {
   for (const [others, isDoubted] of [
-    [['keeps', 'unchecked'], true],
+    [['keeps', 'doubted'], true],
     [['keeps', 'otherRules'], true],
     [['keeps', 'otherBranch'], true],
     [['down', 'otherBranch'], true],
     [['down', 'knowsOfFork'], false],
-    [['down', 'unchecked'], true],
     [['down', 'doubted'], true],
     [['down', 'undoubtedByOtherRules'], true],
     [['down', 'undoubted'], false],
     [['down', 'erased'], false],
-    [['otherRules', 'unchecked'], false],
+    [['otherRules', 'doubted'], false],
     [[], false],
   ]) {
     const { log, segment } = await storeWithHole();

@@ -30,8 +30,8 @@ export async function provenEnd(
     size <= sizeOf(store.flushed, origin) &&
     size === outsideGap(size) &&
     unlessDamaged(() => rootAt(treeOf(store.flushed, origin), hash, size).toHex() === root, onDamage) === true;
-  if (holdings.roots?.some(({ size, root }) => isOwnRoot(size, root))) return holdings.endSeq;
-  // Release 0.5.0 sends no roots, and a node that lags cannot check those that it gets. Gaps have none inside.
+  if (holdings.roots.some(({ size, root }) => isOwnRoot(size, root))) return holdings.endSeq;
+  // A node that lags cannot check the roots that it gets. Gaps have none inside.
   const ownSize = sizeOf(store.flushed, origin);
   const theirGap = holdings.final.find(({ firstSeq, endSeq }) => firstSeq < ownSize && ownSize < endSeq);
   const end = ownSize < holdings.endSeq ? (theirGap?.firstSeq ?? ownSize) : holdings.endSeq;

@@ -39,7 +39,7 @@ export class Poll {
       ...member,
       copy: held.has(seq) ? 'kept' : absenceOf(seq, holdings, member.hasSameRules),
       isFinal: holdings?.final.some((stretch) => contains(stretch, seq)) ?? true,
-      isUndoubted: holdings?.doubted === null || (holdings?.doubted !== undefined && !contains(holdings.doubted, seq)),
+      isUndoubted: holdings !== undefined && (holdings.doubted === null || !contains(holdings.doubted, seq)),
       fork: member.isOfOwnBranch ? (holdings?.fork ?? 'none') : 'this-log',
     }));
   }

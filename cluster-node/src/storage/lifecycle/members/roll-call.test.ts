@@ -20,7 +20,7 @@ for (const [what, change, isProven] of [
     const checked = new OriginLog('a').segment([{}, {}]);
     await log.commit([checked]);
     const { origin, root } = checked.segment.head;
-    let holdings = { prunedFrom: 0, endSeq: 2, held: [], final: [] };
+    let holdings = { prunedFrom: 0, endSeq: 2, held: [], final: [], doubted: null, roots: [] };
     const peer = {
       holdings: async () => holdings,
       async rootAt() {

@@ -37,8 +37,8 @@ export interface PeerStatus {
   readonly hasToldTime: boolean;
   /** This and the next three fields are absent if the member has not responded. See `PruningState`. */
   readonly rules?: string;
-  readonly voters?: readonly string[] | undefined;
-  readonly reads?: readonly string[] | undefined;
+  readonly voters?: readonly string[];
+  readonly reads?: readonly string[];
   readonly vector?: Vector;
   readonly isReconciled: boolean;
   /** Whether the member has missed no erasure, or has compared its logs and only waits for some votes. */
