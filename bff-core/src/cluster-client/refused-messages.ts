@@ -4,9 +4,6 @@ import { z } from 'zod';
 const index = z.int().min(0);
 const extensionsSchema = z.object({ message: index, messages: z.array(index).optional() });
 
-/** A node of release 0.5.0 checks the headers of jobs with the whole request, and has the index only in its text. */
-const invalidHeaders = /^request: messages\.(\d+)\.headers: /;
-
 /**
  * Returns the indexes of the messages because of which a node refused a whole publish; none for other errors. The rest
  * can be sent again.
@@ -14,8 +11,8 @@ const invalidHeaders = /^request: messages\.(\d+)\.headers: /;
 export function refusedMessages(error: unknown): readonly number[] {
   if (!(error instanceof GrapevineError)) return [];
   const named = extensionsSchema.safeParse(error.extensions).data;
-  if (named !== undefined) return named.messages ?? [named.message];
-  return invalidHeaders.exec(error.message)?.slice(1).map(Number) ?? [];
+  if (named === undefined) return [];
+  return named.messages ?? [named.message];
 }
 
 /** Returns `error`, and the node's reasons for refusing other messages of the same publish. */

@@ -319,16 +319,3 @@ test('invalid items of a short outbox use up the quota for parsing', async (t) =
   for (let i = 0; i < 9; i++) statuses.push((await mobile.call('/outbox', request)).status);
   assert.deepEqual(statuses, [...Array(8).fill(200), 429]);
 });
-
-test('an invalid header of a job refuses only its item, also at a node of release 0.5.0', async (t) => {
-  const mobile = await startMobile(1);
-  t.after(() => mobile.stop());
-  const refusal = new GrapevineError('INVALID_ARGUMENT', 'request: messages.1.headers: grapevine-cron: never.');
-  t.mock.method(ClusterClient.prototype, 'publish').mock.mockImplementationOnce(() => Promise.reject(refusal));
-  const items = ['a', 'b', 'c'].map((idempotencyKey) => ({ topic: 'a', body: '', idempotencyKey }));
-  const { results } = await (await mobile.call('/outbox', post({ items }))).json();
-  assert.deepEqual(
-    results?.map(({ error }) => error?.code),
-    [undefined, 'INVALID_ARGUMENT', undefined],
-  );
-});

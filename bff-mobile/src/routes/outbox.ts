@@ -22,8 +22,8 @@ import { endpoint, type Parameter } from '../endpoint.ts';
 export const maxOutboxItems = 100;
 
 /**
- * Waits of up to a second for an end user's quota, in one request. A node of release 0.5.0 refuses items one after
- * another, so they can count as 5,050 messages, for which the default quota needs two waits.
+ * Waits of up to a second for an end user's quota, in one request. If a node refuses all items one after another, they
+ * count as 5,050 messages, for which the default quota needs two waits.
  */
 const maxQuotaWaits = 4;
 

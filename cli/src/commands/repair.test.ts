@@ -32,7 +32,7 @@ async function repair(plan: object, outcome: object, args: readonly string[], op
     const { variables } = body as { variables: { dryRun: boolean } };
     calls.push(variables);
     const { dryRun } = variables;
-    const report = { node: 'node-1', dryRun, complete: true, origins: [dryRun ? plan : outcome] };
+    const report = { node: 'node-1', dryRun, complete: true, indexes: 0, origins: [dryRun ? plan : outcome] };
     sendJson(response, 200, { data: { repair: report } });
   });
   const result = await runCommand(['repair', 'node-1', ...args, ...gateway.target], options);
@@ -155,15 +155,4 @@ test('a damaged index is planned and repaired although all logs are sound', asyn
   assert.match(stderr, /node-1: 1 index would be repaired/);
   assert.match(stdout, /node-1: 1 index repaired/);
   assert.deepEqual([code, (await runCommand([...command, '--dry-run'])).code], [0, 1]);
-});
-
-test('works with a BFF of release 0.5.0, which reports no indexes', async () => {
-  const message = 'Cannot query field "indexes" on type "RepairReport".';
-  await using gateway = await fakeGateway(({ body }, response) =>
-    body.query.includes('indexes')
-      ? sendJson(response, 400, { errors: [{ message, extensions: { code: 'INVALID_ARGUMENT' } }] })
-      : sendJson(response, 200, { data: { repair: { node: 'node-1', dryRun: false, complete: true, origins: [] } } }),
-  );
-  const { code, stdout } = await runCommand(['repair', 'node-1', '--yes', ...gateway.target]);
-  assert.deepEqual([code, stdout], [0, 'node-1: no damage found\n']);
 });

@@ -5,7 +5,6 @@ import {
 } from '@grapevine/shared/contracts/cluster/repair.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
-import { withAddedField } from '../calls/added-field.ts';
 import { gatewayFor } from '../calls/gateway-client.ts';
 import { addTargetOptions, type JsonOptions } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
@@ -24,11 +23,9 @@ interface RepairOptions extends JsonOptions {
   readonly yes?: boolean;
 }
 
-const mutationWith = (
-  added: string,
-): string => `mutation ($node: ID!, $origin: ID, $from: ID, $adopt: ID, $dryRun: Boolean) {
+const mutation = `mutation ($node: ID!, $origin: ID, $from: ID, $adopt: ID, $dryRun: Boolean) {
   repair(node: $node, origin: $origin, from: $from, adopt: $adopt, dryRun: $dryRun) {
-    node dryRun complete ${added}
+    node dryRun complete indexes
     origins {
       origin state size checked damaged mended treeNodes
       left { firstSeq endSeq damage why } fork { seq own other peer }
@@ -76,8 +73,7 @@ Examples:
     const call = async (isDry: boolean): Promise<RepairReport> => {
       const responseSchema = z.object({ repair: repairReportSchema });
       const variables = { node, origin, from, adopt, dryRun: isDry };
-      const send = (added: string) => client.graphql(responseSchema, mutationWith(added), variables);
-      return (await withAddedField('indexes', send)).repair;
+      return (await client.graphql(responseSchema, mutation, variables)).repair;
     };
     const print = (report: RepairReport): void => {
       context.stdout.write(`${json ? printableJson(report) : describe(report, adopt, context)}\n`);

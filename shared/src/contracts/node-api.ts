@@ -251,7 +251,7 @@ const memberSchema = z.object({
   agreement: agreementSchema.optional(),
   /** Its `node.queues.voters`. */
   voters: z.array(z.string()).readonly().optional(),
-  /** Absent if the node is fit to own slots, or runs release 0.5.0. */
+  /** Absent if the node is fit to own slots. */
   unfitness: unfitnessSchema.optional(),
 });
 export type Member = z.infer<typeof memberSchema>;

@@ -209,7 +209,6 @@ test('whatever could not be checked is listed', async () => {
   for (const [changes, expected] of [
     [{}, /^$/],
     [{ services: [] }, /^Gateways and BFFs are not checked/],
-    [{ processes: null }, /earlier release/],
     [{ processes: [{ ...running, role: 'bridge', host: 'a', url: null }] }, /^Not checked: bridge on host a/],
     [{ nodes: [node('a', { disk: { roomBytes: null, daysUntilFull: null } })] }, /^The disk of a/],
     [forbidden, /cluster:inspect/],

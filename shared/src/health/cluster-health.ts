@@ -20,8 +20,7 @@ export interface ClusterFacts extends ReadGroups {
   /** Undefined if they have not been read. */
   readonly services: readonly ServiceFacts[] | undefined;
   readonly gateways: readonly GatewayFacts[];
-  /** Null if bff-web runs release 0.5.0. */
-  readonly processes: readonly ProcessFacts[] | null;
+  readonly processes: readonly ProcessFacts[];
   /** Milliseconds since 1970. */
   readonly nowMs: number;
 }
@@ -49,11 +48,10 @@ const disproofs: Partial<Record<ReplicaState, string>> = {
 };
 
 export function healthOf(facts: ClusterFacts): Health {
-  const { consistency, finding, services = [], gateways, groups, nowMs } = facts;
+  const { consistency, finding, services = [], gateways, processes, groups, nowMs } = facts;
   const nodes = finding.kind === 'proven' ? facts.nodes.map(afterProof) : facts.nodes;
   const replicas = replicaState({ ...facts, nodes }, knownDifferences(nodes) !== undefined);
   const unlisted = finding.kind === 'incomplete' ? finding.missing : [];
-  const processes = facts.processes ?? [];
   const problems = withOutages(processes, [
     ...replicaProblems(finding, consistency.pairs, nodes),
     ...nodeProblems(nodes, nowMs),
@@ -82,10 +80,8 @@ function afterProof(node: ClusterFacts['nodes'][number]): ClusterFacts['nodes'][
 
 function uncheckedIn({ nodes, services, processes, unchecked }: ClusterFacts): string[] {
   return [
-    processes === null &&
-      'Planned processes and the fitness of voters are not checked: bff-web runs an earlier release.',
     services?.length === 0 && 'Gateways and BFFs are not checked: bffWeb.gatewayMetrics is not set.',
-    ...uncheckedProcesses(processes ?? []),
+    ...uncheckedProcesses(processes),
     ...nodes.map(({ name, disk }) => disk?.roomBytes === null && `The disk of ${name} reports no size.`),
     unchecked,
   ].filter((sentence) => typeof sentence === 'string');

@@ -13,7 +13,6 @@ import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import type { AgreementProver } from '@grapevine/shared/verifier/agreement/agreement-prover.ts';
 import { type Finding, maxProofAgeMs } from '@grapevine/shared/verifier/agreement/finding.ts';
 import { z } from 'zod';
-import { withAddedField } from '../../calls/added-field.ts';
 import type { GatewayClient } from '../../calls/gateway-client.ts';
 
 const instanceSchema = z.object({
@@ -48,8 +47,8 @@ const reportSchema = z.object({
       pruning: nodeSpaceSchema.shape.pruning,
       agreement: nodeSpaceSchema.shape.agreement,
       voters: z.array(z.string()).nullable(),
-      deadPeers: z.array(z.string()).nullable().default(null),
-      unfitness: unfitnessSchema.nullable().default(null),
+      deadPeers: z.array(z.string()).nullable(),
+      unfitness: unfitnessSchema.nullable(),
     }),
   ),
   services: z.array(
@@ -64,7 +63,7 @@ const reportSchema = z.object({
     }),
   ),
   gateways: z.array(z.object({ name: z.string(), instances: z.array(instanceSchema), troubles: z.array(z.string()) })),
-  processes: z.array(processFactsSchema).nullable().default(null),
+  processes: z.array(processFactsSchema),
   consistency: z.object({
     verdict: z.enum(['equal', 'behind', 'forked', 'unreachable']),
     pairs: z.array(z.object({ a: z.string(), b: z.string(), state: z.string(), by: z.int() })),
@@ -79,14 +78,13 @@ export interface Status extends Report, ReadGroups, Partial<CellList> {
   readonly nowMs: number;
 }
 
-/** A server that lacks the `added` fields of nodes also lacks `processes`. */
-const queryWith = (added: string): string => `{
+const query = `{
   cluster {
-    nodes { name origin state reachable http udp root messages catchUp { from entries of bytesPerSecond } quarantined mendedViews forks trouble version commit brokenObjects ${nodeSpaceFields} ${agreementFields} damage { records lastFoundAt } voters ${added} }
+    nodes { name origin state reachable http udp root messages catchUp { from entries of bytesPerSecond } quarantined mendedViews forks trouble version commit brokenObjects ${nodeSpaceFields} ${agreementFields} damage { records lastFoundAt } voters ${unfitnessFields} deadPeers }
     services { kind name url version commit available certificates { option expiresAt } }
     consistency { verdict pairs { a b state by } }
     gateways { name troubles instances { upstream url state inUse reason } }
-    ${added && processFields}
+    ${processFields}
   }
 }`;
 
@@ -98,8 +96,7 @@ export function senderOf(client: GatewayClient): SendDocument {
 }
 
 export async function fetchStatus(client: GatewayClient, prover: AgreementProver): Promise<Status> {
-  const send = (added: string) => client.graphql(z.object({ cluster: reportSchema }), queryWith(added));
-  const { cluster: report } = await withAddedField(`${unfitnessFields} deadPeers`, send);
+  const { cluster: report } = await client.graphql(z.object({ cluster: reportSchema }), query);
   const cells = await client.cells();
   // Each can take seconds in a broken cluster.
   const [groups, finding] = await Promise.all([readGroups(senderOf(client)), prove(prover, report)]);

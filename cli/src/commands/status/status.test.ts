@@ -9,6 +9,7 @@ const root = '0123456789abcdef'.repeat(4);
 const unreported = {
   ...{ catchUp: null, quarantined: null, mendedViews: null, damage: null, forks: null, brokenObjects: null },
   ...{ trouble: null, version: null, commit: null, disk: null, pruning: null, agreement: null, voters: null },
+  ...{ deadPeers: null, unfitness: null },
 };
 
 const addresses = { http: 'http://a:7101', udp: 'a:7201' };
@@ -116,19 +117,6 @@ test('problems are named in the first line and have a runbook; old damage is onl
       'damaged records at node-1: 11 found, 11 repaired, last at 2020-01-01T00:00:00.000Z\n',
     ],
   );
-});
-
-test('works with a BFF of release 0.5.0, and says what that cannot check', async () => {
-  const message = 'Cannot query field "unfitness" on type "ClusterNode".';
-  const refusal = { errors: [{ message, extensions: { code: 'GRAPHQL_VALIDATION_FAILED' } }] };
-  const answer = report('equal', []);
-  delete answer.data.cluster.processes;
-  const respond = ({ body }, response) =>
-    /unfitness|processes/.test(body.query) ? sendJson(response, 400, refusal) : sendJson(response, 200, answer);
-  await using gateway = await gatewayOf(respond, signers());
-  const { code, stdout } = await runCommand(['status', ...gateway.target]);
-  assert.deepEqual([code, stdout.split('\n')[0]], [0, 'equal: all 2 replicas agree, but not everything was checked']);
-  assert.match(stdout, /not checked: bff-web runs an earlier release/);
 });
 
 test('--check succeeds only if all is checked, proven and healthy, and keeps the other exit codes', async () => {

@@ -115,8 +115,8 @@ export const repairReportSchema = z.object({
   dryRun: z.boolean(),
   /** Whether everything has been checked. If not, a repair continues in the background; a dry run stops. */
   complete: z.boolean(),
-  /** Damaged indexes that were repaired, or would be after a dry run. Nodes of release 0.5.0 check none. */
-  indexes: sizeSchema.default(0),
+  /** Damaged indexes that were repaired, or would be after a dry run. */
+  indexes: sizeSchema,
   origins: z.array(originRepairSchema),
 });
 export type RepairReport = z.infer<typeof repairReportSchema>;

@@ -10,8 +10,8 @@ export const messageCountSchema = z.object({
 });
 export type MessageCount = z.infer<typeof messageCountSchema>;
 
-/** With the number of messages that the node has looked at. Nodes of release 0.5.0 do not report it. */
-export const examinedCountSchema = messageCountSchema.extend({ examined: z.int().min(0).default(0) });
+/** With the number of messages that the node has looked at. */
+export const examinedCountSchema = messageCountSchema.extend({ examined: z.int().min(0) });
 export type ExaminedCount = z.infer<typeof examinedCountSchema>;
 
 /**

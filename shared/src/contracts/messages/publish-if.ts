@@ -34,8 +34,7 @@ export type ConditionalDraft = z.infer<typeof conditionalDraftSchema>;
 export const publishIfRequestSchema = z.strictObject({ message: conditionalDraftSchema, newest: newestSchema });
 
 /**
- * The condition is decided by a node that has everything which `consistency` covers. The token travels as a header,
- * because nodes of release 0.5.0 reject other members.
+ * The condition is decided by a node that has everything which `consistency` covers. The token travels as a header.
  */
 export interface PublishIfOrder extends z.input<typeof publishIfRequestSchema> {
   readonly consistency?: string | undefined;
