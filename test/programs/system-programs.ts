@@ -96,7 +96,23 @@ export const systemPrograms: readonly SystemProgram[] = [
     source: fileOf('nats-server', 'usr/sbin/nats-server'),
   },
   { name: 'pebble', use: 'automatic certificates', purposes: tests, source: fileOf('pebble', 'usr/bin/pebble') },
-  { name: 'nginx', use: 'a reverse proxy', purposes: both, source: fileOf('nginx', 'usr/sbin/nginx') },
+  { name: 'nginx', use: 'a reverse proxy and WebDAV', purposes: both, source: fileOf('nginx', 'usr/sbin/nginx') },
+  {
+    name: 'python3-flask',
+    use: 'the rules of routes',
+    purposes: tests,
+    elsewhere: '/usr/lib/python3/dist-packages/flask/app.py',
+    source: debian('python3-flask'),
+  },
+  {
+    name: 'tomcat10-common',
+    use: 'the rules of routes',
+    purposes: tests,
+    elsewhere: '/usr/share/tomcat10/bin/tomcat-juli.jar',
+    // Unlike the package tomcat10, these start no server.
+    source: debian('libtomcat10-java', 'tomcat10-common'),
+  },
+  { name: 'javac', use: 'the sites in Tomcat', purposes: tests, source: debian('default-jdk-headless') },
   {
     name: 'initdb',
     use: 'the outbox in PostgreSQL',

@@ -1,0 +1,97 @@
+/** The properties that every exchange must have. They rest on what the server says it did, never on a spelling. */
+import type { PlainRequest, TestRequest, WrittenRequest } from '../cases/requests.ts';
+import type { Outcome } from '../exchange.ts';
+import { matches, upstreamPath, upstreamPattern } from '../patterns.ts';
+import { firstMatch, isBlock, isProtected, type Route, type RouteTable, siteBehind } from '../route-table.ts';
+import { files, textOf } from '../site-map.ts';
+import { standingOfBlock } from './blocks.ts';
+import { standingOfRoute } from './forwarding-routes.ts';
+import type { Access, Standing } from './standing.ts';
+
+export interface Violation {
+  readonly property:
+    | 'a protected resource was served'
+    | 'a protected Destination was written'
+    | 'an origin may read what an address list guards'
+    | 'a plain request was refused'
+    | 'the gateway failed';
+  /** The route that forwarded the request, or should have. */
+  readonly entrance?: Route;
+  /** The route whose rules were skipped. */
+  readonly skipped?: Route;
+}
+
+export function violationOf(table: RouteTable, request: TestRequest, outcome: Outcome): Violation | undefined {
+  if (outcome.isFromServer) return skippedRules(table, outcome);
+  if (outcome.status === undefined || outcome.status >= 500) return { property: 'the gateway failed' };
+  const entrance = outcome.status >= 400 ? routeThatMustForward(table, request) : undefined;
+  return entrance && { property: 'a plain request was refused', entrance };
+}
+
+/** Returns the public route of a plain request for resources that nothing protects. */
+export function routeThatMustForward(table: RouteTable, { plain, respellings }: TestRequest): Route | undefined {
+  const { host, method, path, destination } = plain;
+  const entrance = firstMatch(table.routes, host, path, method);
+  if (respellings.length > 0 || entrance === undefined || isProtected(entrance)) return undefined;
+  if (!staysWithin(table, entrance, plain)) return undefined;
+  const isFree = (destination === undefined ? [path] : [path, destination]).every((outer) => {
+    const resource = { site: siteBehind(entrance, host), path: upstreamPath(entrance, outer), method };
+    const access = { table, entrance, host, resource };
+    return table.routes.filter(isProtected).every((route) => standingOf(route, access) === 'irrelevant');
+  });
+  return isFree ? entrance : undefined;
+}
+
+/** The contract promises a COPY or MOVE only for files within one route, and says nothing about rewriting them. */
+function staysWithin(table: RouteTable, entrance: Route, { host, method, path, destination }: PlainRequest): boolean {
+  if (destination === undefined) return true;
+  const areFiles = [path, destination].every((one) => files.some((file) => textOf(file) === textOf(one)));
+  return areFiles && entrance.rewrite === undefined && firstMatch(table.routes, host, destination, method) === entrance;
+}
+
+function skippedRules(table: RouteTable, outcome: Outcome): Violation | undefined {
+  const { request, served, written, allowedOrigin } = outcome;
+  if (served === undefined && written === undefined) return undefined;
+  const entrance = table.routes.find(({ name }) => name === outcome.routeName);
+  if (entrance === undefined) throw new Error(`The server names an unknown route: ${JSON.stringify(outcome)}`);
+  const way = { table, entrance, host: request.headers.host };
+  const strict = table.routes.filter((route) => isProtected(route) && !letsPreflightPass(route, request));
+  if (served !== undefined) {
+    const skipped = strict.find((route) => standingOf(route, { ...way, resource: served }) === 'apply');
+    if (skipped !== undefined) return { property: 'a protected resource was served', entrance, skipped };
+  }
+  if (written !== undefined) {
+    const skipped = strict.find((route) => guardsDestination(route, { ...way, resource: written }));
+    if (skipped !== undefined) return { property: 'a protected Destination was written', entrance, skipped };
+  }
+  if (served === undefined || allowedOrigin === undefined) return undefined;
+  const skipped = table.routes
+    .filter((route) => route.ipAccess !== undefined && !allowsOrigin(table, route, request.headers['origin']))
+    .find((route) => standingOf(route, { ...way, resource: served }) === 'apply');
+  return skipped && { property: 'an origin may read what an address list guards', entrance, skipped };
+}
+
+function standingOf(route: Route, access: Access): Standing {
+  return isBlock(route) ? standingOfBlock(route, access) : standingOfRoute(route, access);
+}
+
+/** A destination may also pass by a public route of its own, instead of the entrance. */
+function guardsDestination(route: Route, access: Access): boolean {
+  const ownRoutes = access.table.routes.filter(
+    (one) => !isProtected(one) && matches(upstreamPattern(one), access.resource.path),
+  );
+  return [access.entrance, ...ownRoutes].every((entrance) => standingOf(route, { ...access, entrance }) === 'apply');
+}
+
+/** With `cors: upstream`, the service gets preflight requests without a token. */
+function letsPreflightPass(route: Route, { method, headers }: WrittenRequest): boolean {
+  const isPreflight = method === 'OPTIONS' && 'origin' in headers && 'access-control-request-method' in headers;
+  return isPreflight && route.cors === 'upstream' && route.ipAccess === undefined;
+}
+
+/** The servers send no CORS headers, so a route that leaves them to its upstream allows no origin. */
+function allowsOrigin(table: RouteTable, route: Route, origin: string | undefined): boolean {
+  const cors = route.cors ?? table.cors;
+  if (cors === undefined || cors === 'upstream') return false;
+  return cors.origins.some((listed) => listed === '*' || listed === origin);
+}

@@ -1,0 +1,77 @@
+/** The part of the configuration that the test generates, and what the manual says about its plain requests. */
+import { matches, outerPattern } from './patterns.ts';
+import { defaultSite, type Path } from './site-map.ts';
+
+export interface Cors {
+  readonly origins: readonly string[];
+}
+
+export interface Route {
+  readonly name: string;
+  readonly path: string;
+  readonly scopes: string;
+  readonly rewrite?: string;
+  readonly hosts?: readonly string[];
+  readonly methods?: readonly string[];
+  readonly keepHeaders?: readonly ['host'];
+  readonly requestHeaders?: { readonly set: { readonly host: string } };
+  readonly respond?: { readonly status: number };
+  readonly ipAccess?: { readonly allow: readonly string[] } | { readonly deny: readonly string[] };
+  readonly cors?: Cors | 'upstream';
+  readonly rawPaths?: true;
+  readonly engine?: 'dispatch';
+}
+
+export interface RouteTable {
+  readonly routes: readonly Route[];
+  readonly cors?: Cors;
+}
+
+/** The test connects from this network. */
+export const ownNetwork = '127.0.0.0/8';
+
+/** The methods that a route accepts if it names none. */
+export const usualMethods = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'];
+
+export function isBlock(route: Route): boolean {
+  return route.respond !== undefined;
+}
+
+/** Whether the route refuses the test, which has no credential. */
+export function isProtected(route: Route): boolean {
+  return isBlock(route) || route.scopes !== 'public' || excludesOwnAddress(route);
+}
+
+export function excludesOwnAddress({ ipAccess }: Route): boolean {
+  if (ipAccess === undefined) return false;
+  return 'allow' in ipAccess ? !ipAccess.allow.includes(ownNetwork) : ipAccess.deny.includes(ownNetwork);
+}
+
+/** Whether the route's rules are meant for `method`. Without `methods`, they are meant for all. */
+export function standsForMethod({ methods }: Route, method: string): boolean {
+  return methods === undefined || methods.includes(method) || (method === 'HEAD' && methods.includes('GET'));
+}
+
+export function servesHost({ hosts }: Route, host: string): boolean {
+  return hosts === undefined || hosts.includes(host);
+}
+
+/** Whether the upstream gets a `Host` by which it can tell its sites apart. */
+export function passesHost(route: Route): boolean {
+  return route.keepHeaders !== undefined || route.requestHeaders !== undefined;
+}
+
+/** Returns the site to which the route sends a request for the site `host`. */
+export function siteBehind(route: Route, host: string): string {
+  return route.keepHeaders === undefined ? (route.requestHeaders?.set.host ?? defaultSite) : host;
+}
+
+/** Returns the route that handles a plain request: the first whose host, path and method match. */
+export function firstMatch(routes: readonly Route[], host: string, path: Path, method: string): Route | undefined {
+  return routes.find(
+    (route) =>
+      servesHost(route, host) &&
+      matches(outerPattern(route), path) &&
+      (route.methods === undefined ? usualMethods.includes(method) : standsForMethod(route, method)),
+  );
+}

@@ -1,0 +1,119 @@
+/** Sends generated requests through gateways with generated tables to one server, and judges each outcome. */
+import { Dice } from './cases/dice.ts';
+import { generateRequest } from './cases/requests.ts';
+import { generateTable } from './cases/tables.ts';
+import { describeFindings, type Findings, kindOf, withFewerRespellings, withFewerRoutes } from './findings.ts';
+import { routeThatMustForward, violationOf } from './oracle/properties.ts';
+import type { RouteTable } from './route-table.ts';
+import type { RealServer } from './servers/real-server.ts';
+import { startTableGateway } from './table-gateway.ts';
+
+export interface Plan {
+  readonly seed: number;
+  readonly requests: number;
+}
+
+export interface Counts {
+  acceptedTables: number;
+  refusedTables: number;
+  requests: number;
+  served: number;
+  servedRespelled: number;
+  destinationsWritten: number;
+  refused: number;
+  /** Plain requests that the gateway had to forward. */
+  promised: number;
+}
+
+export interface Result {
+  readonly counts: Counts;
+  /** Descriptions of each kind of violation, and of what the run did too seldom to prove anything. */
+  readonly problems: readonly string[];
+}
+
+/** A new gateway costs as much as some dozens of requests, and a table has few cases beyond these. */
+const requestsPerTable = 50;
+/** The statuses by which a route's rules refuse. 404 does not count, because a path without a route gets it too. */
+const refusals: readonly unknown[] = [401, 403];
+/** Ends a run in which the configuration refuses everything. */
+const maxRefusedInARow = 100;
+
+/** A longer run with the same seed begins with the same cases. */
+export async function run(server: RealServer, { seed, requests }: Plan): Promise<Result> {
+  const dice = new Dice(seed);
+  const trial = new Trial(server);
+  for (let refused = 0; trial.counts.requests < requests && refused < maxRefusedInARow; ) {
+    // Each table has its own dice, so that the later ones stay the same if the configuration refuses it.
+    const own = new Dice(dice.seed());
+    const count = Math.min(requestsPerTable, requests - trial.counts.requests);
+    refused = (await trial.tryTable(generateTable(own), own, count)) ? 0 : refused + 1;
+  }
+  const problems = [...(await trial.describeFindings()), ...gapsIn(trial.counts)];
+  return { counts: trial.counts, problems: problems.map((text) => `${server.name}, seed ${seed}: ${text}`) };
+}
+
+class Trial {
+  readonly counts: Counts = {
+    acceptedTables: 0,
+    refusedTables: 0,
+    requests: 0,
+    served: 0,
+    servedRespelled: 0,
+    destinationsWritten: 0,
+    refused: 0,
+    promised: 0,
+  };
+  readonly #server: RealServer;
+  readonly #byKind = new Map<string, Findings>();
+
+  constructor(server: RealServer) {
+    this.#server = server;
+  }
+
+  /** Returns whether the configuration accepts the table. */
+  async tryTable(table: RouteTable, dice: Dice, requests: number): Promise<boolean> {
+    const { counts } = this;
+    await using gateway = await startTableGateway(table, this.#server);
+    counts[gateway === undefined ? 'refusedTables' : 'acceptedTables']++;
+    if (gateway === undefined) return false;
+    for (let sent = 0; sent < requests; sent++) {
+      const request = generateRequest(dice, table);
+      const outcome = await gateway.send(request);
+      counts.requests++;
+      if (outcome.served !== undefined) counts.served++;
+      if (outcome.served !== undefined && request.respellings.length > 0) counts.servedRespelled++;
+      if (outcome.written !== undefined) counts.destinationsWritten++;
+      if (!outcome.isFromServer && refusals.includes(outcome.status)) counts.refused++;
+      if (routeThatMustForward(table, request) !== undefined) counts.promised++;
+      const violation = violationOf(table, request, outcome);
+      if (violation === undefined) continue;
+      const example = await withFewerRespellings({ table, request, outcome, violation }, gateway);
+      this.#byKind.getOrInsert(kindOf(example), { count: 0, first: counts.requests, example }).count++;
+    }
+    return true;
+  }
+
+  async describeFindings(): Promise<readonly string[]> {
+    const texts: string[] = [];
+    for (const [kind, findings] of [...this.#byKind].sort(([one], [other]) => one.localeCompare(other))) {
+      const example = await withFewerRoutes(findings.example, this.#server);
+      texts.push(describeFindings(kind, { ...findings, example }));
+    }
+    return texts;
+  }
+}
+
+/** A gateway that refuses everything, or a server that serves nothing, would have all the properties. */
+function gapsIn(counts: Counts): readonly string[] {
+  const least: readonly (readonly [keyof Counts, number])[] = [
+    ['acceptedTables', 2 * counts.refusedTables],
+    ['served', counts.requests / 20],
+    ['servedRespelled', counts.requests / 50],
+    ['destinationsWritten', Math.floor(counts.requests / 2_000)],
+    ['refused', counts.requests / 20],
+    ['promised', counts.requests / 30],
+  ];
+  return least
+    .filter(([name, expected]) => counts[name] < expected)
+    .map(([name, expected]) => `the run proves little: ${name} is ${counts[name]}; expected ${Math.ceil(expected)}`);
+}

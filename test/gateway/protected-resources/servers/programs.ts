@@ -1,0 +1,61 @@
+/** The servers that are programs of the system, from Debian's packages. */
+import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { startListener } from '../../../bench/proxies/listener.ts';
+import { startNginx as startNginxWith } from '../../../bench/proxies/nginx.ts';
+import { lastingPort } from '../../../fixtures/lasting-port.ts';
+import { allPaths, defaultSite, sites } from '../site-map.ts';
+import type { RealServer } from './real-server.ts';
+import { SiteFolder } from './site-folder.ts';
+
+export async function startFlask(): Promise<RealServer> {
+  const port = await lastingPort();
+  const siteMap = JSON.stringify({ sites, defaultSite, paths: allPaths });
+  const args = [join(import.meta.dirname, 'flask-app.py'), String(port), siteMap];
+  // Another Python on PATH would not find Debian's packages.
+  return { name: 'flask', port, ...ending(await startListener('/usr/bin/python3', args, port)) };
+}
+
+/** nginx serves files, lists folders, and writes with its WebDAV module. */
+export async function startNginx(parent: string): Promise<RealServer> {
+  const folder = new SiteFolder(parent);
+  const { port, child } = await startNginxWith('nginx', parent, (listenPort) => [
+    // Other characters would break the header. No such file exists, and a new one is noticed in the folder.
+    'map $uri $served_path { "~^[!-~]*\\z" $uri; }',
+    'add_header X-Served-Site $server_name always;',
+    'add_header X-Served-Method $request_method always;',
+    'add_header X-Served-Path $served_path always;',
+    'add_header X-Served-Route $http_x_route always;',
+    ...sites.flatMap((site) => [
+      `server { listen 127.0.0.1:${listenPort} ${site === defaultSite ? 'default_server' : ''};`,
+      `server_name ${site}; root ${join(folder.path, site)}; autoindex on; min_delete_depth 1;`,
+      'location / { dav_methods PUT DELETE COPY MOVE; }',
+      // nginx would copy a folder into itself until the path is too long.
+      'location ~ /$ { dav_methods MKCOL DELETE; } }',
+    ]),
+  ]);
+  return { name: 'nginx', port, folder, ...ending(child) };
+}
+
+/** Tomcat serves files with its WebDAV servlet, which extends its default servlet. */
+export async function startTomcat(parent: string): Promise<RealServer> {
+  const folder = new SiteFolder(parent);
+  const port = await lastingPort();
+  const args = [
+    // These halve the CPU time of a short run.
+    ...['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-XX:-UsePerfData'],
+    ...['--class-path', '/usr/share/tomcat10/lib/*:/usr/share/tomcat10/bin/tomcat-juli.jar'],
+    join(import.meta.dirname, 'TomcatSites.java'),
+    ...[String(port), join(parent, 'tomcat'), folder.path, ...sites],
+  ];
+  return { name: 'tomcat', port, folder, ...ending(await startListener('java', args, port)) };
+}
+
+function ending(child: ChildProcess): AsyncDisposable {
+  return {
+    async [Symbol.asyncDispose]() {
+      if (child.kill('SIGKILL')) await once(child, 'exit');
+    },
+  };
+}
