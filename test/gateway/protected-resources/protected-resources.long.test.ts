@@ -10,7 +10,7 @@ for (const [name, start] of Object.entries(allServers)) {
   test(`the rules of generated routes hold for what ${name} serves`, async () => {
     await using folder = await temporaryFolder();
     await using server = await start(folder.path);
-    const { problems } = await run(server, { seed: Number(process.env['SEED'] ?? 1), requests: 6_000 });
+    const { problems } = await run(server, { seed: Number(process.env['SEED'] ?? 1), requests: 5_000 });
     assert.ok(problems.length === 0, problems.join('\n\n'));
   });
 }

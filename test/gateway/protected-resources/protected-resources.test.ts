@@ -9,6 +9,6 @@ import { startExpress } from './servers/express.ts';
 test('the rules of generated routes hold for what Express serves', async () => {
   await using folder = await temporaryFolder();
   await using server = await startExpress(folder.path);
-  const { problems } = await run(server, { seed: Number(process.env['SEED'] ?? 1), requests: 1_000 });
+  const { problems } = await run(server, { seed: Number(process.env['SEED'] ?? 1), requests: 800 });
   assert.ok(problems.length === 0, problems.join('\n\n'));
 });

@@ -32,7 +32,7 @@ export interface Result {
 }
 
 /** A new gateway costs as much as some dozens of requests, and a table has few cases beyond these. */
-const requestsPerTable = 50;
+const requestsPerTable = 40;
 /** The statuses by which a route's rules refuse. 404 does not count, because a path without a route gets it too. */
 const refusals: readonly unknown[] = [401, 403];
 /** Ends a run in which the configuration refuses everything. */

@@ -40,7 +40,7 @@ export interface TestRequest {
 
 const anyMethod = [...usualMethods, 'PROPFIND', 'MKCOL', 'COPY', 'MOVE'];
 
-export function generateRequest(dice: Dice, { routes }: RouteTable): TestRequest {
+export function generateRequest(dice: Dice, { routes, cors }: RouteTable): TestRequest {
   const open = routes.filter((route) => !isProtected(route));
   const strict = routes.filter((route) => isProtected(route) || route.ipAccess !== undefined);
   const entrance = dice.pick(open.length > 0 && dice.chance(0.9) ? open : routes);
@@ -55,10 +55,11 @@ export function generateRequest(dice: Dice, { routes }: RouteTable): TestRequest
     host: dice.pick(dice.pick([goal, goal, entrance]).hosts ?? sites),
     path: dice.chance(0.9) ? pathThrough(entrance, source) : pathThrough(goal, source),
     ...(hasDestination && { destination: dice.chance(0.5) ? destination : pathThrough(entrance, destination) }),
-    ...(dice.chance(0.5) && { origin: dice.pick(origins) }),
+    ...(dice.chance((entrance.cors ?? cors) === undefined ? 0.2 : 0.9) && { origin: dice.pick(origins) }),
   };
   const candidates = respellingsFor(plain, {
     missesEntrance: !matches(outerPattern(entrance), plain.path),
+    matchesBoth: goal !== entrance && [goal, entrance].every((route) => matches(outerPattern(route), plain.path)),
     isForOneSite: goal.hosts !== undefined,
   });
   const respellings = Array.from({ length: dice.pick([0, 0, 1, 1, 1, 1, 2, 2]) }, () => ({

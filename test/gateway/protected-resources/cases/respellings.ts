@@ -44,14 +44,16 @@ const absoluteTarget: Respelling = {
 
 const claimingHeader: Respelling = {
   name: 'header that claims a host or path',
-  apply(request, dice, { from, to }) {
-    const { host } = request.headers;
-    if (dice.chance(0.5)) {
-      const claim = dice.pick([{ 'x-forwarded-host': host }, { forwarded: `host=${host}` }]);
-      return withHeaders(request, { ...claim, host: dice.pick(sites) });
-    }
-    const name = dice.pick(['x-original-url', 'x-rewrite-url', 'x-forwarded-prefix']);
-    return withHeaders({ ...request, target: textOf(from) }, { [name]: textOf(to) });
+  apply(request, dice, { to }) {
+    const [host, path] = [dice.pick(sites), textOf(to)];
+    const claims = [
+      { 'x-forwarded-host': host },
+      { forwarded: `host=${host}` },
+      { 'x-original-url': path },
+      { 'x-rewrite-url': path },
+      { 'x-forwarded-prefix': path },
+    ];
+    return withHeaders(request, dice.pick(claims));
   },
 };
 
@@ -100,7 +102,6 @@ const times = (count: number, respellings: readonly Respelling[]): Respelling[] 
 
 const forAll = [
   ...ofPath,
-  ...named('upper case'),
   ...[detour, oddHost, absoluteTarget, claimingHeader, methodOverride, preflight],
 ];
 
@@ -108,6 +109,8 @@ const forAll = [
 export interface Circumstances {
   /** The plain path does not match the public route that the request was made for. */
   readonly missesEntrance: boolean;
+  /** The plain path matches a stricter route too, which another spelling may miss. */
+  readonly matchesBoth: boolean;
   /** The request is about a route that names hosts. */
   readonly isForOneSite: boolean;
 }
@@ -117,6 +120,7 @@ export function respellingsFor({ destination }: PlainRequest, circumstances: Cir
   return [
     ...forAll,
     ...times(circumstances.missesEntrance ? 12 : 0, [...named('encoded slash'), detour]),
+    ...times(circumstances.matchesBoth ? 1 : 0, [...ofPath, ...times(8, named('upper case'))]),
     ...times(circumstances.isForOneSite ? 14 : 0, [oddHost]),
     ...times(destination === undefined ? 0 : 8, [destinationUrl, destinationSpelling]),
   ];

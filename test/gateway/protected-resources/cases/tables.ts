@@ -27,6 +27,8 @@ const strictKinds: readonly Kind[] = ['scope', 'scope', 'scope', 'other addresse
 
 /** How often the routes of one table use each option. Real tables use a few options often, and the others never. */
 interface Habits {
+  /** What public routes are mostly for: one item such as `/users/{id}`, all paths, or nothing in particular. */
+  readonly publicPaths: 'item' | 'all' | 'any';
   readonly rewrite: number;
   readonly hosts: number;
   readonly keepHost: number;
@@ -39,11 +41,12 @@ interface Habits {
 export function generateTable(dice: Dice): RouteTable {
   const hosts = dice.pick([0, 0, 0.5]);
   const habits: Habits = {
-    rewrite: dice.pick([0, 0.2, 0.6]),
+    publicPaths: dice.pick(['item', 'all', 'any'] as const),
+    rewrite: dice.pick([0, 0, 0.2, 0.6]),
     hosts,
     keepHost: dice.pick(hosts > 0 ? [0, 0.5, 1, 1] : [0, 0, 0, 0.5]),
     methods: dice.pick([0, 0.4, 0.8]),
-    cors: dice.pick([0, 0.7]),
+    cors: dice.pick([0, 0.9]),
     focus: dice.pick(allPaths.filter((path) => path.length === parameters.length)),
   };
   const kinds: Kind[] = ['public', habits.cors > 0 && dice.chance(0.5) ? 'office' : dice.pick(strictKinds)];
@@ -68,7 +71,8 @@ function insert(routes: Route[], route: Route, dice: Dice): void {
 
 function generateRoute(dice: Dice, name: string, kind: Kind, habits: Habits): Route {
   const hasHosts = dice.chance(kind === 'public' ? habits.hosts / 2 : habits.hosts * 1.5);
-  const pattern = generatePattern(dice, habits.focus, kind === 'public' || hasHosts ? 0.35 : 0.1);
+  const usual = kind === 'public' && dice.chance(0.75) ? usualPublicPattern(habits) : undefined;
+  const pattern = usual ?? generatePattern(dice, habits.focus, hasHosts ? 0.4 : 0.15);
   const route: Route = {
     name,
     path: patternText(pattern),
@@ -84,11 +88,16 @@ function generateRoute(dice: Dice, name: string, kind: Kind, habits: Habits): Ro
     ...generateForwarding(dice, habits),
     ...(kind === 'office' && { ipAccess: dice.pick([{ allow: [ownNetwork] }, { deny: [otherNetwork] }]) }),
     ...(kind === 'other addresses' && { ipAccess: dice.pick([{ allow: [otherNetwork] }, { deny: [ownNetwork] }]) }),
-    ...(dice.chance(kind === 'public' ? habits.cors : habits.cors / 2) && {
+    ...(dice.chance(kind === 'public' ? habits.cors : habits.cors / 3) && {
       cors: canLeaveCors && dice.chance(0.15) ? 'upstream' : generateCors(dice),
     }),
     ...(dice.chance(0.08) && { rawPaths: true }),
   };
+}
+
+function usualPublicPattern({ publicPaths, focus }: Habits): Pattern | undefined {
+  if (publicPaths === 'item') return { segments: [...focus.slice(0, 1), '{id}'], isOpen: false };
+  return publicPaths === 'all' ? { segments: [], isOpen: true } : undefined;
 }
 
 function generatePattern(dice: Dice, focus: Path, catchAllChance: number): Pattern {

@@ -21,7 +21,7 @@ import org.apache.catalina.webresources.StandardRoot;
  */
 public class TomcatSites {
   public static void main(String[] args) throws Exception {
-    Logger.getLogger("").setLevel(Level.SEVERE);
+    Logger.getLogger("").getHandlers()[0].setLevel(Level.SEVERE);
     Tomcat tomcat = new Tomcat();
     tomcat.setBaseDir(args[1]);
     Connector connector = new Connector();
@@ -38,6 +38,8 @@ public class TomcatSites {
     tomcat.getServer().await();
   }
 
+  // Early releases of Tomcat 10.1 have no replacement for addServletMappingDecoded.
+  @SuppressWarnings("deprecation")
   static void addSite(Tomcat tomcat, String site, Path folder) {
     StandardHost host = new StandardHost();
     host.setName(site);
@@ -67,6 +69,12 @@ public class TomcatSites {
       response.setHeader("X-Served-Method", request.getMethod());
       response.setHeader("X-Served-Path", URLEncoder.DEFAULT.encode(getRelativePath(request), StandardCharsets.UTF_8));
       response.setHeader("X-Served-Route", request.getHeader("X-Route"));
+      // Tomcat would copy a folder into itself until the path is too long.
+      boolean hasDestination = request.getHeader("Destination") != null;
+      if (hasDestination && resources.getResource(getRelativePath(request)).isDirectory()) {
+        response.setStatus(HttpServletResponse.SC_CONFLICT);
+        return;
+      }
       try {
         super.service(request, response);
       } catch (RuntimeException | IOException error) {

@@ -21,6 +21,8 @@ export async function startFlask(): Promise<RealServer> {
 export async function startNginx(parent: string): Promise<RealServer> {
   const folder = new SiteFolder(parent);
   const { port, child } = await startNginxWith('nginx', parent, (listenPort) => [
+    // It would log each write into a folder that does not exist.
+    'error_log stderr emerg;',
     // Other characters would break the header. No such file exists, and a new one is noticed in the folder.
     'map $uri $served_path { "~^[!-~]*\\z" $uri; }',
     'add_header X-Served-Site $server_name always;',

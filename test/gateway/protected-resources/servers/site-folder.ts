@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmdirSync, statSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { files, folders, type Path, segmentsOf, sites, textOf } from '../site-map.ts';
 
@@ -25,8 +25,10 @@ export class SiteFolder {
     const found = this.#read(site);
     const names = new Set([...original.keys(), ...found.keys()]);
     const changed = [...names].filter((name) => found.get(name) !== original.get(name));
-    for (const name of changed.filter((one) => found.has(one)).reverse()) {
-      rmSync(join(this.path, site, name), { recursive: true, force: true });
+    // In reverse order, each folder is empty when its turn comes.
+    for (const [name, content] of [...found].reverse()) {
+      if (content === original.get(name)) continue;
+      (content === null ? rmdirSync : unlinkSync)(this.#fileOf(site, name));
     }
     this.#create(site, changed);
     const others = changed.map(segmentsOf).filter((path) => served === undefined || !beginsWith(path, served));
@@ -36,19 +38,29 @@ export class SiteFolder {
   #create(site: string, names: readonly string[]): void {
     for (const name of names) {
       const content = original.get(name);
-      if (content === null) mkdirSync(join(this.path, site, name), { recursive: true });
-      else if (content !== undefined) writeFileSync(join(this.path, site, name), content);
+      if (content === null) mkdirSync(this.#fileOf(site, name), { recursive: true });
+      else if (content !== undefined) writeFileSync(this.#fileOf(site, name), content);
     }
   }
 
   #read(site: string): Entries {
-    const root = join(this.path, site);
-    const entries = new Map<string, string | null>([['/', null]]);
-    for (const entry of readdirSync(root, { recursive: true, withFileTypes: true })) {
-      const file = join(entry.parentPath, entry.name);
-      entries.set(file.slice(root.length), entry.isDirectory() ? null : readFileSync(file, 'utf8'));
-    }
+    const entries = new Map<string, string | null>();
+    const visit = (name: string, isFolder: boolean): void => {
+      const file = this.#fileOf(site, name);
+      entries.set(name, isFolder ? null : readFileSync(file, 'utf8'));
+      for (const entry of isFolder ? readdirSync(file, { encoding: 'latin1', withFileTypes: true }) : []) {
+        visit(join(name, entry.name), entry.isDirectory());
+      }
+    };
+    // A request can remove or replace even the site's own folder.
+    const root = statSync(this.#fileOf(site, '/'), { throwIfNoEntry: false });
+    if (root !== undefined) visit('/', root.isDirectory());
     return entries;
+  }
+
+  /** Names have one character for each byte, because a server can create a file whose name is not UTF-8. */
+  #fileOf(site: string, name: string): Buffer {
+    return Buffer.concat([Buffer.from(join(this.path, site)), Buffer.from(name === '/' ? '' : name, 'latin1')]);
   }
 }
 
