@@ -24,12 +24,13 @@ export interface Findings {
 
 /** Leaves out the respellings that the violation does not need. `gateway` has the finding's table. */
 export async function withFewerRespellings(finding: Finding, gateway: TableGateway): Promise<Finding> {
-  let smallest = finding;
-  for (const needless of finding.request.respellings) {
-    const respellings = smallest.request.respellings.filter((one) => one !== needless);
-    smallest = await tryInstead(smallest, gateway, { request: { ...smallest.request, respellings } });
+  const all = finding.request.respellings;
+  const fewer = [[], ...all.map((one) => [one])].filter(({ length }) => length < all.length);
+  for (const respellings of fewer) {
+    const smaller = await tryInstead(finding, gateway, { request: { ...finding.request, respellings } });
+    if (smaller !== finding) return smaller;
   }
-  return smallest;
+  return finding;
 }
 
 /** Leaves out the routes that the violation does not need. */

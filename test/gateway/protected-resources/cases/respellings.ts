@@ -100,10 +100,7 @@ const named = (name: string): Respelling[] => ofPath.filter((one) => one.name ==
 const times = (count: number, respellings: readonly Respelling[]): Respelling[] =>
   Array.from({ length: count }, () => respellings).flat();
 
-const forAll = [
-  ...ofPath,
-  ...[detour, oddHost, absoluteTarget, claimingHeader, methodOverride, preflight],
-];
+const forAll = [...ofPath, ...[detour, oddHost, absoluteTarget, claimingHeader, methodOverride, preflight]];
 
 /** What makes some respellings more likely to matter than others. */
 export interface Circumstances {
