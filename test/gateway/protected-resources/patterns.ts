@@ -51,6 +51,12 @@ export function covers(broad: Pattern, narrow: Pattern): boolean {
   return (broad.isOpen || !narrow.isOpen) && matches(broad, narrow.segments);
 }
 
+/** Whether the pattern is for paths below `folder`, and not for the folder itself. */
+export function beginsBelow({ segments }: Pattern, folder: Path): boolean {
+  const beginning = { segments: segments.slice(0, folder.length), isOpen: false };
+  return segments.length > folder.length && matches(beginning, folder);
+}
+
 /** Returns the path that the upstream gets for an outer path of the route. */
 export function upstreamPath(route: Rewriting, path: Path): Path {
   return translate(path, outerPattern(route), upstreamPattern(route));

@@ -1,7 +1,7 @@
 /** The properties that every exchange must have. They rest on what the server says it did, never on a spelling. */
 import type { PlainRequest, TestRequest, WrittenRequest } from '../cases/requests.ts';
 import type { Outcome } from '../exchange.ts';
-import { matches, upstreamPath, upstreamPattern } from '../patterns.ts';
+import { beginsBelow, matches, outerPath, upstreamPath, upstreamPattern } from '../patterns.ts';
 import { firstMatch, isBlock, isProtected, type Route, type RouteTable, siteBehind } from '../route-table.ts';
 import { files, textOf } from '../site-map.ts';
 import { standingOfBlock } from './blocks.ts';
@@ -37,9 +37,19 @@ export function routeThatMustForward(table: RouteTable, { plain, respellings }: 
   const isFree = (destination === undefined ? [path] : [path, destination]).every((outer) => {
     const resource = { site: siteBehind(entrance, host), path: upstreamPath(entrance, outer), method };
     const access = { table, entrance, host, resource };
-    return table.routes.filter(isProtected).every((route) => standingOf(route, access) === 'irrelevant');
+    return table.routes
+      .filter(isProtected)
+      .every((route) => standingOf(route, access) === 'irrelevant' && !mayLieInFolder(route, access));
   });
   return isFree ? entrance : undefined;
+}
+
+/** These methods can act on all that lies below their path. The contract does not say whether that counts. */
+function mayLieInFolder(route: Route, { table, resource: { method, path } }: Access): boolean {
+  if (!['DELETE', 'COPY', 'MOVE', 'PROPFIND'].includes(method)) return false;
+  const ways = table.routes.filter((one) => isBlock(route) && matches({ ...upstreamPattern(one), isOpen: true }, path));
+  const names = [path, ...ways.map((way) => outerPath(way, path))];
+  return names.some((name) => beginsBelow(upstreamPattern(route), name));
 }
 
 /** The contract promises a COPY or MOVE only for files within one route, and says nothing about rewriting them. */
