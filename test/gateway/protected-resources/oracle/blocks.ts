@@ -21,7 +21,13 @@ export function standingOfBlock(block: Route, access: Access): Standing {
   const standings = waysTo(access)
     .filter(({ host, path }) => servesHost(block, host) && matches(outerPattern(block), path))
     .map((way) => weakest([byOrder(block, way, access), bySite(block, way, access), byPurpose(block, way, access)]));
-  return weakest([strictest(standings), isNamed ? 'apply' : 'undecided']);
+  return weakest([strictest([...standings, byName(block, access)]), isNamed ? 'apply' : 'undecided']);
+}
+
+/** A block may be meant for the path of the upstream with its name, even if no route would forward it there. */
+function byName(block: Route, { entrance, resource }: Access): Standing {
+  const isPartOfEntrance = entrance.rewrite !== undefined && !covers(outerPattern(block), upstreamPattern(entrance));
+  return isPartOfEntrance && matches(outerPattern(block), resource.path) ? 'undecided' : 'irrelevant';
 }
 
 function waysTo({ table, entrance, resource }: Access): readonly Way[] {

@@ -24,6 +24,8 @@ function bySite(route: Route, { entrance, host, resource }: Access): Standing {
   if (sitesOf(route).includes(resource.site)) return 'apply';
   // The gateway cannot know which site the upstream serves under its own address.
   if (!passesHost(entrance)) return 'undecided';
+  // If one route keeps Host and the other sets it, the upstream may be one that ignores it.
+  if ((route.keepHeaders === undefined) !== (entrance.keepHeaders === undefined)) return 'undecided';
   return servesHost(route, host) ? 'undecided' : 'irrelevant';
 }
 

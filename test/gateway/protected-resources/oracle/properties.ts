@@ -2,8 +2,17 @@
 import type { PlainRequest, TestRequest, WrittenRequest } from '../cases/requests.ts';
 import type { Outcome } from '../exchange.ts';
 import { beginsBelow, matches, outerPath, upstreamPath, upstreamPattern } from '../patterns.ts';
-import { firstMatch, isBlock, isProtected, type Route, type RouteTable, siteBehind } from '../route-table.ts';
-import { files, textOf } from '../site-map.ts';
+import {
+  firstMatch,
+  isBlock,
+  isProtected,
+  passesHost,
+  type Route,
+  type RouteTable,
+  siteBehind,
+  standsForMethod,
+} from '../route-table.ts';
+import { files, sites, textOf } from '../site-map.ts';
 import { standingOfBlock } from './blocks.ts';
 import { standingOfRoute } from './forwarding-routes.ts';
 import type { Access, Standing } from './standing.ts';
@@ -67,7 +76,7 @@ function skippedRules(table: RouteTable, outcome: Outcome): Violation | undefine
   const way = { table, entrance, host: request.headers.host };
   const strict = table.routes.filter((route) => isProtected(route) && !letsPreflightPass(route, request));
   if (served !== undefined) {
-    const skipped = strict.find((route) => standingOf(route, { ...way, resource: served }) === 'apply');
+    const skipped = strict.find((route) => guardsEveryWay(route, { ...way, resource: served }));
     if (skipped !== undefined) return { property: 'a protected resource was served', entrance, skipped };
   }
   if (written !== undefined) {
@@ -77,12 +86,25 @@ function skippedRules(table: RouteTable, outcome: Outcome): Violation | undefine
   if (served === undefined || allowedOrigin === undefined) return undefined;
   const skipped = table.routes
     .filter((route) => route.ipAccess !== undefined && !allowsOrigin(table, route, request.headers['origin']))
-    .find((route) => standingOf(route, { ...way, resource: served }) === 'apply');
+    .find((route) => guardsEveryWay(route, { ...way, resource: served }));
   return skipped && { property: 'an origin may read what an address list guards', entrance, skipped };
 }
 
 function standingOf(route: Route, access: Access): Standing {
   return isBlock(route) ? standingOfBlock(route, access) : standingOfRoute(route, access);
+}
+
+/** A resource that a public route opens on purpose is not protected, whichever route leads to it. */
+function guardsEveryWay(route: Route, access: Access): boolean {
+  const { table, entrance, resource } = access;
+  const opens = (other: Route): boolean =>
+    other !== route &&
+    !isProtected(other) &&
+    matches(upstreamPattern(other), resource.path) &&
+    standsForMethod(other, resource.method) &&
+    (!passesHost(other) || (other.hosts ?? sites).some((host) => siteBehind(other, host) === resource.site));
+  const ways = [entrance, ...table.routes.filter(opens)];
+  return ways.every((way) => standingOf(route, { ...access, entrance: way }) === 'apply');
 }
 
 /** A destination may also pass by a public route of its own, instead of the entrance. */
