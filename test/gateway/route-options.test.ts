@@ -345,6 +345,11 @@ test('a page may read another spelling of a path only if all its routes allow th
   assert.equal(preflight.headers['access-control-allow-methods'], 'GET');
 });
 
+test('a raw path that looks like the URL of another host is forwarded as it is', async (t) => {
+  const gateway = await start(t, [{ path: '/**', rawPaths: true }]);
+  assert.deepEqual([await gateway.status('//a%2Fb?c'), gateway.last().url], [200, '//a%2Fb?c']);
+});
+
 test('Host must be a name or an address, with at most a numeric port', async (t) => {
   const gateway = await start(t, [{ path: '/**' }]);
   for (const host of ['a.test', 'A.test.:80', 'my_app:', '10.0.0.1:1', '[::1]', '[::ffff:10.0.0.1]:80']) {

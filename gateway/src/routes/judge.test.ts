@@ -51,7 +51,7 @@ test('an encoded slash needs what its path needs as a name and as a path, in any
       ['/users/.%2Fada%2Forders', 'orders'],
       ['/users/..%2Fadmin', 'admin'],
       ['/users/..%20%2Fadmin', 'admin'],
-      [`/users/${'a%2F'.repeat(200)}`, 'admin orders'],
+      [`/users/${'a%2F'.repeat(200)}`, 'BAD_REQUEST'],
     ]);
   }
 });
@@ -153,6 +153,15 @@ test('hosts separate the resources of an upstream only if it gets Host', () => {
   );
 });
 
+test('routes that treat Host differently may reach the same site', () => {
+  const setHost = { requestHeaders: { set: { host: 'localhost' } } };
+  for (const more of [{}, { keepHeaders: ['host'] }]) {
+    expectOutcomes([needs('admin', '/admin/**', setHost), open('/**', more)], [['/ADMIN/a', 'admin']]);
+  }
+  const site = needs('admin', '/**', { hosts: ['admin.test'], keepHeaders: ['host'] });
+  expectOutcomes([site, open('/**')], [['/a', 'open']]);
+});
+
 test('a block protects what its path would lead to, for the hosts that it names', () => {
   expectOutcomes(
     [
@@ -175,7 +184,25 @@ test('a block protects what its path would lead to, for the hosts that it names'
   );
 });
 
-test('a block whose path no route would forward protects that path of every upstream', () => {
+test('a block leaves alone what another path is rewritten to', () => {
+  expectOutcomes([block('/.git/**'), open('/', { rewrite: '/app' }), open('/**')], [['/app/main.js', 'open']]);
+});
+
+test('a block around a rewritten route keeps its requests within its path', () => {
+  for (const around of ['/**', '/u/**']) {
+    expectOutcomes(
+      [open('/u/{id}', { rewrite: '/users/{id}' }), block(around, { respond: { status: 404 } })],
+      [
+        ['/u/ada', 'open'],
+        ['/u/ada%2Forders', 'blocked'],
+      ],
+    );
+  }
+});
+
+test('403 for a path that no route would forward protects that path of every upstream, and 410 does not', () => {
+  const gone = block('/admin/**', { respond: { status: 410 } });
+  expectOutcomes([gone, open('/shop/**', { rewrite: '/' })], [['/shop/admin', 'open']]);
   expectOutcomes([block('/admin/**'), open('/shop/**', { rewrite: '/' })], [['/shop/admin', 'blocked']]);
 });
 
@@ -230,10 +257,34 @@ test('WebDAV needs the rules of source and destination, and of everything below 
     ['PROPFIND /docs', 'admin'],
     ['PROPFIND /docs', 'admin', { depth: '1', connection: 'Depth' }],
     ['/a', 'open', { destination: 'Berlin' }],
-    ...['b', '//www.test/b', '/a/../b', '/a%2Fb', '/a?/../b', '/a;b', 'http://a@www.test/b', 'ftp://www.test/b'].map(
-      (destination) => ['COPY /a', 'BAD_REQUEST', { destination }],
-    ),
+    ...['b', '//www.test/b', '/a/../b', '/a%2Fb', '/a?/../b', '/a;b', 'ftp://www.test/b'].map((destination) => [
+      'COPY /a',
+      'admin writer',
+      { destination },
+    ]),
+    ['COPY /a', 'BAD_REQUEST', { destination: 'http://a@www.test/b' }],
   ]);
+});
+
+test('COPY replaces its destination, so it needs what DELETE needs there', () => {
+  expectOutcomes(
+    [needs('erase', '/**', { methods: ['DELETE'] }), open('/**', { methods: ['GET', 'COPY'] })],
+    [['COPY /empty/', 'erase', { destination: '/docs/' }]],
+  );
+});
+
+test('where nothing is protected, a destination can have any form', () => {
+  expectOutcomes([open('/**', { methods: dav })], [['COPY /db/old', 'open', { destination: 'new?rev=1-a' }]]);
+});
+
+test('a broader route does not guard what lies below the path of a narrower one', () => {
+  expectOutcomes(
+    [open('/dav/{file}', { methods: dav }), block('/**')],
+    [
+      ['DELETE /dav/a', 'open'],
+      ['MOVE /dav/a', 'open', { destination: '/dav/b' }],
+    ],
+  );
 });
 
 test('DELETE reaches nothing below its path on a server without WebDAV', () => {
@@ -247,6 +298,7 @@ test('a destination must be a path that a route accepts writes for, with or with
       ['MOVE /inbox/a', 'open', { destination: '/uploads/a' }],
       ['MOVE /inbox/a', 'BAD_REQUEST', { destination: '/docs/a' }],
       ['MOVE /inbox/a', 'BAD_REQUEST', { destination: '/secret' }],
+      ['MOVE /inbox/a', 'BAD_REQUEST', { destination: '/inbox/../secret' }],
     ],
   );
   expectOutcomes(
@@ -295,4 +347,13 @@ test('the name of a topic is no path, also below another prefix', () => {
   const table = new RouteTable(gateway, { development: false });
   assert.equal(outcomeOf(table, '/rooms/a%2Fpresence/messages'), 'rooms');
   assert.equal(outcomeOf(table, '/mobile/v1/topics/..%2F..%2F..%2Fa/messages'), 'messages:read');
+});
+
+test('an own service with the name of a BFF may read a parameter as a path', () => {
+  const routes = [
+    { name: 'orders', path: '/web/users/{id}/orders', upstream: 'web', scopes: 'orders' },
+    { name: 'user', path: '/web/users/{id}', upstream: 'web', scopes: 'public' },
+  ];
+  const { gateway } = loadConfig({ text: JSON.stringify({ gateway: { routes } }), environment: {} });
+  assert.equal(outcomeOf(new RouteTable(gateway, { development: false }), '/web/users/a%2Forders'), 'orders');
 });

@@ -1,5 +1,5 @@
-import { type PathPattern, withAllBelow } from '@grapevine/shared/config/gateway/reach/path-pattern.ts';
-import { pathSegments, rawSegments } from './request-target.ts';
+import type { PathPattern } from '@grapevine/shared/config/gateway/reach/path-pattern.ts';
+import { ambiguousPath, pathSegments, rawSegments } from './request-target.ts';
 
 type Segments = readonly string[];
 
@@ -19,7 +19,7 @@ export type PathReader = 'exact' | 'unknown' | 'raw';
 /** What servers do with a path before they look it up. Each may take or skip any step. */
 const steps = [splitAtSlashes, trimDotSegments, resolveDots, mergeSlashes, resolveDots];
 
-/** Each step can double the work. A longer path that needs them counts as a path to anywhere. */
+/** Each step can double the work. A longer path that needs them is refused. */
 const maxSegments = 128;
 
 /** Windows ignores the spaces. */
@@ -30,17 +30,22 @@ const paddedDots = /^\.\.? +$/;
  * `BAD_REQUEST` for an ambiguous target, unless the reader is `raw`.
  */
 export function readingsOf(target: string, reader: PathReader): readonly Reading[] {
+  let sent: Segments;
   try {
-    const sent = pathSegments(target);
-    if (reader !== 'exact' && sent.some(isUncertain)) return allReadings(sent);
-    return [{ path: { segments: sent, isPrefix: false }, hasClimbed: false }];
+    sent = pathSegments(target);
   } catch (refusal) {
     if (reader !== 'raw') throw refusal;
+    return [rawReading(target)];
   }
-  // Servers differ too much here. But a raw path has no dot segment, so it stays below its plain beginning.
+  if (reader !== 'exact' && sent.some(isUncertain)) return allReadings(sent);
+  return [{ path: { segments: sent, isPrefix: false }, hasClimbed: false }];
+}
+
+/** Servers differ too much here. But a raw path has no dot segment, so it stays below its plain beginning. */
+function rawReading(target: string): Reading {
   const segments = rawSegments(target);
   const firstUnusual = segments.findIndex((segment) => segment === '' || /[%;]/.test(segment));
-  return [{ path: withAllBelow({ segments: segments.slice(0, firstUnusual), isPrefix: false }), hasClimbed: false }];
+  return { path: { segments: segments.slice(0, firstUnusual), isPrefix: true }, hasClimbed: false };
 }
 
 /** Whether any of the steps would change a segment that `pathSegments` has accepted. */
@@ -50,7 +55,7 @@ function isUncertain(segment: string): boolean {
 
 function allReadings(sent: Segments): readonly Reading[] {
   const pieces = trimDotSegments(splitAtSlashes(sent));
-  if (pieces.length > maxSegments) return [{ path: { segments: [], isPrefix: true }, hasClimbed: false }];
+  if (pieces.length > maxSegments) throw ambiguousPath(`encoded slashes, and more than ${maxSegments} segments`);
   const found = [sent];
   for (const step of steps) {
     for (const next of found.map(step)) if (!found.some((known) => isSamePath(known, next))) found.push(next);

@@ -4,7 +4,7 @@ import { upstreamNames } from '@grapevine/shared/config/gateway/all-upstreams.ts
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { hostNameOf } from '@grapevine/shared/http/host-name.ts';
 import { LRUCache } from 'lru-cache';
-import { type ClaimedReading, type Judge, judgesOf } from './judge.ts';
+import { type CoveredReading, type Judge, judgesOf } from './judge.ts';
 import { ambiguousPath, checkTarget, pathOf, pathSegments, rawSegments } from './request-target.ts';
 import { Route } from './route.ts';
 import { ownVerdict, type Verdict } from './verdict.ts';
@@ -26,7 +26,7 @@ interface KnownPath {
   /** For a path that some routes refuse, such as one with an encoded slash: those that accept it, and the error. */
   readonly unusual: { readonly routes: ReadonlySet<Route>; readonly error: unknown } | undefined;
   /** What the upstream may make of the path, for the route that has last had a request for it. */
-  read: { readonly route: Route; readonly readings: readonly ClaimedReading[] } | undefined;
+  read: { readonly route: Route; readonly readings: readonly CoveredReading[] } | undefined;
 }
 
 /** Number of cached paths. Clients repeat the same ones, and parsing one costs as much as three other steps. */

@@ -1,6 +1,11 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { acceptedMethods } from '@grapevine/shared/config/gateway/all-routes.ts';
-import { covers, type PathPattern, parsePattern } from '@grapevine/shared/config/gateway/reach/path-pattern.ts';
+import {
+  covers,
+  hasParameterAt,
+  type PathPattern,
+  parsePattern,
+} from '@grapevine/shared/config/gateway/reach/path-pattern.ts';
 import { type Rewrite, rewriteOf } from '@grapevine/shared/config/gateway/reach/rewrite.ts';
 import type { GatewayRouteConfig } from '@grapevine/shared/config/gateway/route-schema.ts';
 import { isSameHost } from '@grapevine/shared/http/host-name.ts';
@@ -89,9 +94,7 @@ export class Route {
 
   /** Whether encoded slashes appear only in segments that are parameters of the path. */
   allowsSlashes(segments: readonly string[]): boolean {
-    const own = this.#path.segments;
-    const isParameter = (position: number): boolean => position < own.length && own[position] === undefined;
-    return segments.every((segment, position) => !segment.includes('/') || isParameter(position));
+    return segments.every((segment, position) => !segment.includes('/') || hasParameterAt(this.#path, position));
   }
 
   /** Returns the scopes of which a method requires one; none if the route is public or accepts every caller. */

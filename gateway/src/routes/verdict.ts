@@ -1,3 +1,4 @@
+import { isConfidential } from '@grapevine/shared/config/gateway/all-routes.ts';
 import type { RuleOption } from '@grapevine/shared/config/gateway/option-kinds.ts';
 import type { AddressRules } from '../http/address-rules.ts';
 import type { HeaderRules, Route } from './route.ts';
@@ -43,8 +44,6 @@ export class Verdict implements Record<RuleOption, unknown> {
     const all = [...new Set([route, ...checks.map((check) => check.route)])];
     const guards = all.slice(1);
     const withCredentials = all.filter(({ isPublic }) => !isPublic);
-    // What every caller may read needs no protection from caches and from the pages of other sites.
-    const isConfidential = (one: Route): boolean => one.needsCaller || one.addresses !== undefined;
 
     this.route = route;
     this.scopes = checks.map((check) => check.route.scopesFor(check.method));
@@ -53,12 +52,12 @@ export class Verdict implements Record<RuleOption, unknown> {
     this.apiKeyHeader = all.find(({ config }) => config.apiKeyHeader !== undefined)?.config.apiKeyHeader;
     this.pages = withCredentials.length > 0 && withCredentials.every(({ config }) => config.pages);
     this.ipAccess = all.flatMap(({ addresses }) => addresses ?? []);
-    this.cors = [route, ...guards.filter((guard) => isConfidential(guard) || guard.config.cors !== undefined)];
+    this.cors = [route, ...guards.filter(({ config }) => isConfidential(config) || config.cors !== undefined)];
     this.leavesCorsToUpstream = this.cors.every(({ config }) => config.cors === 'upstream');
     this.rate = [...guards, route].filter(({ config }) => config.rate !== undefined);
     this.maxInFlight = all.reduce((fewest, one) => (placesOf(one) < placesOf(fewest) ? one : fewest));
     this.#guardedBodyBytes = Math.min(...guards.map(({ config }) => config.maxBodyBytes ?? Infinity));
-    this.cache = route.config.cache && guards.every((guard) => guard.config.cache || !isConfidential(guard));
+    this.cache = route.config.cache && guards.every(({ config }) => config.cache || !isConfidential(config));
     this.requestHeaders = alsoDropping(
       route.requestRules,
       guards.flatMap(({ requestRules }) => [...(requestRules?.dropped ?? [])]),

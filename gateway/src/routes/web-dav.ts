@@ -11,13 +11,17 @@ const sourceMethods = new Map([
   ['MOVE', ['MOVE', 'GET', 'DELETE']],
 ]);
 
-/** A path, or a URL without user (section 10.3). Servers disagree on where a query begins, so there must be none. */
-const destinationPattern = /^(?:https?:\/\/([^/]+))?(\/[^?#]*)$/i;
+/** What both do to their destination, which they replace. */
+export const destinationMethods = ['PUT', 'DELETE'];
+
+/** The host of a URL, if it is one, and the rest. */
+const destinationPattern = /^(?:(?:[a-z][a-z\d+.-]*:)?\/\/([^/]*))?(.*)$/i;
 
 export interface Destination {
   /** The host and port in its URL; undefined if it is only a path. */
   readonly host: string | undefined;
-  readonly path: string;
+  /** Undefined if it could mean any path. */
+  readonly path: string | undefined;
 }
 
 /** Returns the method of a request, and those whose effect it has on its own target. */
@@ -39,14 +43,16 @@ function hasLimitedDepth({ depth, connection = '' }: IncomingHttpHeaders): boole
   return (depth === '0' || depth === '1') && !/depth/i.test(connection);
 }
 
-/** Returns where COPY or MOVE writes. Throws `BAD_REQUEST` if that is not certain. */
-export function destinationOf(method: string, { destination }: IncomingHttpHeaders): Destination | undefined {
-  if (destination === undefined || !sourceMethods.has(method)) return undefined;
-  const [, host, path] = destinationPattern.exec(String(destination)) ?? [];
-  if (path === undefined || (host !== undefined && !isValidHost(host))) {
-    throw new GrapevineError('BAD_REQUEST', 'Destination must be a path or an HTTP URL, without a user or a query.');
+/** Returns where COPY or MOVE writes (section 10.3). Throws `BAD_REQUEST` for an invalid host. */
+export function destinationOf(method: string, headers: IncomingHttpHeaders): Destination | undefined {
+  if (headers['destination'] === undefined || !sourceMethods.has(method)) return undefined;
+  const destination = String(headers['destination']);
+  const [, host, path = ''] = destinationPattern.exec(destination) ?? [];
+  if (host !== undefined && !isValidHost(host)) {
+    throw new GrapevineError('BAD_REQUEST', 'The URL in Destination does not have a host name with an optional port.');
   }
+  // Servers disagree on where a query begins, and on whether `//` begins a host.
+  if (path.includes('?') || !/^(https?:|\/[^/])/i.test(destination)) return { host, path: undefined };
   // Some clients do not encode the names of files. Node gives each byte of a header one character.
-  const encoded = path.replace(/[ \x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`);
-  return { host, path: encoded };
+  return { host, path: path.replace(/[ \x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`) };
 }

@@ -30,6 +30,8 @@ export class ProxyUpstream implements Upstream {
       target,
       agent: this.#agent,
       selfHandleResponse: true,
+      // The library parses `url`, and gives up on a raw path such as `//a%2Fb`, whose start it takes for a host.
+      pathRewrite: (_url, request) => request.target,
       // The default plugins would log, and respond to errors in plain text.
       ejectPlugins: true,
       plugins: [
@@ -64,6 +66,8 @@ const closedSocket = new Socket().destroy();
 /** The request of one attempt. It reports what the library does with it to a `ResponseSink`. */
 class ProxiedRequest extends IncomingMessage implements OutgoingRequest {
   sent = false;
+  /** The path and query to send. */
+  readonly target: string;
   readonly #body: HttpRequestOptions['body'];
   /** Whether the client has stated the length of its body. The library adds a length of 0 to a DELETE without one. */
   readonly #hasLength: boolean;
@@ -78,7 +82,8 @@ class ProxiedRequest extends IncomingMessage implements OutgoingRequest {
     this.#body = body;
     this.#sink = sink;
     this.method = method;
-    this.url = path;
+    this.url = '/';
+    this.target = path;
     this.headers = headersByName(headers);
     // Node accepts only a string here.
     this.headers.host = String(this.headers.host ?? host);

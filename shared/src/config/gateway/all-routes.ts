@@ -35,6 +35,11 @@ export function acceptedMethods({ methods }: GatewayRouteConfig): ReadonlySet<st
   return new Set(methods.flatMap((method) => (method === 'GET' ? ['GET', 'HEAD'] : [method])));
 }
 
+/** Whether not every caller may read what a route serves. Only then do caches and pages of other sites matter. */
+export function isConfidential({ scopes, ipAccess }: GatewayRouteConfig): boolean {
+  return scopes !== 'public' || ipAccess !== undefined;
+}
+
 /** Whether a route is there to block its path. */
 export function refuses({ respond }: GatewayRouteConfig): boolean {
   return respond !== undefined && respond.status >= 400;

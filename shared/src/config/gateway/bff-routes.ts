@@ -1,7 +1,7 @@
 import { allRoutes, type RouteLists } from './all-routes.ts';
 import { allUpstreams, type UpstreamLists } from './all-upstreams.ts';
 import { builtInRoutes } from './built-in-routes.ts';
-import { covers, parsePattern } from './reach/path-pattern.ts';
+import { covers, hasParameterAt, type PathPattern, parsePattern } from './reach/path-pattern.ts';
 import type { Reach } from './reach/reach.ts';
 
 /** How the paths of each BFF's API begin. An upstream with such a name but other routes is somebody's own service. */
@@ -15,11 +15,14 @@ export function routedBffs(gateway: RouteLists): readonly string[] {
     .map(([name]) => name);
 }
 
-/** Returns a test for whether a route leads to a BFF, and there to the paths of a built-in route. */
+/** Returns a test for whether a route leads to a BFF, and has only the parameters of a built-in route. */
 export function leadsToBffApi(gateway: UpstreamLists): (reach: Reach) => boolean {
   const bffs = bffNames(gateway);
   const paths = builtInRoutes.map(({ path }) => parsePattern(path));
-  return (reach) => bffs.has(reach.upstream) && paths.some((path) => covers(path, reach.path));
+  const isWithin = (path: PathPattern, builtIn: PathPattern): boolean =>
+    covers(builtIn, path) &&
+    path.segments.every((one, position) => one !== undefined || hasParameterAt(builtIn, position));
+  return ({ upstream, path }) => bffs.has(upstream) && paths.some((builtIn) => isWithin(path, builtIn));
 }
 
 /** Returns a warning if upstreams count as BFFs only by default, and their routes do not look like those of one. */

@@ -52,7 +52,3 @@ const optionKinds = {
 
 type Option = keyof typeof optionKinds;
 export type RuleOption = { [Name in Option]: (typeof optionKinds)[Name] extends 'rule' ? Name : never }[Option];
-
-export const ruleOptions = (Object.keys(optionKinds) as Option[]).filter(
-  (option): option is RuleOption => optionKinds[option] === 'rule',
-);

@@ -6,40 +6,49 @@
  * (`rivalsOf`), and any other route (`guardsOf`). A guard covers all spellings of its path, an exception only the exact
  * one.
  */
-import { covers, fold, overlaps, type PathPattern } from './path-pattern.ts';
+import { covers, fold, overlaps, type PathPattern, withAllBelow } from './path-pattern.ts';
 import type { Reach } from './reach.ts';
 
 export interface Entry {
   readonly reach: Reach;
   /** All reaches on its upstream. */
-  readonly neighbours: readonly Reach[];
+  readonly all: readonly Reach[];
   /** The result of `rivalsOf`. */
   readonly rivals: readonly Reach[];
 }
 
 /** A path of the upstream, with the reaches that may guard it. */
-export interface ClaimedPath {
+export interface CoveredPath {
   readonly path: PathPattern;
-  readonly claims: readonly Reach[];
+  readonly covering: readonly Reach[];
 }
 
 /** Returns the reaches that cover a part of the entry's, but not all of it. */
-export function rivalsOf(entry: Reach, neighbours: readonly Reach[]): readonly Reach[] {
-  return neighbours.filter((other) => entry.meets(other) && !entry.liesWithin(other));
+export function rivalsOf(entry: Reach, all: readonly Reach[]): readonly Reach[] {
+  return all.filter((other) => entry.meets(other) && !entry.liesWithin(other));
 }
 
-/** Returns the reaches that may guard a path. This part of the rule holds for every request with that path. */
-export function claimsOn(path: PathPattern, { reach, neighbours, rivals }: Entry): readonly Reach[] {
-  const candidates = covers(reach.path, path) ? rivals : neighbours;
-  if (candidates.length === 0) return candidates;
-  const folded = fold(path);
-  return candidates.filter((other) => overlaps(other.folded, folded));
+/** Finds the reaches that may guard a path. This part of the rule holds for every request with that path. */
+export function coverOf(path: PathPattern, { reach, all, rivals }: Entry): CoveredPath {
+  return coverAmong(covers(reach.path, path) ? rivals : all, path);
 }
 
-/** Returns the guards of a path for one method. All its claims must apply to the request's site and headers. */
-export function guardsOf({ path, claims }: ClaimedPath, method: string): readonly Reach[] {
-  const opening = claims.filter((reach) => reach.opens(path, method));
-  return claims.filter(
+/** The same for a request that also touches everything below its path. */
+export function coverBelow(path: PathPattern, { reach, all }: Entry): CoveredPath {
+  const candidates = covers(reach.path, path) ? all.filter((other) => !reach.liesWithin(other)) : all;
+  return coverAmong(candidates, withAllBelow(path));
+}
+
+/** Returns the guards of a path for one method. All that cover it must apply to the request's host and headers. */
+export function guardsOf({ path, covering }: CoveredPath, method: string): readonly Reach[] {
+  const opening = covering.filter((reach) => reach.opens(path, method));
+  return covering.filter(
     (reach) => reach.protectedMethods.has(method) && !opening.some((other) => other.isExceptionTo(reach)),
   );
+}
+
+function coverAmong(candidates: readonly Reach[], path: PathPattern): CoveredPath {
+  if (candidates.length === 0) return { path, covering: candidates };
+  const folded = fold(path);
+  return { path, covering: candidates.filter((other) => overlaps(other.folded, folded)) };
 }

@@ -6,6 +6,8 @@ export interface PathPattern {
   readonly isPrefix: boolean;
 }
 
+export const everyPath: PathPattern = { segments: [], isPrefix: true };
+
 /** Reads a pattern as routes have it, such as `/users/{id}/**`. */
 export function parsePattern(text: string): PathPattern {
   const written = text.split('/').slice(1);
@@ -17,6 +19,10 @@ export function parsePattern(text: string): PathPattern {
 export function formatPattern({ segments, isPrefix }: PathPattern): string {
   const written = segments.map((segment) => segment ?? '{name}');
   return `/${(isPrefix ? [...written, '**'] : written).join('/')}`;
+}
+
+export function hasParameterAt({ segments }: PathPattern, position: number): boolean {
+  return position < segments.length && segments[position] === undefined;
 }
 
 /** Whether `outer` has every path of `inner`. */

@@ -7,6 +7,10 @@ import { covers, fold, overlaps, type PathPattern, parsePattern } from './path-p
 /** The resources of one upstream that a route leads to or blocks: sites, methods, and paths after `rewrite`. */
 export class Reach {
   readonly route: GatewayRouteConfig;
+  /** The place of its route in the list. */
+  readonly position: number;
+  /** The path of its route as clients write it, in all its spellings. */
+  readonly clientPath: PathPattern;
   readonly upstream: string;
   readonly path: PathPattern;
   /** `path` in all its spellings. */
@@ -15,12 +19,10 @@ export class Reach {
   readonly methods: ReadonlySet<string>;
   /** A route that names no methods protects all, also those that it does not forward. */
   readonly protectedMethods: ReadonlySet<string>;
+  /** What its route does with `Host`. */
+  readonly #host: 'keeps' | 'sets' | 'drops';
   /** The values of `Host` that the upstream gets; undefined if it can get any, or is not told the client's. */
   readonly #sites: readonly string[] | undefined;
-  /** The place of its route in the list. */
-  readonly #position: number;
-  /** The path of its route as clients write it, in all its spellings. */
-  readonly #clientPath: PathPattern;
 
   constructor(route: GatewayRouteConfig, position: number, upstream: string, path: PathPattern) {
     this.route = route;
@@ -29,9 +31,10 @@ export class Reach {
     this.folded = fold(path);
     this.methods = acceptedMethods(route);
     this.protectedMethods = usualMethods.every((one) => this.methods.has(one)) ? new Set(allMethods) : this.methods;
+    this.#host = hostHandlingOf(route);
     this.#sites = sitesOf(route);
-    this.#position = position;
-    this.#clientPath = fold(parsePattern(route.path));
+    this.position = position;
+    this.clientPath = fold(parsePattern(route.path));
   }
 
   hasSite(site: string | undefined): boolean {
@@ -39,17 +42,25 @@ export class Reach {
     return site !== undefined && this.#sites.some((pattern) => isSameHost(pattern, site));
   }
 
+  /**
+   * Whether its rules apply to the requests of `entry` for any host. Two routes that treat `Host` alike show that the
+   * upstream tells sites apart, and so do two with the same paths. Otherwise it may ignore `Host`.
+   */
+  guardsAllSitesOf(entry: Reach): boolean {
+    const hasSamePaths = covers(this.folded, entry.folded) && covers(entry.folded, this.folded);
+    return this.#sites === undefined || (this.#host !== entry.#host && !hasSamePaths);
+  }
+
   /** Whether its route forwards requests for all of `path`, exactly as that is spelled. */
   opens(path: PathPattern, method: string): boolean {
     return !refuses(this.route) && this.methods.has(method) && covers(this.path, path);
   }
 
-  /** Whether both have a site and a path in common. */
+  /** Whether `other` may guard some of its resources. */
   meets(other: Reach): boolean {
-    const sharesSite = other.#sites?.some((site) => this.hasSite(site)) ?? true;
-    return (
-      (sharesSite || this.#sites?.some((site) => other.hasSite(site)) === true) && overlaps(this.folded, other.folded)
-    );
+    if (!overlaps(this.folded, other.folded)) return false;
+    if (this.#sites === undefined || other.guardsAllSitesOf(this)) return true;
+    return this.#sites.some((site) => other.hasSite(site)) || other.#sites?.some((site) => this.hasSite(site)) === true;
   }
 
   /** Whether `other` covers it as a whole. The paths decide that, and only between equal ones the other conditions. */
@@ -57,23 +68,31 @@ export class Reach {
     if (!covers(other.folded, this.folded)) return false;
     if (!covers(this.folded, other.folded)) return true;
     const hasMethods = this.methods.isSubsetOf(other.protectedMethods);
-    const hasSites = this.#sites?.every((site) => other.hasSite(site)) ?? other.#sites === undefined;
     const hasHeaders = Object.entries(other.route.headers).every(([name, condition]) =>
       isDeepStrictEqual(condition, this.route.headers[name]),
     );
-    return covers(other.path, this.path) && hasMethods && hasSites && hasHeaders;
+    return covers(other.path, this.path) && hasMethods && other.#hasAllSitesOf(this) && hasHeaders;
   }
 
-  /** Whether it is narrower than `other`, and its route gets the requests for its path instead of that one's. */
+  /** Whether it is narrower than `other`, and gets the requests for its path instead of that one, on all its sites. */
   isExceptionTo(other: Reach): boolean {
-    const isHidden = other.#position < this.#position && covers(other.#clientPath, this.#clientPath);
-    return !isHidden && this.liesWithin(other) && !other.liesWithin(this);
+    const isHidden = other.position < this.position && covers(other.clientPath, this.clientPath);
+    return !isHidden && this.#hasAllSitesOf(other) && this.liesWithin(other) && !other.liesWithin(this);
+  }
+
+  #hasAllSitesOf(other: Reach): boolean {
+    return other.#sites?.every((site) => this.hasSite(site)) ?? this.#sites === undefined;
   }
 }
 
 /** Returns the site that the upstream sees in a request on this route. */
 export function siteOf({ requestHeaders }: GatewayRouteConfig, clientHost: string | undefined): string | undefined {
   return hostNameOf(requestHeaders.set['host'] ?? clientHost);
+}
+
+function hostHandlingOf({ requestHeaders, keepHeaders }: GatewayRouteConfig): 'keeps' | 'sets' | 'drops' {
+  if (requestHeaders.set['host'] !== undefined) return 'sets';
+  return keepHeaders.includes('host') ? 'keeps' : 'drops';
 }
 
 function sitesOf(route: GatewayRouteConfig): readonly string[] | undefined {

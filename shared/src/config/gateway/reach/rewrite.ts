@@ -1,9 +1,16 @@
+import { posix } from 'node:path';
 import type { GatewayRouteConfig } from '../route-schema.ts';
+import { type PathPattern, parsePattern } from './path-pattern.ts';
 
 export function rewriteOf({ path, rewrite }: GatewayRouteConfig): Rewrite | undefined {
   if (rewrite === undefined) return undefined;
   const segments = path.split('/').slice(1);
   return new Rewrite(segments.at(-1) === '**' ? segments.slice(0, -1) : segments, rewrite);
+}
+
+/** Returns what the route's upstream gets for the paths of `pattern`, which the route must match. */
+export function upstreamPattern(route: GatewayRouteConfig, pattern: string): PathPattern {
+  return parsePattern(rewriteOf(route)?.apply(pattern) ?? pattern);
 }
 
 /** Turns the paths of a route into those of its upstream, and back. */
@@ -18,7 +25,10 @@ export class Rewrite {
     const firstParameter = pattern.findIndex((segment) => segment.startsWith('{'));
     const hasParameters = replacement.includes('{');
     this.#from = hasParameters || firstParameter === -1 ? pattern : pattern.slice(0, firstParameter);
-    this.#to = replacement.split('/').filter((segment) => segment !== '');
+    this.#to = posix
+      .join('/', replacement)
+      .split('/')
+      .filter((segment) => segment !== '');
     const [from, to] = [joined(this.#from), joined(this.#to)];
     const removed = from.slice(0, from.length - to.length);
     this.prefix = from.endsWith(to) && /^[^{]*[^{/]$/.test(removed) ? removed : undefined;
@@ -33,11 +43,11 @@ export class Rewrite {
   undo(target: string): string | undefined {
     // A service that follows `X-Forwarded-Prefix` has done that itself.
     if (this.prefix !== undefined && startsWith(target, this.#from)) return target;
-    return this.reverse(target);
+    return this.sourceOf(target);
   }
 
   /** Returns the target that `apply` turns into this one; undefined if there is none, or several. */
-  reverse(target: string): string | undefined {
+  sourceOf(target: string): string | undefined {
     if (!startsWith(target, this.#to)) return undefined;
     const isComplete = this.#from.every((segment) => !segment.startsWith('{') || this.#to.includes(segment));
     return isComplete ? replaceStart(target, this.#to, this.#from) : undefined;

@@ -1,0 +1,62 @@
+/** A block has no upstream, and names a path as clients write it. This finds the resources that it is meant to close. */
+import type { GatewayRouteConfig } from '../route-schema.ts';
+import {
+  commonPart,
+  covers,
+  everyPath,
+  fold,
+  formatPattern,
+  overlaps,
+  type PathPattern,
+  parsePattern,
+  withAllBelow,
+} from './path-pattern.ts';
+import { Reach } from './reach.ts';
+import { upstreamPattern } from './rewrite.ts';
+
+interface Block {
+  readonly route: GatewayRouteConfig;
+  /** Its place in the list of routes. */
+  readonly position: number;
+}
+
+/**
+ * Returns what the `forwarding` routes would make of the block's path. If none would forward it, 404 and 410 only say
+ * so, whereas 401 and 403 must be meant for the same path of the upstreams.
+ */
+export function blockedBy({ route, position }: Block, forwarding: readonly Reach[]): Reach[] {
+  const path = parsePattern(route.path);
+  const folded = fold(path);
+  const isForwarded = forwarding.some(({ clientPath }) => overlaps(clientPath, folded));
+  const isForAllUpstreams = !isForwarded && (route.respond?.status === 401 || route.respond?.status === 403);
+  const translate = (other: Reach): PathPattern | undefined => {
+    // An encoded slash in a parameter leads below the path of a route.
+    const reached = hasParameter(other) ? withAllBelow(other.clientPath) : other.clientPath;
+    if (!overlaps(reached, folded)) return undefined;
+    if (other.route.rewrite === undefined) return path;
+    const isException = other.position < position && covers(folded, other.clientPath);
+    return isException ? undefined : upstreamPattern(other.route, formatPattern(commonPart(path, reached)));
+  };
+  const reaches = new Map<string, Reach>();
+  for (const other of forwarding) {
+    for (const blocked of [translate(other), isForAllUpstreams ? path : undefined]) {
+      if (blocked === undefined) continue;
+      const { upstream } = other;
+      reaches.getOrInsertComputed(
+        upstream + formatPattern(blocked),
+        () => new Reach(route, position, upstream, blocked),
+      );
+    }
+  }
+  return [...reaches.values()];
+}
+
+/** If a route is an exception to the block, its own requests must not leave its path by an encoded slash. */
+export function blockedAround({ route, position }: Block, entry: Reach): Reach | undefined {
+  if (!hasParameter(entry) || !covers(fold(parsePattern(route.path)), entry.clientPath)) return undefined;
+  return new Reach(route, position, entry.upstream, everyPath);
+}
+
+function hasParameter({ path }: Reach): boolean {
+  return path.segments.includes(undefined);
+}
