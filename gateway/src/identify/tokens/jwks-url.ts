@@ -7,7 +7,8 @@ import type { KeySource } from './token-keys.ts';
 
 /** What was last fetched from a URL, under any configuration. */
 export interface FetchedKeys {
-  text: string;
+  /** Undefined until a fetch has succeeded. */
+  text: string | undefined;
   keys: KeySet;
 }
 
@@ -44,7 +45,7 @@ export class JwksUrl implements KeySource {
   readonly #timer: NodeJS.Timeout;
   readonly #listeners: (() => void)[] = [];
   #keys: KeySet;
-  #text: string;
+  #text: string | undefined;
   #version = 0;
   #isStale = false;
   #fetching: Promise<void> | undefined;
@@ -53,7 +54,7 @@ export class JwksUrl implements KeySource {
   private constructor(options: JwksUrlOptions) {
     this.#options = options;
     this.#keys = options.last?.keys ?? new Map();
-    this.#text = options.last?.text ?? '';
+    this.#text = options.last?.text;
     this.#timer = setInterval(() => void this.reload(), options.refreshMs).unref();
   }
 

@@ -36,7 +36,8 @@ export async function openTokenKeys(
     const file = path === undefined ? undefined : keep(`${section}jwksFile`, await openJwksFile(path, logger));
     if (url === undefined && (file !== undefined || !isProtectedUrl(issuer))) return file ?? noTokenKeys;
     const source = { url: url ?? issuer, discover: url === undefined, requireKeyId };
-    const last = opened.use(fetchedKeys.acquire(JSON.stringify(source), () => ({ text: '', keys: new Map() }))).value;
+    const nothingYet = (): FetchedKeys => ({ text: undefined, keys: new Map() });
+    const last = opened.use(fetchedKeys.acquire(JSON.stringify(source), nothingYet)).value;
     const options = { ...source, last, refreshMs: auth.jwksRefreshMs, clock, logger };
     const remote = keep(`${section}jwksUrl`, await JwksUrl.open(options));
     return file === undefined ? remote : allTokenKeys(file, remote);

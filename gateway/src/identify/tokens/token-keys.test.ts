@@ -141,6 +141,15 @@ describe('a URL', () => {
     assert.equal(keys.isStale, false);
   });
 
+  test('an empty response at the start is a failed fetch', async () => {
+    await keys.stop();
+    await closeIssuer();
+    published.text = '';
+    keys = await openIssuer(0);
+    assert.equal(keys.isStale, true);
+    await assert.rejects(async () => keys.find('a'), { code: 'UNAVAILABLE' });
+  });
+
   test('the keys stay while the issuer is unreachable, and new ones are found afterwards', async () => {
     await keys.stop();
     await closeIssuer();
