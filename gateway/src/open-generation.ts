@@ -66,8 +66,7 @@ export async function openGeneration(
   const { maxKeys } = rateLimit;
   const limiter = (name: string, rate: Rate): KeyedRateLimiter =>
     kept(shared.limiters, [name, rate, maxKeys], () => new KeyedRateLimiter(name, rate, maxKeys, openPoints));
-  const addressLimiter = limiter('address', rateLimit.address);
-  const byAddress = new AddressRates(addressLimiter, clock);
+  const byAddress = new AddressRates(rateLimit.address, (rate) => limiter('address', rate), clock);
   const byPrincipal = limiter('principal', rateLimit.principal);
   const byRoute = new Map<Route, KeyedRateLimiter>();
   for (const route of routes.routes) {
@@ -85,7 +84,7 @@ export async function openGeneration(
   };
   const byApiKey = kept(shared.apiKeyRates, maxKeys, () => new ApiKeyRates(maxKeys, openPoints));
   const rates = (): readonly RateStatus[] =>
-    [addressLimiter, byPrincipal, ...byApiKey.limiters, ...byRoute.values(), signInParts?.bySignIn].flatMap(
+    [byAddress, byPrincipal, ...byApiKey.limiters, ...byRoute.values(), signInParts?.bySignIn].flatMap(
       (limiter) => limiter?.status() ?? [],
     );
   const forwarder = new Forwarder(upstreams, signIdentity, config, clock);

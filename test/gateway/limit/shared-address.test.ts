@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { memoryPoints } from '@grapevine/gateway/limit/point-store.ts';
 import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { slowPoints } from '@grapevine/gateway/testing/slow-points.ts';
 
 const address = { perSecond: 10, burst: 10 };
 
 /** Starts a gateway whose rates do not refill. `send` returns how often each status came for a list of credentials. */
-async function start(t: TestContext, settings = {}) {
+async function start(t: TestContext, settings = {}, points = slowPoints) {
   const rateLimit = { address, principal: { perSecond: 3, burst: 3 } };
-  const gateway = await startRunningGateway({ rateLimit, ...settings }, undefined, undefined, slowPoints);
+  const gateway = await startRunningGateway({ rateLimit, ...settings }, undefined, undefined, points);
   t.after(() => gateway.stop());
   const send = async (credentials: readonly string[], path = '/web/x') => {
     const counts = {};
@@ -43,6 +44,28 @@ for (const [storm, credentialOf, statuses, path] of [
   });
 }
 
+test('retries of rejected tokens leave the checks to new callers, however long they go on', async (t) => {
+  const { gateway, send, tokensOf } = await start(t);
+  const expired = await gateway.token({ expiresIn: -600 });
+  for (let second = 0; second < 15; second++) {
+    await send([expired]);
+    gateway.clock.advance(1_000);
+  }
+  assert.deepEqual(await send(await tokensOf('fresh')), { 200: 1 });
+});
+
+for (const period of ['perHour', 'perDay']) {
+  test(`${period} limits the requests of an address, and rejected tokens take none from new callers`, async (t) => {
+    const { gateway, send, tokensOf } = await start(t, { rateLimit: { address: { [period]: 3 } } }, memoryPoints);
+    const expire = (_, n) => gateway.token({ subject: `user ${n}`, expiresIn: -600 });
+    await send(await Promise.all(Array.from({ length: 5 }, expire)));
+    assert.deepEqual(await send(await tokensOf('a', 'b', 'c', 'd')), { 200: 3, 429: 1 });
+    const { rates } = await (await fetch(`${gateway.adminUrl}/limits`)).json();
+    const shown = rates.filter(({ per }) => per === 'address').map((rate) => [rate[period], rate.tracked]);
+    assert.deepEqual(shown, [[3, 3]], 'the admin listener shows all counts as one limit');
+  });
+}
+
 test('invented tokens use up the signature checks of their address, but not the rate of known callers', async (t) => {
   const { gateway, send, tokensOf } = await start(t);
   const [known, fresh] = await tokensOf('known', 'fresh');
@@ -53,7 +76,7 @@ test('invented tokens use up the signature checks of their address, but not the 
   assert.deepEqual(await send([known]), { 200: 1 });
 });
 
-test('a rejected token is checked as a new one once a second, so it passes when it has become valid', async (t) => {
+test('a rejected token is checked again once a second, so it passes when it has become valid', async (t) => {
   const { gateway, send } = await start(t, { auth: { clockSkewSeconds: 0 } });
   const early = await gateway.token({ notBefore: 1 });
   assert.deepEqual(await send([early]), { 401: 1 });
