@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { type ConfigChange, configChanges } from '@grapevine/shared/config/changes.ts';
 import { bffWarnings } from '@grapevine/shared/config/gateway/bff-routes.ts';
 import { type ConfigProblem, type ConfigSources, checkConfig, invalidConfig } from '@grapevine/shared/config/load.ts';
@@ -56,6 +57,8 @@ export class ConfigReload {
   #refused: ConfigStatus['refused'];
   /** The file and options behind the current configuration. */
   #written: WrittenConfig;
+  /** The text of a valid file that could not be applied, for example because a key file that it names is missing. */
+  #unapplied: string | undefined;
   /** Every issuer since the start, by `iss`. Only the operator's reloads add to them. */
   #issuers: ReadonlyMap<string, Issuer>;
   /** Reloads run one after the other; this is the last one that was started. */
@@ -94,12 +97,28 @@ export class ConfigReload {
 
   /** Reads the file now. Throws `RELOAD_REFUSED` with every problem; the current configuration then stays. */
   reload(): Promise<ReloadReport> {
-    const check = this.#lastCheck.then(() => this.#check());
+    return this.#checkInTurn(false);
+  }
+
+  /**
+   * Tries again to apply a valid file that was rejected, because the reason lies outside it. The same reason is neither
+   * logged nor counted again. Never throws.
+   */
+  async review(): Promise<void> {
+    const text = this.#unapplied;
+    this.#unapplied = undefined;
+    // A file that has changed may be half written. Its watcher reloads it.
+    if (text === undefined || text !== checkConfig(this.#options.sources).text) return;
+    await this.#checkInTurn(true).catch(() => {});
+  }
+
+  #checkInTurn(isReview: boolean): Promise<ReloadReport> {
+    const check = this.#lastCheck.then(() => this.#check(isReview));
     this.#lastCheck = check.catch(() => {});
     return check;
   }
 
-  async #check(): Promise<ReloadReport> {
+  async #check(isReview: boolean): Promise<ReloadReport> {
     const { logger } = this.#options;
     try {
       const report = await this.#apply();
@@ -112,9 +131,8 @@ export class ConfigReload {
       return report;
     } catch (error) {
       const problems = problemsOf(error);
-      this.#refused = { at: new Date(this.#options.clock.wallMs()).toISOString(), problems };
-      this.#count.inc({ outcome: 'refused' });
-      logger.error({ problems }, 'the configuration was rejected; the previous one remains in use');
+      const isKnown = isReview && isDeepStrictEqual(problems, this.#refused?.problems);
+      if (!isKnown) this.#refuse(problems);
       const lines = problems.map(({ place, message }) => `${place}: ${message}`);
       throw new GrapevineError('RELOAD_REFUSED', lines.join('\n'), {
         extensions: { problems, version: this.#last.version },
@@ -123,12 +141,20 @@ export class ConfigReload {
     }
   }
 
+  #refuse(problems: readonly ConfigProblem[]): void {
+    const { clock, logger } = this.#options;
+    this.#refused = { at: new Date(clock.wallMs()).toISOString(), problems };
+    this.#count.inc({ outcome: 'refused' });
+    logger.error({ problems }, 'the configuration was rejected; the previous one remains in use');
+  }
+
   #warn(): void {
     for (const warning of bffWarnings(this.#current.gateway)) this.#options.logger.warn(warning);
   }
 
   async #apply(): Promise<ReloadReport> {
     const { config: started, sources, apply, clock } = this.#options;
+    this.#unapplied = undefined;
     const written = checkConfig(sources);
     const { config: next } = written;
     if (next === undefined) throw invalidConfig(written.problems);
@@ -141,7 +167,10 @@ export class ConfigReload {
     const waitingForRestart = changes.filter(({ path }) => waitsForStart(path));
     if (applied.length > 0) {
       const effective = withOptionsAtStart(next, started);
-      await apply(effective);
+      await apply(effective).catch((error: unknown) => {
+        this.#unapplied = written.text;
+        throw error;
+      });
       this.#current = effective;
       this.#issuers = new Map([...this.#issuers, ...issuers]);
       this.#sinceMs = clock.wallMs();

@@ -25,3 +25,22 @@ test('a file that has changed while the gateway started is reloaded', async (t) 
   await until('it is applied', () => reload.status().version === 2);
   assert.equal(reload.current.gateway.maxBodyBytes, 3_000);
 });
+
+test('a valid file that could not be applied is tried again, and its rejection is logged once', async (t) => {
+  await using folder = await temporaryFolder();
+  const sources = { file: join(folder.path, 'grapevine.yaml'), environment: {} };
+  writeFileSync(sources.file, 'gateway: {maxBodyBytes: 2000}');
+  const config = loadConfig(sources);
+  writeFileSync(sources.file, 'gateway: {maxBodyBytes: 3000}');
+  const { log: logger, lines } = recordingLog();
+  let failures = 3;
+  const apply = async (): Promise<void> => {
+    if (failures-- > 0) throw new Error('a key file is missing');
+  };
+  const reload = new ConfigReload({ sources, config, apply, clock: systemClock, logger, metrics: new Registry() });
+  const watch = await watchConfig(reload, sources, logger, 20);
+  t.after(() => watch.stop());
+  await until('it is applied', () => reload.status().version === 2, 10_000);
+  assert.equal(reload.status().refused, undefined);
+  assert.equal(lines.filter((line) => line.includes('a key file is missing')).length, 1);
+});

@@ -4,8 +4,16 @@ import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
 import type { ConfigReload } from './config-reload.ts';
 
+/** Milliseconds between two tries of a valid file that could not be applied. Each opens all that the file adds. */
+const defaultReviewMs = 10_000;
+
 /** Reloads the configuration when its file has changed and the write is complete. */
-export async function watchConfig(config: ConfigReload, { file }: ConfigSources, logger: Logger): Promise<Stoppable> {
+export async function watchConfig(
+  config: ConfigReload,
+  { file }: ConfigSources,
+  logger: Logger,
+  reviewMs = defaultReviewMs,
+): Promise<Stoppable> {
   const what = 'configuration file';
   if (file === undefined) return { name: what, stop: async () => {} };
   // Rejected configurations have already been logged, and are shown by the admin listener.
@@ -15,5 +23,10 @@ export async function watchConfig(config: ConfigReload, { file }: ConfigSources,
   watched.onChange(reload);
   // The file may have changed while the gateway started.
   if (config.differsFromFile()) reload();
-  return watched;
+  const reviews = setInterval(() => void config.review(), reviewMs).unref();
+  const stop = (): Promise<void> => {
+    clearInterval(reviews);
+    return watched.stop();
+  };
+  return { name: what, stop };
 }

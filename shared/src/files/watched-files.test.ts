@@ -65,3 +65,16 @@ test('a change is read after the system has failed to read it, and the failure i
   await until('the change', () => files.value === 'two' && !files.isRefused);
   assert.equal(lines.filter((line) => line.includes('EMFILE')).length, 1);
 });
+
+test('a refused file is checked again although it has not changed, and the refusal is logged once', async (t) => {
+  let refusals = 3;
+  const decode = (bytes) => {
+    if (String(bytes) === 'two' && refusals-- > 0) throw new Error('another file conflicts');
+    return String(bytes);
+  };
+  const { path, files, lines } = await opened(t, undefined, decode);
+  await writeFile(`${path}.new`, 'two');
+  await rename(`${path}.new`, path);
+  await until('the change', () => files.value === 'two' && !files.isRefused);
+  assert.equal(lines.filter((line) => line.includes('another file conflicts')).length, 1);
+});

@@ -39,6 +39,11 @@ const defaultPollMs = 1_000;
 const settleMs = 200;
 /** Number of attempts to read files that keep changing, until the next check. */
 const maxReadings = 20;
+/**
+ * Refused files are read again after this many checks, because the reason may lie outside them, such as in another
+ * file. Parsing them at every check would take too much time from a process that goes on serving.
+ */
+const checksPerReview = 5;
 /** Errors of the system that end without a change of the file, such as a lack of file descriptors. */
 const transientCodes = new Set(['EMFILE', 'ENFILE', 'ENOMEM', 'EAGAIN', 'EIO', 'ESTALE', 'ETIMEDOUT']);
 /** Larger than any list of peers, key file or certificate chain; a larger file means that the path is wrong. */
@@ -46,7 +51,7 @@ export const maxFileBytes = 1024 * 1024;
 
 /**
  * A value that is defined by files and reloaded when they change. If files are missing, incomplete or invalid, the
- * previous value stays and the reason is logged.
+ * previous value stays and the reason is logged. They are then read again until they can be used.
  */
 export class WatchedFiles<Value> implements Stoppable {
   readonly name: string;
@@ -59,6 +64,8 @@ export class WatchedFiles<Value> implements Stoppable {
   #isStale = false;
   /** Why the last reading failed; undefined if it succeeded. */
   #refusal: string | undefined;
+  /** The refusal that need not be reported again: neither have the files changed since, nor has anybody asked. */
+  #reported: string | undefined;
   #stopped = false;
   /** What identified the files before they were last read. */
   #versions: string;
@@ -105,11 +112,8 @@ export class WatchedFiles<Value> implements Stoppable {
    * to be invalid.
    */
   reload(): Promise<void> {
-    this.#isStale = true;
-    this.#reloading ??= this.#reload().finally(() => {
-      this.#reloading = undefined;
-    });
-    return this.#reloading;
+    this.#reported = undefined;
+    return this.#readAgain();
   }
 
   async stop(): Promise<void> {
@@ -126,20 +130,32 @@ export class WatchedFiles<Value> implements Stoppable {
     if (versions !== this.#versions) await this.reload();
   };
 
-  #readAgainLater(): void {
+  #readAgain(): Promise<void> {
+    this.#isStale = true;
+    this.#reloading ??= this.#reload().finally(() => {
+      this.#reloading = undefined;
+    });
+    return this.#reloading;
+  }
+
+  #readAgainLater(checks = 1): void {
     clearTimeout(this.#timer);
-    if (!this.#stopped) this.#timer = setTimeout(() => void this.reload(), this.#pollMs).unref();
+    if (!this.#stopped) this.#timer = setTimeout(() => void this.#readAgain(), checks * this.#pollMs).unref();
   }
 
   async #reload(): Promise<void> {
     // If files change during a reload, they are read again.
     while (this.#isStale && !this.#stopped) {
       this.#isStale = false;
+      // If it fired during each reading of refused files, this loop would never end.
+      if (this.isRefused) clearTimeout(this.#timer);
       const before = this.#versions;
       this.#versions = await versionsOf(this.#options.paths);
+      if (this.#versions !== before) this.#reported = undefined;
       try {
         await this.#take(await settled(this.#options));
         this.#refusal = undefined;
+        this.#reported = undefined;
         if (this.#versions !== before) this.#readAgainLater();
       } catch (error) {
         this.#refuse(error);
@@ -149,15 +165,10 @@ export class WatchedFiles<Value> implements Stoppable {
 
   #refuse(error: unknown): void {
     const reason = error instanceof Error ? error.message : String(error);
-    const isRepeated = reason === this.#refusal;
     this.#refusal = reason;
-    if (isTransient(error)) {
-      this.#readAgainLater();
-      if (isRepeated) return;
-    } else {
-      // The same error would be logged twice.
-      clearTimeout(this.#timer);
-    }
+    this.#readAgainLater(isTransient(error) ? 1 : checksPerReview);
+    if (reason === this.#reported) return;
+    this.#reported = reason;
     this.#options.logger.error({ reason }, `cannot use the ${this.name}; the previous content still applies`);
     this.#options.onRefused?.();
   }
