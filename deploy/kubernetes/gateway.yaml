@@ -53,9 +53,15 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
-          # `gateway.healthPath`: succeeds while the gateway accepts requests.
+          # `gateway.healthPath`: succeeds while the gateway can serve. That depends on the BFFs, so it must not decide about restarts.
           readinessProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 5, timeoutSeconds: 5}
-          livenessProbe: {httpGet: {path: /healthz, port: http}, initialDelaySeconds: 30, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
+          # The admin listener says whether the process runs. It listens on loopback, which only a command in the container reaches.
+          livenessProbe:
+            exec: {command: [node, -e, "fetch('http://127.0.0.1:9080/healthz').then(({ ok }) => process.exit(ok ? 0 : 1))"]}
+            initialDelaySeconds: 30
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
           # New connections still arrive until all load balancers have noticed that this instance is about to end.
           lifecycle: {preStop: {exec: {command: [sleep, '10']}}}
           # An idle instance takes 65 MB, the cache up to 64 MB (`gateway.cache.maxBytes`), and each client connection 20 KB, so 20,000 take 400 MB.

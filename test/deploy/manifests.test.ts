@@ -152,6 +152,18 @@ test('ports are those that services listen on', () => {
   }
 });
 
+test('liveness probes ask only whether the process runs, and readiness probes whether it can serve', () => {
+  const { gateway } = loadConfig({ text: read('deploy/kubernetes/grapevine.yaml'), environment: {} });
+  for (const { name, startupProbe, livenessProbe, readinessProbe } of readContainers()) {
+    assert.equal(readinessProbe?.httpGet?.path, name === 'gateway' ? gateway.healthPath : '/readyz', name);
+    for (const probe of [livenessProbe, startupProbe ?? livenessProbe]) {
+      // Every path on the gateway's public port depends on other processes.
+      if (name === 'gateway') assert.ok(probe?.exec?.command?.at(-1)?.includes(`:${gateway.adminPort}/healthz`));
+      else assert.equal(probe?.httpGet?.path, '/healthz', name);
+    }
+  }
+});
+
 test('the context of the image has every folder with sources', () => {
   const folders = globSync('*/src', { cwd: root }).map(dirname);
   assert.ok(folders.length > 6);

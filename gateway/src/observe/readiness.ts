@@ -5,7 +5,7 @@ import type { UpstreamStatus } from '../upstreams/choice/upstream-pool.ts';
 export interface ClusterReadiness {
   /**
    * - `starting`: no worker runs, or the revocations are not loaded.
-   * - `distrusted`: every instance of an upstream rejects the identities that this gateway signs.
+   * - `distrusted`: every instance of a BFF rejects this gateway's identity, or has a certificate that it rejects.
    * - `unreachable`: no BFF of a cell passes its health checks.
    */
   readonly status: 'ready' | 'starting' | 'draining' | 'distrusted' | 'unreachable';
@@ -19,30 +19,38 @@ export interface Readiness extends ClusterReadiness {
 }
 
 /**
- * Returns whether a running gateway can serve its clients. With cells, one is enough: a cell that is down is down for
- * all gateways, and a load balancer would be left with none. `loading`: the clusters whose revocations are not loaded.
+ * Returns whether a running gateway can serve its clients. Own services play no part: each affects only its routes.
+ * With cells, one that is ready is enough: a cell that is down is down for all gateways, and a load balancer would be
+ * left with none for the others. `loading`: the clusters whose revocations are not loaded.
  */
 export function readinessOf(upstreams: readonly UpstreamStatus[], loading: readonly ClusterName[]): Readiness {
+  const bffs = upstreams.filter(({ isBff }) => isBff);
   const names = new Set(upstreams.flatMap(({ cell }) => cell ?? []));
-  if (names.size === 0) return clusterReadiness(upstreams, loading.length > 0);
+  if (names.size === 0) return clusterReadiness(bffs, loading.length > 0);
   const cells: Record<string, ClusterReadiness> = {};
-  const states = [...names].map((name) => {
-    const bffs = upstreams.filter(({ cell, isBff }) => cell === name && isBff);
+  for (const name of names) {
+    const ofCell = bffs.filter(({ cell }) => cell === name);
     const lacksRevocations = loading.some(({ cell }) => cell === name);
-    const state = clusterReadiness(bffs, lacksRevocations);
-    const isDown = bffs.every(({ instances }) => instances.every(({ healthy }) => !healthy));
-    cells[name] = isDown && state.status !== 'distrusted' ? { status: 'unreachable' } : state;
-    return state;
-  });
-  return { ...(states.find(({ status }) => status === 'ready') ?? states[0] ?? { status: 'ready' }), cells };
+    cells[name] = cellReadiness(ofCell, lacksRevocations);
+  }
+  const states = Object.values(cells);
+  const best = states.find(({ status }) => status === 'ready') ?? states.find(({ status }) => status !== 'unreachable');
+  return { ...(best ?? { status: 'unreachable' }), cells };
+}
+
+function cellReadiness(bffs: readonly UpstreamStatus[], lacksRevocations: boolean): ClusterReadiness {
+  const state = clusterReadiness(bffs, lacksRevocations);
+  const isDown = bffs.length > 0 && bffs.every(({ instances }) => instances.every(({ healthy }) => !healthy));
+  return isDown && state.status !== 'distrusted' ? { status: 'unreachable' } : state;
 }
 
 /**
- * If one instance distrusts the gateway, requests go to the others. If all instances of an upstream do, the fault may
- * be this gateway's, and other gateways can serve the clients.
+ * If one instance distrusts the gateway, requests go to the others. If all instances of a BFF do, the fault may be
+ * this gateway's, and other gateways can serve the clients.
  */
-function clusterReadiness(upstreams: readonly UpstreamStatus[], lacksRevocations: boolean): ClusterReadiness {
-  for (const { name, instances } of upstreams) {
+function clusterReadiness(bffs: readonly UpstreamStatus[], lacksRevocations: boolean): ClusterReadiness {
+  for (const { name, instances, mayBeOwnService } of bffs) {
+    if (mayBeOwnService) continue;
     const reason = instances[0]?.distrust;
     if (reason === undefined || instances.some(({ distrust }) => distrust === undefined)) continue;
     return { status: 'distrusted', reason: `${name}: ${reason}` };

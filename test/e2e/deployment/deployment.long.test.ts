@@ -1,10 +1,11 @@
 /** The services work with the commands, files and variables that containers get on Kubernetes and with Compose. */
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { copyFile, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
-import { parseEnv } from 'node:util';
+import { parseEnv, promisify } from 'node:util';
 import { readContainers, readImageVariables } from '../../deploy/manifests.ts';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { DnsServer } from '../../fixtures/servers/dns-server.ts';
@@ -61,6 +62,7 @@ test('the services on Kubernetes form a cluster with the keys of `grapevine init
   const servers = JSON.stringify([dns.address]);
   const seeds = JSON.stringify([`http://127.0.0.1:${ports.node}`]);
   const gateway = await lastingPort();
+  const admin = await lastingPort();
   /** What differs here: all services share one address and the system's DNS. */
   const differences = {
     GRAPEVINE_NODE__HOST: '127.0.0.1',
@@ -79,7 +81,7 @@ test('the services on Kubernetes form a cluster with the keys of `grapevine init
     GRAPEVINE_BFF_SERVICE__SEEDS: seeds,
     GRAPEVINE_GATEWAY__HOST: '127.0.0.1',
     GRAPEVINE_GATEWAY__PORT: `${gateway}`,
-    GRAPEVINE_GATEWAY__ADMIN_PORT: '0',
+    GRAPEVINE_GATEWAY__ADMIN_PORT: `${admin}`,
     GRAPEVINE_GATEWAY__UPSTREAMS__WEB__PORT: `${ports['bff-web']}`,
     GRAPEVINE_GATEWAY__UPSTREAMS__WEB__SERVERS: servers,
     GRAPEVINE_GATEWAY__UPSTREAMS__MOBILE__PORT: `${ports['bff-mobile']}`,
@@ -95,7 +97,7 @@ test('the services on Kubernetes form a cluster with the keys of `grapevine init
   };
   const services = [];
   try {
-    for (const { name, args = [], env = [], files, probes } of readContainers()) {
+    for (const { name, args = [], env = [], files, probes, livenessProbe } of readContainers()) {
       const config = join(folder.path, name);
       await mkdir(config);
       await copyFile(join(root, 'deploy/kubernetes/grapevine.yaml'), join(config, 'grapevine.yaml'));
@@ -113,6 +115,8 @@ test('the services on Kubernetes form a cluster with the keys of `grapevine init
       for (const path of probes) {
         await until(`${name} responds at ${path}`, async () => (await fetch(`http://127.0.0.1:${port}${path}`)).ok);
       }
+      const [program, ...words] = livenessProbe.exec?.command.map((word) => word.replace(':9080', `:${admin}`)) ?? [];
+      if (program !== undefined) await promisify(execFile)(program, words);
     }
     const { GRAPEVINE_TOKEN: token } = parseEnv(await readFile(join(deployment, 'operator.env'), 'utf8'));
     const url = `http://127.0.0.1:${gateway}/mobile/v1/topics/hello/messages`;

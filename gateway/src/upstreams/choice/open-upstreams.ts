@@ -1,5 +1,6 @@
 import { allRoutes } from '@grapevine/shared/config/gateway/all-routes.ts';
 import { actsForCaller, allUpstreams } from '@grapevine/shared/config/gateway/all-upstreams.ts';
+import { doubtfulBffs } from '@grapevine/shared/config/gateway/bff-routes.ts';
 import { revocationUpstreams } from '@grapevine/shared/config/gateway/revocations-schema.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { type Identity, IdentitySigner } from '@grapevine/shared/identity/identity.ts';
@@ -82,5 +83,14 @@ function poolOptionsOf(config: GatewayConfig): PoolOptions {
     engine === 'http2' && upstream !== undefined ? [upstream] : [],
   );
   const tlsUpstreams = config.upstreamTls?.upstreams ?? [];
-  return { ...times, retry, breaker, ejection, healthCheck, http2Upstreams, tlsUpstreams };
+  return {
+    ...times,
+    retry,
+    breaker,
+    ejection,
+    healthCheck,
+    http2Upstreams,
+    tlsUpstreams,
+    doubtfulBffs: doubtfulBffs(config),
+  };
 }

@@ -10,6 +10,8 @@ export interface PoolOptions extends Omit<FleetOptions, 'speaksHttp2' | 'probe' 
   /** The upstreams that get requests by HTTP/2, and those that use mutual TLS, by their names in routes. */
   readonly http2Upstreams: readonly string[];
   readonly tlsUpstreams: readonly string[];
+  /** Those that count as BFFs only by default, and whose routes do not look like those of one. */
+  readonly doubtfulBffs: readonly string[];
 }
 
 export interface PoolPorts extends GroupPorts {
@@ -20,6 +22,8 @@ export interface UpstreamStatus {
   readonly name: string;
   readonly cell: string | undefined;
   readonly isBff: boolean;
+  /** Present for one of `doubtfulBffs`. */
+  readonly mayBeOwnService?: true;
   readonly attempts: Readonly<RetryCounts>;
   readonly instances: readonly InstanceStatus[];
 }
@@ -27,16 +31,18 @@ export interface UpstreamStatus {
 /** The upstreams of one configuration, by name. Disposing it releases their instances. */
 export class UpstreamPool implements Disposable {
   readonly #upstreams: readonly NamedUpstream[];
+  readonly #doubtfulBffs: readonly string[];
   readonly #groups: ReadonlyMap<string, UpstreamGroup>;
   readonly #resources = new DisposableStack();
 
   constructor(
     upstreams: readonly OpenUpstream[],
-    { retry, http2Upstreams, tlsUpstreams, ...common }: PoolOptions,
+    { retry, http2Upstreams, tlsUpstreams, doubtfulBffs, ...common }: PoolOptions,
     fleet: UpstreamFleet,
     ports: PoolPorts,
   ) {
     this.#upstreams = upstreams;
+    this.#doubtfulBffs = doubtfulBffs;
     this.#groups = new Map(
       upstreams.map(({ name, nameInRoutes, cell, isBff, instances, sticky, ...own }) => {
         const { grpc, ...checks } = { grpc: undefined, ...(own.healthCheck === 'none' ? {} : own.healthCheck) };
@@ -87,9 +93,17 @@ export class UpstreamPool implements Disposable {
   }
 
   status(): readonly UpstreamStatus[] {
-    return this.#upstreams.map(({ name, cell, isBff }) => {
+    return this.#upstreams.map(({ name, nameInRoutes, cell, isBff }) => {
       const { counts, instances } = this.group(name);
-      return { name, cell, isBff, attempts: counts, instances: instances.map((instance) => instance.status()) };
+      const doubt = this.#doubtfulBffs.includes(nameInRoutes) ? { mayBeOwnService: true as const } : {};
+      return {
+        name,
+        cell,
+        isBff,
+        ...doubt,
+        attempts: counts,
+        instances: instances.map((instance) => instance.status()),
+      };
     });
   }
 

@@ -25,13 +25,18 @@ export function leadsToBffApi(gateway: UpstreamLists): (reach: Reach) => boolean
   return ({ upstream, path }) => bffs.has(upstream) && paths.some((builtIn) => isWithin(path, builtIn));
 }
 
-/** Returns a warning if upstreams count as BFFs only by default, and their routes do not look like those of one. */
-export function bffWarnings(gateway: RouteLists & UpstreamLists): readonly string[] {
+/** Returns the upstreams that count as BFFs only by default, and whose routes do not look like those of one. */
+export function doubtfulBffs(gateway: RouteLists & UpstreamLists): readonly string[] {
   if (gateway.bffs !== undefined) return [];
   const known = routedBffs(gateway);
   const assumed = bffNames(gateway);
   const routed = new Set(allRoutes(gateway).flatMap(({ upstream }) => upstream ?? []));
-  const doubtful = [...routed].filter((name) => assumed.has(name) && !known.includes(name));
+  return [...routed].filter((name) => assumed.has(name) && !known.includes(name));
+}
+
+/** Returns a warning if there are `doubtfulBffs`. */
+export function bffWarnings(gateway: RouteLists & UpstreamLists): readonly string[] {
+  const doubtful = doubtfulBffs(gateway);
   if (doubtful.length === 0) return [];
   return [
     `gateway.bffs is not set, so these upstreams get an identity with which they can call every BFF in the caller's name: ${doubtful.join(', ')}. Set it to the upstreams that are BFFs.`,

@@ -34,7 +34,7 @@ const options = z
       .max(512)
       .optional()
       .describe(
-        'Path for health checks of load balancers on the public port. Returns 200 while the gateway accepts requests, else 503; needs no token and overrides all routes. Default: none.',
+        'Path for health checks of load balancers on the public port. Returns 200 while the gateway is ready, else 503, so it is no liveness probe; needs no token and overrides all routes. Default: none.',
       ),
     adminHost: host
       .prefault('127.0.0.1')
