@@ -1,4 +1,5 @@
 import { openBff } from '@grapevine/bff-core/open-bff.ts';
+import type { ConfigSources } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import type { StartedService } from '@grapevine/shared/run-service/run-service.ts';
 import type { Logger } from 'pino';
@@ -12,7 +13,11 @@ import { startWebServer } from './server.ts';
 export const serviceName = 'bff-web';
 
 /** Starts the service. Throws `CONFIG_INVALID` for unusable key files and `PORT_TAKEN` if the port is in use. */
-export async function startWebService(config: Config, logger: Logger): Promise<StartedService> {
+export async function startWebService(
+  config: Config,
+  logger: Logger,
+  { environment }: ConfigSources,
+): Promise<StartedService> {
   await using opened = new AsyncDisposableStack();
   const bff = opened.use(await openBff(serviceName, 'bffWeb', config, logger));
   const { cluster, clock } = bff;
@@ -21,7 +26,7 @@ export async function startWebService(config: Config, logger: Logger): Promise<S
   const figures = new FigureRing();
   const plan = await openPlan(config.bffWeb.processesFile, logger, opened);
   const checkProcesses = processChecker(plan, clock, bff.tls?.fetch);
-  const gatewayUrls = await openGatewayUrls(config.bffWeb.gatewayMetrics, logger, opened, plan);
+  const gatewayUrls = await openGatewayUrls(config.bffWeb.gatewayMetrics, logger, opened, plan, environment);
   const gateways = new GatewayMetrics(gatewayUrls, clock, config.cell);
   const sampler = new Sampler({ cluster, gateways, clock, ring: figures });
   opened.defer(() => sampler.stop());

@@ -1,6 +1,7 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { Environment } from '@grapevine/shared/registry/resolver-rules.ts';
 import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
@@ -19,6 +20,8 @@ export interface GatewayDependencies extends OwnEdgeKeys {
   readonly rotateAfterMs: number;
   /** Whether routes marked `developmentOnly` are served. */
   readonly development: boolean;
+  /** The variables of the process, for the rules of the system's resolver. */
+  readonly environment?: Environment;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

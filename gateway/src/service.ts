@@ -7,6 +7,7 @@ import { listenFailure } from '@grapevine/shared/http/listen-failure.ts';
 import type { KeyFile } from '@grapevine/shared/identity/key-file.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
+import type { Environment } from '@grapevine/shared/registry/resolver-rules.ts';
 import { instanceId } from '@grapevine/shared/run-service/instance-id.ts';
 import { openTracing } from '@grapevine/shared/run-service/open-tracing.ts';
 import type { Service, StartedService } from '@grapevine/shared/run-service/run-service.ts';
@@ -40,8 +41,7 @@ export function gatewayService(): Service {
   return {
     name: serviceName,
     loadConfig: () => primary.config(),
-    start: (config, logger, { environment }) =>
-      startWorker(primary, config, logger, environment[passphraseVariable] ?? newPassphrase()),
+    start: (config, logger, { environment }) => startWorker(primary, config, logger, environment),
   };
 }
 
@@ -60,7 +60,7 @@ function workerCount({ workers }: GatewayConfig): number {
 
 async function startAlone(config: Config, logger: Logger, sources: ConfigSources): Promise<StartedService> {
   await using opened = new AsyncDisposableStack();
-  const { dependencies, keys } = await openDependencies(config, newPassphrase(), logger, opened);
+  const { dependencies, keys } = await openDependencies(config, newPassphrase(), sources.environment, logger, opened);
   await openHttpPort(config.gateway, dependencies, opened);
   const points = opened.adopt(await openPoints(config.gateway, logger), (one) => one.stop());
   const gateway = await startSingleProcess(dependencies, points, config, sources);
@@ -78,10 +78,11 @@ async function startWorker(
   primary: Primary,
   config: Config,
   logger: Logger,
-  passphrase: string,
+  environment: Environment,
 ): Promise<StartedService> {
+  const passphrase = environment[passphraseVariable] ?? newPassphrase();
   await using opened = new AsyncDisposableStack();
-  const { dependencies, keys } = await openDependencies(config, passphrase, logger, opened);
+  const { dependencies, keys } = await openDependencies(config, passphrase, environment, logger, opened);
   opened.defer(async () => primary.handOver(await dependencies.metrics.getMetricsAsJSON()));
   const openPoints = pointsOfPrimary(primary.dialogue);
   const notifyWorkers = (changedUris: readonly string[]): void => primary.dialogue.notify(changedUris);
@@ -174,6 +175,7 @@ function freePort({ host, port }: GatewayConfig): Promise<number> {
 async function openDependencies(
   config: Config,
   passphrase: string,
+  environment: Environment,
   logger: Logger,
   opened: AsyncDisposableStack,
 ): Promise<{ dependencies: Omit<GatewayDependencies, 'openPoints' | 'notifyWorkers'>; keys: KeyFile | undefined }> {
@@ -190,6 +192,7 @@ async function openDependencies(
       ...edgeKeys,
       rotateAfterMs: config.secrets.rotateAfterMs,
       development: isDevelopment(config),
+      environment,
       clock: systemClock,
       random: systemRandom,
       logger,

@@ -42,7 +42,7 @@ export interface Authentication extends Verifiers {
  * docs/reference/details/reloading.md lists the result.
  */
 export function createSharedParts(
-  { config, clock, random, logger, metrics, rotateAfterMs }: GatewayDependencies,
+  { config, clock, random, logger, metrics, rotateAfterMs, environment }: GatewayDependencies,
   tls: MutualTls | undefined,
   currentApp: EdgeApp,
   currentInstances: FleetPorts['currentInstances'],
@@ -59,7 +59,7 @@ export function createSharedParts(
     currentCache,
     requestMetrics: new GatewayMetrics(metrics),
     fleet: new UpstreamFleet({ clock, random, tls, logger, currentInstances }),
-    discovery: new Discovery(logger),
+    discovery: new Discovery(logger, environment),
     cellKeys: new CellKeys({ rotateAfterMs, clock, logger }),
     signInKeys: new KeyFiles({ rotateAfterMs: signInRotateAfterMs, clock, logger }),
     fetchedKeys: new RefCountedMap<FetchedKeys>(),

@@ -6,7 +6,7 @@ import { StaticRegistry } from '@grapevine/cluster-node/replication/registry/sta
 import { DnsRegistry } from '@grapevine/shared/registry/dns-registry.ts';
 import { FileRegistry } from '@grapevine/shared/registry/file-registry.ts';
 import { type PeerAddress, parsePeerAddress } from '@grapevine/shared/registry/peer-address.ts';
-import { parseSearchList } from '@grapevine/shared/registry/search-list.ts';
+import { parseSearchRules } from '@grapevine/shared/registry/resolver-rules.ts';
 import { recordingLog } from '../fixtures/recording-log.ts';
 import { DnsServer } from '../fixtures/servers/dns-server.ts';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
@@ -91,12 +91,13 @@ test('DNS, AAAA: a node that listens on IPv6 uses IPv6 addresses', async (t) => 
   assert.equal(both.peers().length, 2);
 });
 
-test('DNS: a short name is looked up in the search list, after the unchanged name', async (t) => {
+test('DNS: a name is looked up in the search list, after the unchanged name if it has enough dots', async (t) => {
   const server = await DnsServer.open();
   t.after(() => server[Symbol.asyncDispose]());
   const { log } = recordingLog();
-  const searchList = async (): Promise<readonly string[]> => ['absent.test', 'svc.test'];
-  const options = { intervalMs: 60_000, servers: [server.address], family: 4, searchList, logger: log } as const;
+  let ndots = 1;
+  const searchRules = async () => ({ domains: ['absent.test', 'svc.test'], ndots });
+  const options = { intervalMs: 60_000, servers: [server.address], family: 4, searchRules, logger: log } as const;
   const peersAt = async (name: string, port?: number): Promise<readonly PeerAddress[]> => {
     const registry = await DnsRegistry.open({ ...options, name, port });
     t.after(() => registry.stop());
@@ -115,6 +116,10 @@ test('DNS: a short name is looked up in the search list, after the unchanged nam
     { host: '127.0.0.5', port: gossipPort, priority: 10, weight: 0 },
     { host: '127.0.0.4', port: gossipPort, priority: 20, weight: 5 },
   ]);
+  ndots = 5;
+  server.zone = new Map([...server.zone, ['_gossip._udp.nodes', ['127.0.0.6:7201']]]);
+  assert.deepEqual(await peersAt('nodes.test', gossipPort), [{ host: '127.0.0.3', port: gossipPort }]);
+  assert.equal((await peersAt('_gossip._udp.nodes'))[0]?.host, '127.0.0.5');
 });
 
 test('DNS: a failure for the name in use does not lead to the same name in a later domain', async (t) => {
@@ -126,8 +131,8 @@ test('DNS: a failure for the name in use does not lead to the same name in a lat
     // A domain that has never had the name does not end the search.
     server.failingName = 'nodes.broken.test';
     const { log, lines } = recordingLog();
-    const searchList = async (): Promise<readonly string[]> => ['broken.test', 'own.test', 'other.test'];
-    const options = { intervalMs: 20, servers: [server.address], family: 4, searchList, logger: log } as const;
+    const searchRules = async () => ({ domains: ['broken.test', 'own.test', 'other.test'], ndots: 0 });
+    const options = { intervalMs: 20, servers: [server.address], family: 4, searchRules, logger: log } as const;
     const registry = await DnsRegistry.open({ ...options, name: 'nodes', port: gossipPort });
     t.after(() => registry.stop());
     const hasMoved = (): boolean => registry.peers()[0]?.host === '127.0.0.2';
@@ -159,8 +164,9 @@ test('a host is refused if a URL cannot contain it, or would take it for another
 });
 
 test("the system's search list is the last one in its file", () => {
-  assert.deepEqual(parseSearchList('nameserver 127.0.0.1\n'), []);
-  assert.deepEqual(parseSearchList('domain a.test\nsearch  b.test. c.test\noptions ndots:5\n'), ['b.test', 'c.test']);
+  const domainsIn = (text) => parseSearchRules(text, 'machine', {}).domains;
+  assert.deepEqual(domainsIn('nameserver 127.0.0.1\n'), []);
+  assert.deepEqual(domainsIn('domain a.test\nsearch  b.test. c.test\noptions ndots:5\n'), ['b.test', 'c.test']);
 });
 
 async function openFile(t: TestContext, peers: readonly string[]): Promise<RegistryFixture> {

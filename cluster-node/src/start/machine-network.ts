@@ -5,6 +5,7 @@ import { directFetch } from '@grapevine/shared/http/direct-fetch.ts';
 import { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import { KeyFile } from '@grapevine/shared/identity/key-file.ts';
 import { isWildcard } from '@grapevine/shared/registry/one-machine.ts';
+import type { Environment } from '@grapevine/shared/registry/resolver-rules.ts';
 import { listenForApi } from '../api/listen-for-api.ts';
 import { openRegistry } from '../replication/registry/open-registry.ts';
 import { advertisedHost } from '../replication/transport/advertised-host.ts';
@@ -27,6 +28,7 @@ const idleGraceMs = 2_000;
 export async function openMachineNetwork(
   config: Config,
   { clock, logger, metrics }: Pick<NodePorts, 'clock' | 'logger' | 'metrics'>,
+  environment: Environment,
 ): Promise<Network> {
   const { name, host, udpPort, httpPort, tls: files } = config.node;
   await using opened = new AsyncDisposableStack();
@@ -37,7 +39,7 @@ export async function openMachineNetwork(
   const { clusterKeyFile: path, rotateAfterMs } = config.secrets;
   const keys = await KeyFile.open({ path, rotateAfterMs, clock, logger });
   opened.defer(() => keys.stop());
-  const registry = await openRegistry(config.node, logger);
+  const registry = await openRegistry(config.node, logger, environment);
   opened.defer(() => registry.stop());
 
   const portFlag = 'node.udpPort or GRAPEVINE_NODE__UDP_PORT';

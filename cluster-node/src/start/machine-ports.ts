@@ -3,6 +3,7 @@ import type { Config } from '@grapevine/shared/config/schema.ts';
 import { ignoreInGit } from '@grapevine/shared/files/ignore-in-git.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
+import type { Environment } from '@grapevine/shared/registry/resolver-rules.ts';
 import type { Logger } from 'pino';
 import { removeUnfinishedRebuild } from '../integrity/fsck/rebuild-folder.ts';
 import { signLastCommit } from '../migrations/unsigned-commit.ts';
@@ -17,7 +18,11 @@ import { openMachineNetwork } from './machine-network.ts';
 import type { NodePorts } from './node-ports.ts';
 
 /** The clock, disk and network of this machine. Nothing is opened yet. */
-export function machinePorts(config: Config, observers: Pick<NodePorts, 'logger' | 'metrics' | 'tracing'>): NodePorts {
+export function machinePorts(
+  config: Config,
+  observers: Pick<NodePorts, 'logger' | 'metrics' | 'tracing'>,
+  environment: Environment = {},
+): NodePorts {
   const { dataDir, name } = config.node;
   return {
     ...observers,
@@ -29,7 +34,7 @@ export function machinePorts(config: Config, observers: Pick<NodePorts, 'logger'
     openStore: (observer) => openNodeStore(dataDir, observer),
     finishLeftWork: (log) => finishLeftWork(dataDir, log, observers.logger),
     openArchive: () => openArchive(config.archive, name),
-    openNetwork: () => openMachineNetwork(config, { ...observers, clock: systemClock }),
+    openNetwork: () => openMachineNetwork(config, { ...observers, clock: systemClock }, environment),
   };
 }
 

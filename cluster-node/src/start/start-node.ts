@@ -1,3 +1,4 @@
+import type { ConfigSources } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { openTracing } from '@grapevine/shared/run-service/open-tracing.ts';
 import type { StartedService } from '@grapevine/shared/run-service/run-service.ts';
@@ -7,13 +8,18 @@ import { assembleNode } from './assemble-node.ts';
 import { machinePorts } from './machine-ports.ts';
 
 /** Starts one node on this machine. Throws the errors of `assembleNode`. */
-export async function startNode(config: Config, logger: Logger): Promise<StartedService> {
+export async function startNode(
+  config: Config,
+  logger: Logger,
+  { environment }: ConfigSources,
+): Promise<StartedService> {
   const { name } = config.node;
   await using opened = new AsyncDisposableStack();
   const metrics = createMetrics('cluster-node', name);
   const tracing = await openTracing(config.tracing, { name, instance: name }, logger);
   opened.defer(() => tracing?.stop());
-  const { ports, reload, ended, stop } = await assembleNode(config, machinePorts(config, { logger, metrics, tracing }));
+  const machine = machinePorts(config, { logger, metrics, tracing }, environment);
+  const { ports, reload, ended, stop } = await assembleNode(config, machine);
   opened.defer(stop);
   const running = opened.move();
   return { parts: [{ name, stop: () => running.disposeAsync() }], ports, reload, ended };

@@ -42,7 +42,7 @@ export const registry = z
     z.strictObject({
       ...dnsQuestion,
       name: dnsName.describe(
-        'A DNS name with SRV records, or with A or AAAA records if `port` is set. The search list of /etc/resolv.conf applies.',
+        'A DNS name with SRV records, or with A or AAAA records if `port` is set. The search list and `ndots` of /etc/resolv.conf apply, unless it ends with a dot.',
       ),
       port: port.min(1).optional().describe('Gossip port of the nodes at the addresses of `name`.'),
     }),

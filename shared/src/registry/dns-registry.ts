@@ -1,8 +1,8 @@
-import { Resolver } from 'node:dns/promises';
+import { lookup, Resolver } from 'node:dns/promises';
 import type { Logger } from 'pino';
 import { checkedAddress, distinctPeers, type PeerAddress, samePeers } from './peer-address.ts';
 import type { PeerRegistry, PeersListener } from './peer-registry.ts';
-import { systemSearchList } from './search-list.ts';
+import { type Environment, isInHostsFile, type SearchRules, searchOrder, systemSearchRules } from './resolver-rules.ts';
 
 export interface DnsRegistryOptions {
   readonly name: string;
@@ -17,8 +17,10 @@ export interface DnsRegistryOptions {
   readonly intervalMs: number;
   /** Name servers as `address:port`; by default those of the system. */
   readonly servers?: readonly string[] | undefined;
-  /** Domains in which an unknown name is searched; by default those of the system. */
-  readonly searchList?: () => Promise<readonly string[]>;
+  /** The variables of the process, which can change the rules of the system's resolver. */
+  readonly environment?: Environment | undefined;
+  /** How a name is completed; by default as the system does. */
+  readonly searchRules?: () => Promise<SearchRules>;
   readonly logger: Logger;
 }
 
@@ -31,6 +33,10 @@ const minPauseMs = 1_000;
  * Peers from DNS, which is queried again when its records expire. A failure, an empty response or an invalid address
  * does not change the list. If the first query fails, the process starts without peers, because the name may only exist
  * once this process is running.
+ *
+ * Names are tried in the system's order, but the system's resolver (getaddrinfo) gets only those of the hosts file. It
+ * returns neither SRV records nor TTLs, and goes on to the next domain when a server fails. And its calls cannot be
+ * cancelled: two that wait for a silent server would block every other lookup of the process.
  */
 export class DnsRegistry implements PeerRegistry {
   readonly name = 'DNS registry';
@@ -115,33 +121,35 @@ export class DnsRegistry implements PeerRegistry {
     return distinctPeers(peers.sort(inOrder), this.#options.name);
   }
 
-  /** Looks up the name itself, then in the domains of the search list, like the system's resolver. */
+  /** Returns the peers of the first name that has records. If none has, it throws the error of the name as written. */
   async #search(): Promise<PeerAddress[]> {
-    const { name, searchList = systemSearchList } = this.#options;
-    try {
-      return await this.#use(name);
-    } catch (error) {
-      if (name.endsWith('.') || !isUnknown(error, name) || this.#isOutage(error, name)) throw error;
-      for (const domain of await searchList()) {
-        try {
-          return await this.#use(`${name}.${domain}`);
-        } catch (reason) {
-          if (this.#isOutage(reason, `${name}.${domain}`)) throw reason;
-        }
+    const { name, port, servers, environment = {}, searchRules = () => systemSearchRules(environment) } = this.#options;
+    if (port !== undefined && servers === undefined && (await isInHostsFile(name))) return this.#askSystem(port);
+    const errors = new Map<string, unknown>();
+    for (const candidate of searchOrder(name, await searchRules())) {
+      if (this.#stopped) break;
+      try {
+        const found = await this.#records(candidate);
+        this.#nameInUse = candidate;
+        return found;
+      } catch (error) {
+        if (this.#isOutage(error, candidate)) throw error;
+        errors.set(candidate, error);
       }
-      throw error;
     }
+    throw errors.get(name);
   }
 
-  async #use(name: string): Promise<PeerAddress[]> {
-    const found = await this.#records(name);
-    this.#nameInUse = name;
-    return found;
-  }
-
-  /** Whether the name in use may still exist. A later domain can have another service of that name. */
+  /** Whether the search must end, because `name` may exist. A later name can belong to another service. */
   #isOutage(error: unknown, name: string): boolean {
-    return name === this.#nameInUse && !isAbsent(error);
+    return codeOf(error) === 'ETIMEOUT' || (name === this.#nameInUse && !isAbsent(error));
+  }
+
+  async #askSystem(port: number): Promise<PeerAddress[]> {
+    const { name, family } = this.#options;
+    const hosts = await lookup(name, { family: family === 'both' ? 0 : family, all: true });
+    this.#ttlMs = Infinity;
+    return hosts.map(({ address }) => ({ host: address, port }));
   }
 
   async #records(name: string): Promise<PeerAddress[]> {
@@ -183,11 +191,6 @@ function inOrder(a: PeerAddress, b: PeerAddress): number {
 /** Whether the server reported that there is no such name or record. */
 function isAbsent(error: unknown): boolean {
   return codeOf(error) === 'ENOTFOUND' || codeOf(error) === 'ENODATA';
-}
-
-/** For unknown names without a dot, some servers return other errors. */
-function isUnknown(error: unknown, name: string): boolean {
-  return isAbsent(error) || (!name.includes('.') && codeOf(error) !== 'ETIMEOUT');
 }
 
 function codeOf(error: unknown): unknown {

@@ -3,18 +3,23 @@ import { DnsRegistry } from '@grapevine/shared/registry/dns-registry.ts';
 import { FileRegistry } from '@grapevine/shared/registry/file-registry.ts';
 import { isWildcard } from '@grapevine/shared/registry/one-machine.ts';
 import type { PeerRegistry } from '@grapevine/shared/registry/peer-registry.ts';
+import type { Environment } from '@grapevine/shared/registry/resolver-rules.ts';
 import type { Logger } from 'pino';
 import { StaticRegistry } from './static-registry.ts';
 
 /** Opens the registry that the configuration selects. Throws `CONFIG_INVALID` if it cannot be used. */
-export async function openRegistry({ host, registry, seeds }: NodeConfig, logger: Logger): Promise<PeerRegistry> {
+export async function openRegistry(
+  { host, registry, seeds }: NodeConfig,
+  logger: Logger,
+  environment: Environment,
+): Promise<PeerRegistry> {
   switch (registry.kind) {
     case 'static':
       return new StaticRegistry(seeds);
     case 'file':
       return FileRegistry.open({ path: registry.path, logger });
     case 'dns':
-      return DnsRegistry.open({ ...registry, family: familyOf(host), logger });
+      return DnsRegistry.open({ ...registry, family: familyOf(host), environment, logger });
   }
 }
 

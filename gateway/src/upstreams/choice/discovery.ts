@@ -9,6 +9,7 @@ import { DnsRegistry } from '@grapevine/shared/registry/dns-registry.ts';
 import { FileRegistry } from '@grapevine/shared/registry/file-registry.ts';
 import type { PeerAddress } from '@grapevine/shared/registry/peer-address.ts';
 import type { PeerRegistry } from '@grapevine/shared/registry/peer-registry.ts';
+import type { Environment } from '@grapevine/shared/registry/resolver-rules.ts';
 import type { Logger } from 'pino';
 import { RefCountedMap } from '../../collections/ref-counted.ts';
 import { type Rank, rankByWeight } from './ranked-choice.ts';
@@ -32,13 +33,15 @@ type Discovered = Extract<InstancesConfig, { kind: string }>;
 /** Finds the instances of upstreams. Equal configurations share one registry. */
 export class Discovery {
   readonly #logger: Logger;
+  readonly #environment: Environment;
   readonly #registries = new RefCountedMap<Promise<DiscoveredInstances>>((found) => {
     // If it could not be opened, there is nothing to stop.
     found.then((one) => one.stop()).catch(() => {});
   });
 
-  constructor(logger: Logger) {
+  constructor(logger: Logger, environment: Environment = {}) {
     this.#logger = logger;
+    this.#environment = environment;
   }
 
   /**
@@ -56,7 +59,8 @@ export class Discovery {
 
   #acquire(config: InstancesConfig, resources: DisposableStack): InstanceSource | Promise<InstanceSource> {
     if (Array.isArray(config)) return staticSource(config);
-    return resources.use(this.#registries.acquire(JSON.stringify(config), () => discover(config, this.#logger))).value;
+    const open = (): Promise<DiscoveredInstances> => discover(config, this.#logger, this.#environment);
+    return resources.use(this.#registries.acquire(JSON.stringify(config), open)).value;
   }
 }
 
@@ -65,9 +69,11 @@ function staticSource(list: Exclude<InstancesConfig, Discovered>): InstanceSourc
   return { list: () => entries.map(({ url, weight }) => ({ url, ...rankByWeight(weight) })), onChange: () => () => {} };
 }
 
-async function discover(config: Discovered, logger: Logger): Promise<DiscoveredInstances> {
+async function discover(config: Discovered, logger: Logger, environment: Environment): Promise<DiscoveredInstances> {
   const registry =
-    config.kind === 'file' ? FileRegistry.open({ path: config.path, logger }) : DnsRegistry.open({ ...config, logger });
+    config.kind === 'file'
+      ? FileRegistry.open({ path: config.path, logger })
+      : DnsRegistry.open({ ...config, environment, logger });
   return new DiscoveredInstances(await registry, config.scheme, logger);
 }
 
