@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 
-const program = join(import.meta.dirname, 'name-order.fixture.ts');
+const program = join(import.meta.dirname, './name-order-main.ts');
 /** Gives the program its own network, host name and files of the resolver. */
 const isolate = `
   ip link set lo up
