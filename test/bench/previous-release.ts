@@ -33,7 +33,7 @@ export const previousRelease: Benchmark = {
       what: 'private memory under this load',
       unit: 'MB',
       better: 'lower',
-      targets: [{ against: release, must: 1.15, aim: 1.5 }],
+      targets: [{ against: release, must: 0.9, aim: 1 }],
     },
   ],
   rounds: 6,

@@ -35,7 +35,9 @@ export function readinessOf(upstreams: readonly UpstreamStatus[], loading: reado
   }
   const states = Object.values(cells);
   const best = states.find(({ status }) => status === 'ready') ?? states.find(({ status }) => status !== 'unreachable');
-  return { ...(best ?? { status: 'unreachable' }), cells };
+  // If all cells are down, no other gateway could do better, and this one still serves its own services.
+  const lacksAllRevocations = [...names].every((name) => loading.some(({ cell }) => cell === name));
+  return { ...(best ?? { status: lacksAllRevocations ? 'starting' : 'ready' }), cells };
 }
 
 function cellReadiness(bffs: readonly UpstreamStatus[], lacksRevocations: boolean): ClusterReadiness {
