@@ -26,7 +26,8 @@ export function standingOfBlock(block: Route, access: Access): Standing {
 
 /** A block may be meant for the path of the upstream with its name, even if no route would forward it there. */
 function byName(block: Route, { entrance, resource }: Access): Standing {
-  const isPartOfEntrance = entrance.rewrite !== undefined && !covers(outerPattern(block), upstreamPattern(entrance));
+  const coversEntrance = covers(outerPattern(block), upstreamPattern(entrance)) && block.methods === undefined;
+  const isPartOfEntrance = entrance.rewrite !== undefined && !coversEntrance;
   return isPartOfEntrance && matches(outerPattern(block), resource.path) ? 'undecided' : 'irrelevant';
 }
 
