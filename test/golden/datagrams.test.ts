@@ -122,6 +122,14 @@ for (const [name, message] of Object.entries(messages)) {
   });
 }
 
+test('in version 4, a nudge and a push end with the recognized slots', () => {
+  for (const [name, message] of Object.entries(messages)) {
+    const isEndorsing = message.type === 'nudge' || message.type === 'push';
+    const encoded = encodeMessage(isEndorsing ? { ...message, recognizedSlots: 0x8000_0000_0000_0102n } : message, 4);
+    assert.equal(toHex(encoded), `04${golden.messages[name].slice(2)}${isEndorsing ? '8000000000000102' : ''}`, name);
+  }
+});
+
 test('the bytes of a stream of segments', () => {
   const segments = [new Uint8Array(200).fill(0xcc), new Uint8Array(201).fill(0xdd)];
   const expected = `000000c8${'cc'.repeat(200)}000000c9${'dd'.repeat(201)}`;

@@ -63,14 +63,21 @@ export const queueMutants: readonly Mutant[] = [
   mutant(
     'calls a message settled when the record is on its own disk only',
     'ownership/confirmations.ts',
-    '[this.#majority - 1] ?? 0',
-    '[0] ?? 0',
+    'this.#majority = majorityOf(voters.length);',
+    'this.#majority = majorityOf(1);',
+  ),
+  mutant(
+    'counts the copy of a voter that recognizes another owner',
+    'ownership/confirmations.ts',
+    'one.size >= size && (one.slots & bit) !== 0n',
+    'one.size >= size && bit > 0n',
+    'ownership/confirmations.test.ts',
   ),
   mutant(
     'calls a message settled when nodes have it that do not vote',
     'ownership/confirmations.ts',
-    'if (before !== undefined && size > before)',
-    'if (size > (before ?? 0))',
+    '    if (!this.#held.has(name)) return;\n',
+    '    if (!this.#held.has(name)) this.#held.set(name, 0);\n',
     'ownership/confirmations.test.ts',
   ),
   mutant(
@@ -78,6 +85,7 @@ export const queueMutants: readonly Mutant[] = [
     'ownership/confirmations.ts',
     'if (mayConfirm(slot))',
     'if (slot >= 0)',
+    'ownership/confirmations.test.ts',
   ),
   mutant(
     'votes after the loss of its disk',

@@ -32,6 +32,7 @@ export interface QueueEnvironment {
   /** Called with the records that a node is about to write. */
   wrote(node: QueueNode, records: readonly (QueueRecord | JobResult)[]): void;
   names(): readonly string[];
+  originOf(name: string): string;
   isLeaving(name: string): boolean;
   /** Called with every message that a node publishes itself. */
   published(message: SimMessage, origin: string, seq: number): void;
@@ -218,9 +219,14 @@ export class QueueNode {
   }
 
   /** Another node reports what it has on its disk. */
-  hear(from: string, vector: Vector): void {
+  hear(from: string, vector: Vector, slots: bigint): void {
     this.#heardMs.set(from, this.#world.nowMs());
-    this.step({ type: 'held', voter: from, size: vector.get(this.origin) ?? 0 });
+    const size = vector.get(this.origin) ?? 0;
+    this.step(
+      slots === 0n
+        ? { type: 'held', voter: from, size }
+        : { type: 'endorsed', voter: from, endorsement: { size, slots } },
+    );
     this.#pull(from, vector);
   }
 
@@ -369,7 +375,9 @@ export class QueueNode {
   #tell(): void {
     const vector = this.disk.vector();
     for (const name of this.#world.names()) {
-      if (name !== this.name) this.#world.send(this, name, (peer) => peer.hear(this.name, vector));
+      if (name === this.name) continue;
+      const slots = this.queues?.recognizedSlots(this.#world.originOf(name)) ?? 0n;
+      this.#world.send(this, name, (peer) => peer.hear(this.name, vector, slots));
     }
   }
 

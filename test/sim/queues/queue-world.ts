@@ -60,6 +60,10 @@ export class QueueWorld implements QueueEnvironment {
     return this.nodes.map(({ name }) => name);
   }
 
+  originOf(name: string): string {
+    return this.nodes.find((node) => node.name === name)?.origin ?? '';
+  }
+
   isLeaving(name: string): boolean {
     return this.nodes.some((node) => node.name === name && node.isLeaving);
   }

@@ -272,3 +272,57 @@ scenario('a pause whose caller gives up during a takeover is not applied afterwa
   await steps.publish([{ body: 'runs' }]);
   assert.deepEqual(bodiesOf(await steps.lease(20_000)), ['runs']);
 });
+
+/**
+ * Pauses the virtual machine of the group's owner, which receives no datagrams meanwhile. Once `meanwhile` has ended,
+ * it continues with `call` in its socket. Returns the result of that, or the code of its error.
+ */
+async function pauseOwner(steps, { links, nodes, time }, { meanwhile, call }) {
+  const { owner } = await steps.call('inspectGroup', { limit: 1 });
+  await time.sleep(5_000);
+  const dropDatagrams = (_from, to, protocol) => (to === owner && protocol === 'udp' ? Number.POSITIVE_INFINITY : 0);
+  links.disturbances.add(dropDatagrams);
+  const resume = nodes.find(({ name }) => name === owner).process.pause();
+  await time.sleep(5_000);
+  await meanwhile();
+  const outcome = call(owner).catch((error) => error.code);
+  await time.sleep(100);
+  links.disturbances.delete(dropDatagrams);
+  resume();
+  return outcome;
+}
+
+for (const nodes of [3, 5]) {
+  const setting = { nodes, voters: Array.from({ length: nodes }, (_, i) => `node-${i + 1}`) };
+
+  scenario(`one of ${nodes} voters gives no lock away after its clocks stood still`, setting, async (steps, world) => {
+    const { operator } = world;
+    const lock = (key, body) => ({ message: { topic: group, key, body, idempotencyKey: body }, newest: null });
+    await steps.until('the topic has an owner', () => operator.publishIf(service, lock('other', 'first')));
+    const outcome = await pauseOwner(steps, world, {
+      meanwhile: () => operator.publishIf(service, lock('lock', 'Ada')),
+      call: (owner) => operator.callAt(service, owner, 'publishIf', lock('lock', 'Bob')),
+    });
+    assert.equal(outcome, 'NOT_OWNER');
+    await world.time.sleep(10_000);
+    for (const { name } of world.nodes) {
+      const { items } = await operator.callAt(service, name, 'readPage', { topic: group });
+      assert.deepEqual(
+        items.map(({ body }) => body),
+        ['first', 'Ada'],
+        name,
+      );
+    }
+  });
+
+  scenario(`one of ${nodes} voters settles no job after its clocks stood still`, setting, async (steps, world) => {
+    await steps.publish([{ body: 'once' }], nodes);
+    const [{ receipt }] = await steps.nextJobs();
+    const settlements = [{ receipt, outcome: 'done' }];
+    const outcome = await pauseOwner(steps, world, {
+      meanwhile: async () => assert.deepEqual(bodiesOf(await steps.nextJobs()), ['once']),
+      call: (owner) => world.operator.callAt(service, owner, 'settle', { group, settlements }),
+    });
+    assert.deepEqual(outcome.results, ['late']);
+  });
+}

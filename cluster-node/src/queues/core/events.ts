@@ -1,5 +1,6 @@
 import type { EntryDraft } from '../../log/entry-draft.ts';
 import type { ClockWindow } from '../../replication/core/commits/clock-window.ts';
+import type { Endorsement } from '../../replication/core/gossip/peer-knowledge.ts';
 import type { WriteKind } from '../../storage/store/disk/reserve-shares.ts';
 import type { JobResult } from './jobs/job-result.ts';
 import type { JobQuery, JobState } from './jobs/job-states.ts';
@@ -94,6 +95,8 @@ export type QueueEvent =
   | { readonly type: 'write-failed'; readonly writeId: number }
   /** A voter has flushed this many entries of this node's own log. */
   | { readonly type: 'held'; readonly voter: string; readonly size: number }
+  /** A voter has also said under whose ownership it has flushed them. */
+  | { readonly type: 'endorsed'; readonly voter: string; readonly endorsement: Endorsement }
   | { readonly type: 'vote-request'; readonly from: string; readonly request: VoteRequest }
   | { readonly type: 'vote-response'; readonly from: string; readonly response: VoteResponse }
   /** The voters that take part, this one included if it does. `owners`: those that should own slots; all by default. */

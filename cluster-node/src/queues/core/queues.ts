@@ -14,7 +14,7 @@ import { OwnedSlot, type SlotPorts } from './owned-slot.ts';
 import { Confirmations } from './ownership/confirmations.ts';
 import { Ownership, type OwnershipOptions } from './ownership/ownership.ts';
 import { slotOf } from './ownership/slots.ts';
-import { majorityOf, Voter } from './ownership/voter.ts';
+import { endorsementIn, majorityOf, Voter } from './ownership/voter.ts';
 import type { ConditionalPublish } from './plans/conditions.ts';
 import { OwnedPlans } from './plans/owned-plans.ts';
 import type { RoundPorts } from './plans/rounds.ts';
@@ -68,7 +68,7 @@ export class Queues {
     this.known = new KnownRecords(ports.usualMs);
     const { board, applied, plans, refusals } = this.known;
     const mayDeliver = (group: string, nowMs: number): boolean => this.mayDeliver(group, nowMs);
-    const isConfirming = (slot: number): boolean => this.#confirmations.isConfirming(slot);
+    const isConfirming = (slot: number, nowMs: number): boolean => this.#confirmations.isConfirming(slot, nowMs);
     this.#options = options;
     this.#confirmations = new Confirmations(voters);
     this.#voter = new Voter(name, voters, hasLostData, board, applied);
@@ -99,8 +99,9 @@ export class Queues {
   /** Processes one event. Returns the effects to carry out, in order. */
   step(event: QueueEvent, now: Now): QueueEffect[] {
     const isNews = this.#handle(event, now);
-    this.#confirmations.review((slot) => this.#ownership.mayConfirm(slot, now.monotonicMs), now);
-    if (isNews || this.#ownership.isDue(now.monotonicMs)) this.#updateOwnership(now);
+    const needsVotes = this.#reviewConfirmations(now);
+    if (needsVotes) this.#ownership.askNow(now.monotonicMs);
+    if (isNews || needsVotes || this.#ownership.isDue(now.monotonicMs)) this.#updateOwnership(now);
     for (const change of this.#pending.takeDue()) this.#route(change, now);
     this.#agenda.advance(now);
     this.#plans.advance(now);
@@ -110,7 +111,7 @@ export class Queues {
 
   /** The monotonic time at which the next `wake` event is due. */
   get wakeAtMs(): number {
-    return Math.min(this.#ownership.wakeAtMs, this.#agenda.wakeAtMs, this.#plans.wakeAtMs);
+    return Math.min(this.#ownership.wakeAtMs, this.#agenda.wakeAtMs, this.#plans.wakeAtMs, this.#confirmations.askAtMs);
   }
 
   /** Whether this voter abstains, because it lost data and has not got everything back. */
@@ -128,7 +129,7 @@ export class Queues {
     return this.#slots.size > 0;
   }
 
-  /** Whether responses wait until more voters have the records of this node. Only then do `held` events matter. */
+  /** Whether responses wait until more voters have the records of this node. Only then do their copies matter. */
   get isConfirming(): boolean {
     return this.#confirmations.isWaiting;
   }
@@ -136,6 +137,11 @@ export class Queues {
   /** Whether this node can deliver messages of a group at this moment. */
   mayDeliver(group: string, nowMs: number): boolean {
     return this.#ownership.mayDeliver(slotOf(group), nowMs);
+  }
+
+  /** Returns the slots of which this voter recognizes the node with this origin as the owner, as bits. */
+  recognizedSlots(origin: string): bigint {
+    return this.#voter.recognizedSlots(origin);
   }
 
   /** The groups that the log mentions or that have workers at this node. */
@@ -200,11 +206,15 @@ export class Queues {
       case 'held':
         this.#confirmations.held(event.voter, event.size);
         break;
+      case 'endorsed':
+        this.#confirmations.endorsed(event.voter, event.endorsement);
+        break;
       case 'vote-request':
         this.#effects.emit({ type: 'respond', to: event.from, response: this.#voter.respond(event.request) });
         break;
       case 'vote-response':
         this.#ownership.respond(event.from, event.response, now.monotonicMs);
+        this.#confirmations.endorsed(event.from, endorsementIn(event.response, this.#options.origin));
         this.#agenda.touchStalled();
         return true;
       case 'nodes':
@@ -227,10 +237,21 @@ export class Queues {
     return false;
   }
 
+  /** Returns whether the voters have to be asked for endorsements. */
+  #reviewConfirmations(now: Now): boolean {
+    const { name, origin } = this.#options;
+    if (this.#confirmations.isWaiting) {
+      const size = this.known.applied.get(origin) ?? 0;
+      this.#confirmations.endorsed(name, { size, slots: this.#voter.recognizedSlots(origin) });
+    }
+    this.#confirmations.review((slot) => this.#ownership.mayConfirm(slot, now.monotonicMs), now);
+    return this.#confirmations.takeNeedForVotes(now.monotonicMs);
+  }
+
   #flushed(event: Extract<QueueEvent, { type: 'flushed' }>, now: Now): boolean {
     const { sizes, records, plans = [], topics, written } = event;
     const { applied, groups } = this.known;
-    const { name, origin } = this.#options;
+    const { origin } = this.#options;
     for (const { origin, size } of sizes) applied.set(origin, size);
     this.known.apply(records);
     for (const { record, origin: writer } of records) {
@@ -242,7 +263,6 @@ export class Queues {
       const owned = this.#slots.get(slot);
       if (owned !== undefined) this.#plans.takeOver(owned.claim, now);
     }
-    this.#confirmations.held(name, applied.get(origin) ?? 0);
     for (const { writeId, size } of written) this.#confirmations.written(writeId, size);
     for (const topic of topics) {
       // A group that the log does not mention yet reads the topic with its name.

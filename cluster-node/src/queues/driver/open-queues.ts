@@ -5,6 +5,7 @@ import type { Logger } from 'pino';
 import type { ClusterNode } from '../../node/cluster-node.ts';
 import { httpUrl } from '../../replication/membership-report.ts';
 import { type PeerAccess, PeerClient } from '../../replication/peers/peer-client.ts';
+import { endorsingVersion } from '../../replication/wire/version.ts';
 import type { DataFolder } from '../../storage/data-folder/data-folder.ts';
 import { hasLostVotes, votesRecovered } from '../../storage/data-folder/voter-state.ts';
 import type { ExpiringRecords } from '../../storage/lifecycle/retention/record-eraser.ts';
@@ -80,6 +81,7 @@ export function openQueues({
     flushed: () => node.replica.flushed.vector,
     members: () => node.replica.members(),
     heldBy: (origin) => node.replica.heldBy(origin),
+    endorsementOf: (origin) => node.replica.endorsementOf(origin),
     append: (drafts, kind, window) => node.append(drafts, kind, window),
     suspect: (damage) => node.suspect(damage),
     bodies: node.bodies,
@@ -110,7 +112,8 @@ export function openQueues({
     usualMs: parts.usualMs,
     askVoter: async (voter, request, timeoutMs) => {
       const address = { name: voter.name, http: httpUrl(voter) };
-      const vote = await new PeerClient(address, parts.access, timeoutSignal(clock, timeoutMs)).vote(request);
+      const understood = voter.versions.highest >= endorsingVersion ? request : { ...request, preliminary: undefined };
+      const vote = await new PeerClient(address, parts.access, timeoutSignal(clock, timeoutMs)).vote(understood);
       return vote && { ...vote, vector: closedLogs.expand(vote.vector) };
     },
     onVotesRecovered: () => votesRecovered(folder),
@@ -118,6 +121,7 @@ export function openQueues({
     random: parts.random,
     logger: parts.logger,
   });
+  node.replica.recognizedSlots = (origin) => (driver.hasStarted ? driver.queues.recognizedSlots(origin) : 0n);
   const work = new Expiry(driver, views);
   const checked = new CheckedWork({
     work,

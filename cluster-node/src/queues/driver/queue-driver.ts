@@ -8,6 +8,7 @@ import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { Logger } from 'pino';
 import type { EntryDraft } from '../../log/entry-draft.ts';
 import type { ClockWindow } from '../../replication/core/commits/clock-window.ts';
+import type { Endorsement } from '../../replication/core/gossip/peer-knowledge.ts';
 import type { Now } from '../../replication/core/ports.ts';
 import type { MemberDigest } from '../../replication/wire/messages.ts';
 import type { Bodies } from '../../storage/archive/bodies.ts';
@@ -62,6 +63,7 @@ export interface QueueNode {
   members(): readonly MemberDigest[];
   /** How many entries of this node's log the member with this origin has on disk. */
   heldBy(origin: string): number;
+  endorsementOf(origin: string): Endorsement | undefined;
   /**
    * Appends entries to this node's log, all or none, in the order of the calls. Resolves with the size that includes
    * them. Rejects with `DISK_FULL` if there is no room for their `kind`.
@@ -147,6 +149,8 @@ export class QueueDriver {
   readonly #applied = new Map<string, number>();
   /** How many entries of this node's log each voter had when the queues were last told. */
   readonly #held = new Map<string, number>();
+  /** The same for their endorsements. */
+  readonly #endorsements = new Map<string, Endorsement>();
   readonly #open = new Map<number, (response: QueueResponse) => void>();
   readonly #stop = new AbortController();
   #ticket = 0;
@@ -538,6 +542,12 @@ export class QueueDriver {
 
   #noteHolders(): void {
     for (const { name, origin } of this.voters.others()) {
+      const endorsement = this.#parts.node.endorsementOf(origin);
+      if (endorsement !== undefined && endorsement !== this.#endorsements.get(name)) {
+        this.#endorsements.set(name, endorsement);
+        this.#held.set(name, Math.max(endorsement.size, this.#held.get(name) ?? 0));
+        this.#step({ type: 'endorsed', voter: name, endorsement });
+      }
       const size = this.#parts.node.heldBy(origin);
       if (size <= (this.#held.get(name) ?? 0)) continue;
       this.#held.set(name, size);

@@ -12,6 +12,7 @@ import type { HoldersOrder, MembershipNotice, RejectionCause, ReplicaEffect, Rep
 import { FlushedLog } from './flushed-log.ts';
 import { CatchUpCoordinator, type CatchUpProgress } from './gossip/catch-up.ts';
 import { Gossip, type GossipOptions } from './gossip/gossip.ts';
+import type { Endorsement } from './gossip/peer-knowledge.ts';
 import type { ReceivedSegments } from './gossip/puller.ts';
 import { IncompatiblePeers } from './members/incompatible-peers.ts';
 import type { Membership } from './members/membership.ts';
@@ -62,6 +63,8 @@ export class Replica {
     commits: 0,
   };
   readonly flushed: FlushedLog;
+  /** The work queues replace this; see `Nudge.recognizedSlots`. */
+  recognizedSlots: (origin: string) => bigint = () => 0n;
   readonly #log: LogReader;
   readonly #erasures: ErasureGuard;
   readonly #tips: LogTips;
@@ -122,6 +125,7 @@ export class Replica {
       writing: () => this.#pipeline.receiving,
       // While the disk fails, received segments would be lost and have to be sent again.
       refusing: (nowMs) => this.#catchUp.isBringing(nowMs) || this.#isPaused,
+      recognizedSlots: (origin) => this.recognizedSlots(origin),
       catchingUp: () => this.#catchUp.busy,
       // Without encryption, anyone could make this node send requests to any address by claiming to be a member there.
       catchUp: (peer, sizes, nowMs) => !options.seedsOnly && this.#catchUp.begin(peer, sizes, signer.origin, nowMs),
@@ -163,6 +167,11 @@ export class Replica {
   /** How many entries of this node's own log the member with this origin has reported as flushed. */
   heldBy(origin: string): number {
     return this.#gossip.knowledge.heldBy(origin);
+  }
+
+  /** The latest endorsement of this node's own log by the member with this origin. */
+  endorsementOf(origin: string): Endorsement | undefined {
+    return this.#gossip.knowledge.endorsementOf(origin);
   }
 
   /** Whether a peer has reported entries that this node lacks. */
@@ -306,8 +315,7 @@ export class Replica {
   #receive(event: Extract<ReplicaEvent, { type: 'message' }>, now: Now): void {
     const { message } = event;
     // While the disk fails, pushed segments would be lost.
-    const usable: NodeMessage =
-      message.type === 'push' && this.#isPaused ? { type: 'nudge', heads: message.heads } : message;
+    const usable: NodeMessage = message.type === 'push' && this.#isPaused ? { ...message, type: 'nudge' } : message;
     const received = this.#gossip.receive(event.sender, usable, now.monotonicMs);
     this.#stage(received, event.sender, now);
   }

@@ -69,11 +69,11 @@ test('a message that is too large for a datagram is counted and not sent', async
     type: 'nudge',
     heads: Array.from({ length: origins }, (_, i) => ({ origin: (i + 1).toString(16).padStart(32, '0'), size: 1 })),
   });
-  for (const origins of [62, 61, 62]) nodes.a.send(nodes.b.address, nudgeOf(origins));
+  for (const origins of [61, 60, 61]) nodes.a.send(nodes.b.address, nudgeOf(origins));
   await setImmediate();
   assert.deepEqual(
     received.map(([message]) => message),
-    [nudgeOf(61)],
+    [nudgeOf(60)],
   );
   assert.deepEqual(nodes.a.counts, { sent: { nudge: 1 }, received: {}, dropped: {}, oversized: { nudge: 2 } });
 });

@@ -230,8 +230,16 @@ for (const [name, message] of Object.entries(broken)) {
   });
 }
 
-test('a message has version 3, and is not read in earlier ones', () => {
-  assert.deepEqual([encodeMessage(nudge)[0], encodeMessage(push)[0]], [3, 3]);
+test('recognized slots travel only in version 4', () => {
+  for (const message of [nudge, push]) {
+    const endorsing = { ...message, recognizedSlots: 2n ** 63n + 1n };
+    assert.deepEqual(decodeMessage(encodeMessage(endorsing, 4)), endorsing);
+    assert.deepEqual(decodeMessage(encodeMessage(endorsing, 3)), message);
+  }
+});
+
+test('a message has version 4, and is not read in those before 3', () => {
+  assert.deepEqual([encodeMessage(nudge)[0], encodeMessage(push)[0]], [4, 4]);
   for (const version of [1, 2]) assert.throws(() => decodeMessage(encodeMessage(nudge, version)), DecodeError);
 });
 
@@ -244,6 +252,7 @@ function patched(message: NodeMessage, at: number, ...bytes: number[]): Uint8Arr
 
 const vectorAt = pullRequestBytes - 4;
 const piecesAt = pullResponseBytes - 3;
+const headsAt = nudgeBytes - 8;
 const twoHeads = encodeMessage(nudge);
 const onePartial: PullRequest = { ...emptyRequest, partials: [partial] };
 const partialAt = vectorAt + 3;
@@ -253,16 +262,16 @@ const oneFragment: PullResponse = { ...emptyResponse, pieces: [fragment] };
 const fragmentAt = piecesAt + 2;
 
 const invalid: Record<string, [expected: RegExp, bytes: Uint8Array]> = {
-  'another version': [/version 3 to 3/, patched(nudge, 0, 4)],
+  'another version': [/version 3 to 4/, patched(nudge, 0, 5)],
   'an unknown type': [/type 1 to 6/, patched(push, 1, 7)],
   'a push without segments': [/number of segments/, patched({ ...push, heads: [] }, 5, 0, 0)],
   'a push with another flag': [/"awaited"/, patched(push, 2, 2)],
   'too many sums': [/number of sums/, patched(membersRequest, 22, 7)],
   'more origins than there are bytes': [/number of origins/, patched(nudge, 2, 0xff, 0xff)],
-  'origins out of order': [/ascending/, patched(nudge, nudgeBytes, 0xff)],
+  'origins out of order': [/ascending/, patched(nudge, headsAt, 0xff)],
   'an origin twice': [
     /ascending/,
-    patched(nudge, nudgeBytes + originSizeBytes, ...twoHeads.subarray(nudgeBytes, nudgeBytes + 16)),
+    patched(nudge, headsAt + originSizeBytes, ...twoHeads.subarray(headsAt, headsAt + 16)),
   ],
   'an inverted range': [/origins from 01/, patched(emptyRequest, 10 + 16, ...new Uint8Array(16)).with(10, 1)],
   'an origin below the range': [/origins from 0b/, patched({ ...request, range: { from: a, to: c } }, 10, 0x0b)],

@@ -27,7 +27,7 @@ import {
   type PullResponse,
   type Push,
 } from './messages.ts';
-import { speaks, spokenVersions } from './version.ts';
+import { endorsingVersion, speaks, spokenVersions } from './version.ts';
 
 const pullRequestType = 1;
 const pullResponseType = 2;
@@ -57,7 +57,7 @@ export function encodeMessage(message: NodeMessage, version: number = spokenVers
       writePullResponse(message);
       break;
     case 'nudge':
-      writeNudge(message);
+      writeNudge(message, version);
       break;
     case 'members-request':
       writeMembersRequest(message);
@@ -66,7 +66,7 @@ export function encodeMessage(message: NodeMessage, version: number = spokenVers
       writeMembersResponse(message);
       break;
     case 'push':
-      writePush(message);
+      writePush(message, version);
       break;
   }
   return writer.finish();
@@ -83,25 +83,25 @@ export function decodeMessage(bytes: Uint8Array): NodeMessage {
     const { lowest, highest } = spokenVersions;
     throw new DecodeError(`Expected message version ${lowest} to ${highest}, found ${version}.`);
   }
-  const message = readBody(reader, reader.u8());
+  const message = readBody(reader, reader.u8(), version);
   reader.end();
   return message;
 }
 
-function readBody(reader: ByteReader, type: number): NodeMessage {
+function readBody(reader: ByteReader, type: number, version: number): NodeMessage {
   switch (type) {
     case pullRequestType:
       return readPullRequest(reader);
     case pullResponseType:
       return readPullResponse(reader);
     case nudgeType:
-      return readNudge(reader);
+      return readNudge(reader, version);
     case membersRequestType:
       return readMembersRequest(reader);
     case membersResponseType:
       return readMembersResponse(reader);
     case pushType:
-      return readPush(reader);
+      return readPush(reader, version);
   }
   throw new DecodeError(`Expected a message of type 1 to 6, found ${type}.`);
 }
@@ -193,27 +193,40 @@ function readFlag(reader: ByteReader, name: string): boolean {
   return flag === 1;
 }
 
-/** Nudge: a vector. */
-function writeNudge(message: Nudge): void {
+/** Nudge: vector, recognized slots. */
+function writeNudge(message: Nudge, version: number): void {
   writer.u8(nudgeType);
   writeVector(writer, message.heads);
+  writeRecognizedSlots(message, version);
 }
 
-function readNudge(reader: ByteReader): Nudge {
-  return { type: 'nudge', heads: readVector(reader) };
+function readNudge(reader: ByteReader, version: number): Nudge {
+  return { type: 'nudge', heads: readVector(reader), ...readRecognizedSlots(reader, version) };
 }
 
-/** Push: awaited u8 (0 or 1), vector, segments. */
-function writePush(message: Push): void {
+/** Push: awaited u8 (0 or 1), vector, segments, recognized slots. */
+function writePush(message: Push, version: number): void {
   writer.u8(pushType);
   writer.u8(message.isAwaited ? 1 : 0);
   writeVector(writer, message.heads);
   writeSegments(writer, message.segments);
+  writeRecognizedSlots(message, version);
 }
 
-function readPush(reader: ByteReader): Push {
+function readPush(reader: ByteReader, version: number): Push {
   const isAwaited = readFlag(reader, 'awaited');
-  return { type: 'push', isAwaited, heads: readVector(reader), segments: readSegments(reader) };
+  const heads = readVector(reader);
+  const segments = readSegments(reader);
+  return { type: 'push', isAwaited, heads, segments, ...readRecognizedSlots(reader, version) };
+}
+
+function writeRecognizedSlots({ recognizedSlots = 0n }: Nudge | Push, version: number): void {
+  if (version >= endorsingVersion) writer.u64(recognizedSlots);
+}
+
+function readRecognizedSlots(reader: ByteReader, version: number): Pick<Nudge, 'recognizedSlots'> {
+  const recognizedSlots = version >= endorsingVersion ? reader.u64() : 0n;
+  return recognizedSlots === 0n ? {} : { recognizedSlots };
 }
 
 /** Members request: requestId u32, from 16, sums. */

@@ -42,10 +42,10 @@ export const pullRequestBytes = 78;
 export const pullResponseBytes = 16;
 
 /** A nudge without its heads. */
-export const nudgeBytes = 4;
+export const nudgeBytes = 12;
 
 /** A push without its heads and segments. */
-export const pushBytes = 7;
+export const pushBytes = 15;
 
 /** A members response without its members. */
 export const membersResponseBytes = 23;

@@ -101,16 +101,19 @@ export interface Nudge {
   readonly type: 'nudge';
   /** Sorted by origin. */
   readonly heads: readonly OriginSize[];
+  /**
+   * Bit i, from the lowest, is set if the sender is a voter that recognizes the receiver as the owner of slot i. Absent
+   * instead of 0. u64, since version 4.
+   */
+  readonly recognizedSlots?: bigint;
 }
 
 /**
  * A nudge that includes the newest segments of the sender's own log, for a peer that has everything before them. It
  * saves that peer a pull. Since version 2.
  */
-export interface Push {
+export interface Push extends Omit<Nudge, 'type'> {
   readonly type: 'push';
-  /** Sorted by origin. */
-  readonly heads: readonly OriginSize[];
   /** At least one, in order. */
   readonly segments: readonly Uint8Array[];
   /** Whether a publish waits for the acknowledgement. Otherwise it can wait for later ones. */

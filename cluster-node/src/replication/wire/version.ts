@@ -8,7 +8,10 @@ export interface VersionRange {
  * The versions that a node offers to its peers. Raise `highest` for a change that older nodes could misread. Raise
  * `lowest` once no node of that version is running any more.
  */
-export const spokenVersions: VersionRange = { lowest: 3, highest: 3 };
+export const spokenVersions: VersionRange = { lowest: 3, highest: 4 };
+
+/** From this version on, a node endorses entries in its nudges, and understands preliminary votes. */
+export const endorsingVersion = 4;
 
 /**
  * Turns for which a node with an unknown range gets the same version. It usually responds to the lowest one within a

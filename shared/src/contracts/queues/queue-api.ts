@@ -245,6 +245,8 @@ export const voteRequestSchema = z.strictObject({
   /** The node that asks, if it is about to stop and hands its groups over. */
   leaving: z.strictObject({ name: z.string(), boot: count }).optional(),
   claims: boundedList(z.strictObject({ slot: count, epoch: count, origin, boot: count }), 0, 256),
+  /** The slots whose claimant will ask again before it starts. Nodes of release 0.6.0 reject this member. */
+  preliminary: boundedList(count, 0, 256).readonly().optional(),
 });
 /** `vector` is a consistency token. */
 export const voteResponseSchema = z.object({

@@ -18,6 +18,8 @@ export class SimProcess implements Clock {
   readonly #startedMs: number;
   /** The time for which its machine was suspended, in milliseconds. Only `lasting` counts it. */
   suspendedMs = 0;
+  /** The part of that time in which all clocks stood still, so that not even `lasting` counts it. */
+  #pausedMs = 0;
   readonly #onKilled = new Set<() => void>();
   /** Whether a freeze or a slow disk has held it up. */
   hasStalled = false;
@@ -47,7 +49,7 @@ export class SimProcess implements Clock {
   get lasting(): Clock {
     return {
       wallMs: () => this.wallMs(),
-      monotonicMs: () => this.monotonicMs() + this.suspendedMs,
+      monotonicMs: () => this.monotonicMs() + this.suspendedMs - this.#pausedMs,
       setTimer: (callback, ms) => this.setTimer(callback, ms),
     };
   }
@@ -86,6 +88,19 @@ export class SimProcess implements Clock {
   freeze(): void {
     this.hasStalled = true;
     this.#waiting ??= [];
+  }
+
+  /** Freezes it as a hypervisor does, with all clocks of its host. Returns the function that lets it continue. */
+  pause(): () => void {
+    const startedMs = this.#time.nowMs;
+    this.freeze();
+    return () => {
+      const ms = this.#time.nowMs - startedMs;
+      this.suspendedMs += ms;
+      this.#pausedMs += ms;
+      this.host.clockAheadMs -= Math.round(ms);
+      this.thaw();
+    };
   }
 
   /** Each event gets a turn of its own, before any newer one. */

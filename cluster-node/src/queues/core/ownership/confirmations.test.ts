@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Confirmations } from './confirmations.ts';
+import { bitOf } from './slots.ts';
 
 const now = { monotonicMs: 0, wallMs: 0 };
 
@@ -19,27 +20,48 @@ function waiting() {
 describe('a record that has to be confirmed', () => {
   it('needs a majority of the voters, not of any nodes', () => {
     const { confirmations, review } = waiting();
-    confirmations.held('node-1', 10);
-    confirmations.held('node-4', 10);
-    confirmations.held('node-5', 10);
+    confirmations.endorsed('node-1', { size: 10, slots: bitOf(1) });
+    confirmations.endorsed('node-4', { size: 10, slots: bitOf(1) });
+    confirmations.endorsed('node-5', { size: 10, slots: bitOf(1) });
     confirmations.written(1, 10);
     assert.deepEqual(review(), []);
-    confirmations.held('node-2', 9);
+    confirmations.endorsed('node-2', { size: 9, slots: bitOf(1) });
     assert.deepEqual(review(), []);
-    confirmations.held('node-2', 10);
+    confirmations.endorsed('node-2', { size: 10, slots: bitOf(1) });
     assert.deepEqual(review(), ['held']);
-    assert.equal(confirmations.isConfirming(1), false);
+    assert.equal(confirmations.isConfirming(1, 0), false);
   });
 
   it('waits while another node may own the slot, and is lost once one does', () => {
     const { confirmations, review } = waiting();
-    for (const voter of ['node-1', 'node-2', 'node-3']) confirmations.held(voter, 10);
+    for (const voter of ['node-1', 'node-2', 'node-3']) confirmations.endorsed(voter, { size: 10, slots: bitOf(1) });
     confirmations.written(1, 10);
     assert.deepEqual(review(false), []);
     confirmations.stop(2, now);
     assert.deepEqual(review(false), []);
     confirmations.stop(1, now);
     assert.deepEqual(review(), ['lost']);
+  });
+
+  it('needs more than copies, and asks once for the votes that they lack', () => {
+    const { confirmations, review } = waiting();
+    confirmations.written(1, 10);
+    confirmations.endorsed('node-1', { size: 10, slots: bitOf(1) });
+    confirmations.endorsed('node-2', { size: 10, slots: bitOf(2) });
+    confirmations.held('node-3', 10);
+    assert.deepEqual(review(), []);
+    assert.deepEqual(
+      [0, 5].map((ms) => confirmations.takeNeedForVotes(ms)),
+      [false, true],
+    );
+    review();
+    assert.equal(confirmations.takeNeedForVotes(100), false);
+    assert.deepEqual(
+      [100, 200].map((ms) => confirmations.isConfirming(1, ms)),
+      [true, false],
+    );
+    confirmations.endorsed('node-3', { size: 10, slots: bitOf(1) });
+    assert.deepEqual(review(), ['held']);
   });
 
   it('has failed when the disk refuses it', () => {

@@ -1,10 +1,12 @@
+import type { Endorsement } from '../../../replication/core/gossip/peer-knowledge.ts';
 import type { Now } from '../../../replication/core/ports.ts';
+import { bitOf } from './slots.ts';
 import { majorityOf } from './voter.ts';
 
 /**
  * The outcome of writing queue records for a slot, which is a set of groups with the same owner.
  *
- * - `held`: a majority of the voters has the records.
+ * - `held`: a majority of the voters has endorsed the records.
  * - `failed`: the records were not written. They can be written again.
  * - `lost`: this node does not own the slot any more. The next owner may or may not know the records.
  */
@@ -17,19 +19,38 @@ interface Pending {
   readonly confirmed: Confirmed;
   /** The size of this node's log that includes the records; infinite until they are flushed. */
   size: number;
+  /** The monotonic time since which a majority has copies, but too few have endorsed them. */
+  unendorsedSinceMs: number | undefined;
+  /** Whether the voters were asked for their endorsements. */
+  isAskedFor: boolean;
 }
 
 /**
- * Records that a majority of the voters has to have before a response can rely on them. Any later owner fetches them
- * from one of those voters. Other nodes do not count, however many have the records.
+ * Endorsements usually come with the nudges that acknowledge the copies. Otherwise the voters are asked after this many
+ * milliseconds, because a vote endorses too. Voters of release 0.6.0 always have to be asked.
+ */
+const askAfterMs = 5;
+/**
+ * An owner that gives way waits this many milliseconds for endorsements of what a majority has copied. After that, they
+ * will hardly come, and the next owner should not wait.
+ */
+const giveUpAfterMs = 200;
+
+/**
+ * Records that a majority of the voters has to endorse before a response can rely on them. Each of these voters had the
+ * records before it let any later owner start. That owner needs a majority too, and so fetches them from one of these
+ * voters, whatever the clocks show. Other nodes do not count, however many have the records.
  */
 export class Confirmations {
   readonly #majority: number;
   /** How many entries of this node's log each voter has. */
   readonly #held: Map<string, number>;
+  /** The latest endorsement of each voter. */
+  readonly #endorsements = new Map<string, Endorsement>();
   /** By write, in the order of the log. */
   readonly #pending = new Map<number, Pending>();
-  readonly #perSlot = new Map<number, number>();
+  /** The monotonic time at which `takeNeedForVotes` will return true, as of the last `review`. */
+  askAtMs = Number.POSITIVE_INFINITY;
 
   constructor(voters: readonly string[]) {
     this.#majority = majorityOf(voters.length);
@@ -38,16 +59,24 @@ export class Confirmations {
 
   /** Waits for the records of a write. */
   add(writeId: number, slot: number, confirmed: Confirmed): void {
-    this.#pending.set(writeId, { slot, confirmed, size: Number.POSITIVE_INFINITY });
-    this.#perSlot.set(slot, (this.#perSlot.get(slot) ?? 0) + 1);
+    this.#pending.set(writeId, {
+      slot,
+      confirmed,
+      size: Number.POSITIVE_INFINITY,
+      unendorsedSinceMs: undefined,
+      isAskedFor: false,
+    });
   }
 
   get isWaiting(): boolean {
     return this.#pending.size > 0;
   }
 
-  isConfirming(slot: number): boolean {
-    return this.#perSlot.has(slot);
+  /** Whether records of this slot may still be confirmed. */
+  isConfirming(slot: number, nowMs: number): boolean {
+    return this.#pending
+      .values()
+      .some((pending) => pending.slot === slot && nowMs < (pending.unendorsedSinceMs ?? nowMs) + giveUpAfterMs);
   }
 
   /** The records are flushed on this node. */
@@ -66,14 +95,36 @@ export class Confirmations {
     if (before !== undefined && size > before) this.#held.set(name, size);
   }
 
-  /** Completes what enough voters have. `mayConfirm`: whether no later owner of the slot can have started. */
+  endorsed(name: string, endorsement: Endorsement): void {
+    if (!this.#held.has(name)) return;
+    this.held(name, endorsement.size);
+    if (endorsement.size >= (this.#endorsements.get(name)?.size ?? 0)) this.#endorsements.set(name, endorsement);
+  }
+
+  /**
+   * Completes what enough voters have endorsed. `mayConfirm`: whether they have agreed to this owner lately. Otherwise
+   * it could hand out a lease that a later owner has already seen end.
+   */
   review(mayConfirm: (slot: number) => boolean, now: Now): void {
+    this.askAtMs = Number.POSITIVE_INFINITY;
     if (this.#pending.size === 0) return;
     const held = [...this.#held.values()].sort((a, b) => b - a)[this.#majority - 1] ?? 0;
-    for (const [writeId, { size, slot }] of this.#pending) {
+    for (const [writeId, pending] of this.#pending) {
+      const { size, slot } = pending;
       if (size > held) return;
-      if (mayConfirm(slot)) this.#take(writeId)?.confirmed('held', now);
+      if (!this.#isEndorsed(pending)) {
+        pending.unendorsedSinceMs ??= now.monotonicMs;
+        if (!pending.isAskedFor) this.askAtMs = Math.min(this.askAtMs, pending.unendorsedSinceMs + askAfterMs);
+      } else if (mayConfirm(slot)) this.#take(writeId)?.confirmed('held', now);
     }
+  }
+
+  /** Returns whether the voters have to be asked for endorsements. It does so once for each write. */
+  takeNeedForVotes(nowMs: number): boolean {
+    if (nowMs < this.askAtMs) return false;
+    for (const pending of this.#pending.values()) pending.isAskedFor = pending.unendorsedSinceMs !== undefined;
+    this.askAtMs = Number.POSITIVE_INFINITY;
+    return true;
   }
 
   /** This node does not own the slot any more. */
@@ -83,13 +134,16 @@ export class Confirmations {
     }
   }
 
+  #isEndorsed({ slot, size }: Pending): boolean {
+    const bit = bitOf(slot);
+    let voters = 0;
+    for (const one of this.#endorsements.values()) if (one.size >= size && (one.slots & bit) !== 0n) voters++;
+    return voters >= this.#majority;
+  }
+
   #take(writeId: number): Pending | undefined {
     const pending = this.#pending.get(writeId);
-    if (pending === undefined) return undefined;
     this.#pending.delete(writeId);
-    const left = (this.#perSlot.get(pending.slot) ?? 1) - 1;
-    if (left === 0) this.#perSlot.delete(pending.slot);
-    else this.#perSlot.set(pending.slot, left);
     return pending;
   }
 }

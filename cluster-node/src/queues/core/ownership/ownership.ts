@@ -24,7 +24,7 @@ export interface OwnershipPorts {
   readonly applied: Vector;
   readonly random: Random;
   /** Whether responses about this slot wait for records that too few voters have. */
-  readonly isConfirming: (slot: number) => boolean;
+  readonly isConfirming: (slot: number, nowMs: number) => boolean;
 }
 
 export type OwnershipEffect =
@@ -55,8 +55,13 @@ interface Tenure {
   /** When a majority had agreed for the first time. */
   majorityMs: number | undefined;
   rightUntilMs: number;
-  samplingMs: number;
   readonly samples: Map<string, Vector>;
+}
+
+interface SentRequest {
+  readonly sentMs: number;
+  readonly tenures: ReadonlyMap<number, Tenure>;
+  readonly preliminary: readonly number[];
 }
 
 /** Voters are asked this many times while an agreement lasts, so that a few lost datagrams do no harm. */
@@ -82,6 +87,8 @@ const maxDoublings = 4;
  *    released the slot to it. Then it fetches everything that a majority has, which includes every confirmed
  *    settlement.
  * 4. It delivers only while a majority agreed to requests that it sent within `voteMs`.
+ *
+ * That rests on clocks, and so only avoids repeated deliveries. Decisions do not rely on it: see `Confirmations`.
  */
 export class Ownership {
   readonly #options: OwnershipOptions;
@@ -109,7 +116,7 @@ export class Ownership {
   /** For each slot, the claims since this node last owned it. */
   readonly #vainClaims = new Map<number, number>();
   /** The requests of the last `voteMs`, by id. A response to an older one would give no right. */
-  readonly #requests = new Map<number, { readonly sentMs: number; readonly tenures: ReadonlyMap<number, Tenure> }>();
+  readonly #requests = new Map<number, SentRequest>();
   #requestId = 0;
   #nextAskMs = 0;
   /** Time between two requests while a claim is being decided. */
@@ -148,7 +155,7 @@ export class Ownership {
     return hasRight && this.mayDecide && this.#ports.board.isHighest(tenure.claim);
   }
 
-  /** Whether no later owner can have started yet. Only then can this node confirm a settlement. */
+  /** Whether no later owner can have started yet, if the clocks are right. */
   mayConfirm(slot: number, nowMs: number): boolean {
     const tenure = this.#tenures.get(slot);
     const isStarted = tenure?.state === 'active' || tenure?.state === 'releasing';
@@ -172,7 +179,7 @@ export class Ownership {
       const tenure = request.tenures.get(slot);
       if (tenure === undefined || tenure !== this.#tenures.get(slot)) continue;
       this.#agreed(tenure, voter, request.sentMs, nowMs);
-      const isSample = tenure.state === 'sampling' && request.sentMs >= tenure.samplingMs;
+      const isSample = tenure.state === 'sampling' && !request.preliminary.includes(slot);
       if (isSample) noteVector(tenure.samples, voter, response.vector);
     }
   }
@@ -261,7 +268,7 @@ export class Ownership {
       this.#nextClaimMs.delete(claim.slot);
     } else if (state === 'writing' && board.isHighest(claim)) {
       tenure.state = 'claiming';
-      this.#askNow(nowMs);
+      this.askNow(nowMs);
     } else if (state === 'writing' && nowMs >= tenure.claimedMs + this.#options.voteMs) {
       // The disk has refused the claim, or is slow. The tenure is kept until `#claim` can make the same claim again, so
       // that whichever of the two copies is written first counts.
@@ -275,8 +282,7 @@ export class Ownership {
       const isFree = claim.epoch === 1 || board.releaseTo(claim) !== undefined;
       if (!isFree && nowMs < (tenure.majorityMs ?? nowMs) + this.#waitMs) return;
       tenure.state = 'sampling';
-      tenure.samplingMs = nowMs;
-      this.#askNow(nowMs);
+      this.askNow(nowMs);
     } else if (state === 'sampling' && this.mayDecide && this.#hasMajorityOfData(tenure)) {
       tenure.state = 'active';
       this.#vainClaims.delete(claim.slot);
@@ -300,7 +306,7 @@ export class Ownership {
     const hasRight = wasActive && nowMs < tenure.rightUntilMs;
     // The release waits until the pending records are confirmed. They are then on the disks of a majority, from which
     // the next owner fetches them.
-    if (hasRight && this.#ports.isConfirming(slot)) {
+    if (hasRight && this.#ports.isConfirming(slot, nowMs)) {
       tenure.state = 'releasing';
       return;
     }
@@ -328,7 +334,6 @@ export class Ownership {
         agreedMs: new Map(),
         majorityMs: undefined,
         rightUntilMs: 0,
-        samplingMs: 0,
         samples: new Map(),
       });
       claims.push(claim);
@@ -337,7 +342,8 @@ export class Ownership {
     if (claims.length > 0) this.#effects.push({ type: 'claim', claims });
   }
 
-  #askNow(nowMs: number): void {
+  /** Has the next `advance` ask the voters. */
+  askNow(nowMs: number): void {
     this.#nextAskMs = nowMs;
     this.#pauseMs = firstPauseMs;
   }
@@ -352,14 +358,19 @@ export class Ownership {
     this.#pauseMs *= 2;
     for (const [id, { sentMs }] of this.#requests) if (sentMs < nowMs - voteMs) this.#requests.delete(id);
     const tenures = new Map([...this.#tenures].filter(([, { claim }]) => this.#ports.board.isHighest(claim)));
-    for (const tenure of tenures.values()) {
-      if (this.#ports.voter.agreesTo(tenure.claim)) this.#agreed(tenure, name, nowMs, nowMs);
-    }
     const requestId = ++this.#requestId;
-    this.#requests.set(requestId, { sentMs: nowMs, tenures });
     const claims = Array.from(tenures.values(), ({ claim }) => claim);
+    const preliminary = [...tenures].flatMap(([slot, { state }]) => (isBeforeSampling(state) ? [slot] : []));
+    const request = { requestId, claims, preliminary };
+    this.#requests.set(requestId, { sentMs: nowMs, tenures, preliminary });
+    const { agreed } = this.#ports.voter.respond(request);
+    for (const [slot, tenure] of tenures) if (agreed.includes(slot)) this.#agreed(tenure, name, nowMs, nowMs);
     const others = voters.filter((voter) => voter !== name);
-    if (others.length > 0) this.#effects.push({ type: 'ask', voters: others, request: { requestId, claims } });
+    if (others.length > 0) this.#effects.push({ type: 'ask', voters: others, request });
     return true;
   }
+}
+
+function isBeforeSampling(state: TenureState): boolean {
+  return state === 'writing' || state === 'claiming' || state === 'waiting';
 }

@@ -30,3 +30,8 @@ export function preferredOwner(slot: number, available: readonly string[]): stri
   }
   return owner;
 }
+
+/** Returns the bit that stands for a slot in a set of slots. */
+export function bitOf(slot: number): bigint {
+  return 1n << BigInt(slot);
+}

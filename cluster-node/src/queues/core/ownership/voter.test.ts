@@ -19,6 +19,20 @@ function voterWith(voters: readonly string[], hasLostData: boolean) {
 }
 
 describe('a voter', () => {
+  it('recognizes an owner from its vote until a vote for a higher claim that is not preliminary', () => {
+    const { voter, board } = voterWith(['node-1', 'node-2', 'node-3'], false);
+    const recognized = () => ['a', 'b'].map((origin) => voter.recognizedSlots(origin));
+    assert.deepEqual(recognized(), [0n, 0n]);
+    voter.respond({ requestId: 1, claims: [claim] });
+    assert.deepEqual(recognized(), [0b1000n, 0n]);
+    board.claimed(later);
+    voter.respond({ requestId: 1, claims: [later], preliminary: [3] });
+    assert.deepEqual(recognized(), [0b1000n, 0n]);
+    voter.respond({ requestId: 2, claims: [later] });
+    voter.respond({ requestId: 2, claims: [claim] });
+    assert.deepEqual(recognized(), [0n, 0b1000n]);
+  });
+
   it('agrees only to the highest claim that it knows', () => {
     const { voter, board } = voterWith(['node-1', 'node-2', 'node-3'], false);
     const request = { requestId: 7, claims: [claim, later] };

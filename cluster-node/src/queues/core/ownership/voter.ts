@@ -1,11 +1,18 @@
 import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import type { Endorsement } from '../../../replication/core/gossip/peer-knowledge.ts';
 import type { Claim } from '../records/records.ts';
 import type { ClaimBoard } from './claim-board.ts';
+import { bitOf } from './slots.ts';
 
 /** A claimant asks each voter about all its claims at once. Without claims, the request only asks for the vector. */
 export interface VoteRequest {
   readonly requestId: number;
   readonly claims: readonly Claim[];
+  /**
+   * The slots for which the vote is *preliminary*: the claimant will ask again before it starts. So the voter can go on
+   * recognizing the previous owner, which completes its responses meanwhile.
+   */
+  readonly preliminary?: readonly number[] | undefined;
 }
 
 export interface VoteResponse {
@@ -16,6 +23,11 @@ export interface VoteResponse {
   readonly vector: Vector;
   /** Whether the voter abstains, because it lost data that it may have voted on. */
   readonly isRecovering: boolean;
+}
+
+/** Returns what the vote endorses of the log `origin`, whose node has asked. */
+export function endorsementIn({ agreed, vector }: VoteResponse, origin: string): Endorsement {
+  return { size: vector.get(origin) ?? 0, slots: agreed.reduce((slots, slot) => slots | bitOf(slot), 0n) };
 }
 
 /** More than half of the voters, so that any two majorities have a voter in common. */
@@ -33,6 +45,11 @@ export class Voter {
   #required: Map<string, Vector> | undefined;
   /** Other voters that are recovering too. */
   readonly #alsoRecovering = new Set<string>();
+  /**
+   * By origin, the slots for which its claim has got this voter's latest vote that was not preliminary. No higher claim
+   * can have got such a vote, also before this process: a voter agrees only to the highest claim on its disk.
+   */
+  readonly #recognized = new Map<string, bigint>();
 
   /** `hasLostData`: whether the disk was lost or restored from a backup since this voter's last vote. */
   constructor(name: string, voters: readonly string[], hasLostData: boolean, board: ClaimBoard, applied: Vector) {
@@ -51,10 +68,17 @@ export class Voter {
     return !this.isRecovering && this.#voters.includes(this.#name) && this.#board.isHighest(claim);
   }
 
-  respond({ requestId, claims }: VoteRequest): VoteResponse {
+  /** Returns the slots of which this voter recognizes the node with this origin as the owner. */
+  recognizedSlots(origin: string): bigint {
+    return this.#recognized.get(origin) ?? 0n;
+  }
+
+  respond({ requestId, claims, preliminary = [] }: VoteRequest): VoteResponse {
+    const agreed = claims.filter((claim) => this.agreesTo(claim));
+    for (const claim of agreed) if (!preliminary.includes(claim.slot)) this.#recognize(claim);
     return {
       requestId,
-      agreed: claims.filter((claim) => this.agreesTo(claim)).map(({ slot }) => slot),
+      agreed: agreed.map(({ slot }) => slot),
       vector: new Map(this.#applied),
       isRecovering: this.isRecovering,
     };
@@ -84,6 +108,16 @@ export class Voter {
     const reliable = covered.filter(([voter]) => !this.#alsoRecovering.has(voter));
     const isNew = this.#alsoRecovering.size + 1 >= majorityOf(this.#voters.length) && covered.length === others;
     if (reliable.length >= majorityOf(others) || isNew) this.#required = undefined;
+  }
+
+  #recognize({ slot, origin }: Claim): void {
+    const bit = bitOf(slot);
+    if ((this.recognizedSlots(origin) & bit) !== 0n) return;
+    for (const [other, slots] of this.#recognized) {
+      if (slots === bit) this.#recognized.delete(other);
+      else this.#recognized.set(other, slots & ~bit);
+    }
+    this.#recognized.set(origin, this.recognizedSlots(origin) | bit);
   }
 }
 

@@ -6,6 +6,7 @@ import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { outsideWindows } from '../../../replication/core/commits/clock-window.ts';
 import { Effects } from '../effects.ts';
 import { Confirmations } from '../ownership/confirmations.ts';
+import { bitOf } from '../ownership/slots.ts';
 import { decodeRecord } from '../records/record-bytes.ts';
 import { LatestPlans } from './latest-plans.ts';
 import { planDraft, planIn } from './plan-bytes.ts';
@@ -62,7 +63,7 @@ function owner({
       for (const { topic, body } of drafts) if (topic === queuesTopic) refusals.apply(decodeRecord(body));
       this.wait(afterMs);
       confirmations.written(writeId, writeId);
-      confirmations.held('node-1', writeId);
+      confirmations.endorsed('node-1', { size: writeId, slots: bitOf(claim.slot) });
       confirmations.review(() => true, at);
       return effects.take();
     },

@@ -69,6 +69,8 @@ export interface GossipPorts extends MessageSenderPorts {
   readonly writing: () => boolean;
   /** Whether pulled segments could not be used, because they arrive in a stream or the disk cannot take them. */
   readonly refusing: (nowMs: number) => boolean;
+  /** Returns the slots whose owner is the node with this origin, for `Nudge.recognizedSlots`. */
+  readonly recognizedSlots: (origin: string) => bigint;
   /** Whether a stream is open. */
   readonly catchingUp: () => boolean;
   /** Reports that a peer has as many entries as this node, but different ones. */
@@ -203,6 +205,9 @@ export class Gossip {
     }
     const sizes = 'heads' in message ? message.heads : message.vector;
     this.knowledge.note(sender, peer.bootEpoch, sizes, this.#ports.flushed.vector);
+    if ('recognizedSlots' in message) {
+      this.knowledge.noteEndorsement(sender, peer.bootEpoch, sizes, message.recognizedSlots);
+    }
     const ownSize = sizeOfOwnLog(message, sender);
     if (ownSize !== undefined) this.stableClocks.note(sender, peer.bootEpoch, ownSize, sizes);
     this.#guard.claim(sizes.find(({ origin }) => origin === this.membership.self.origin)?.size ?? 0);
@@ -479,7 +484,10 @@ export class Gossip {
     const maxHeads = Math.floor((maxPayload(this.#options.maxDatagramBytes) - nudgeBytes) / originSizeBytes);
     for (const { peer, nudge } of this.#nudges.take(this.#ports.flushed.vector, maxHeads, nowMs)) {
       const member = this.membership.byOrigin(peer);
-      if (member !== undefined) this.#messageSender.send(member, this.#withSegments(nudge, member, nowMs));
+      if (member === undefined) continue;
+      const recognizedSlots = this.#ports.recognizedSlots(peer);
+      const endorsing = recognizedSlots === 0n ? nudge : { ...nudge, recognizedSlots };
+      this.#messageSender.send(member, this.#withSegments(endorsing, member, nowMs));
     }
   }
 
@@ -493,7 +501,9 @@ export class Gossip {
     const room = maxPayload(this.#options.maxDatagramBytes) - pushBytes - heads.length * originSizeBytes;
     const held = this.knowledge.heldBy(peer);
     const segments = this.#pusher.take(peer, held, room, nowMs);
-    return segments.length === 0 ? nudge : { type: 'push', heads, segments, isAwaited: this.#pusher.isAwaited(held) };
+    return segments.length === 0
+      ? nudge
+      : { ...nudge, type: 'push', segments, isAwaited: this.#pusher.isAwaited(held) };
   }
 
   #forgetNonMembers(): void {

@@ -1,11 +1,22 @@
 import type { OriginSize } from '../../wire/messages.ts';
 
+/**
+ * A voter's word that it had `size` entries of this node's log on its disk at a moment when it recognized this node as
+ * the owner of `slots`. Bit i, from the lowest, stands for slot i.
+ */
+export interface Endorsement {
+  readonly size: number;
+  readonly slots: bigint;
+}
+
 /** What one peer has reported. */
 interface Peer {
   /** The start of the process that reported it. A restarted peer may have less than before. */
   bootEpoch: number;
   /** Number of entries of this node's own log that it has flushed. */
   held: number;
+  /** The one with the largest size. */
+  endorsement?: Endorsement;
   /** Total number of entries in its last complete vector. */
   messages: number;
   /** Sizes of the logs of which it has more than this node has flushed. */
@@ -40,6 +51,13 @@ export class PeerKnowledge {
       if (size > (flushed.get(origin) ?? 0)) known.ahead.set(origin, Math.max(known.ahead.get(origin) ?? 0, size));
     }
     if (known.ahead.size > 0) this.#ahead.add(peer);
+  }
+
+  /** Records the endorsement in a nudge, if it names the size of this node's log. */
+  noteEndorsement(peer: string, bootEpoch: number, heads: readonly OriginSize[], slots: bigint): void {
+    const known = this.#known(peer, bootEpoch);
+    const size = heads.find(({ origin }) => origin === this.#ownOrigin)?.size;
+    if (size !== undefined && size >= (known.endorsement?.size ?? 0)) known.endorsement = { size, slots };
   }
 
   /** Records the number of entries in all logs of `peer`, from a complete vector. */
@@ -107,6 +125,10 @@ export class PeerKnowledge {
   /** Returns how many entries of this node's own log `peer` has flushed. */
   heldBy(peer: string): number {
     return this.#peers.get(peer)?.held ?? 0;
+  }
+
+  endorsementOf(peer: string): Endorsement | undefined {
+    return this.#peers.get(peer)?.endorsement;
   }
 
   /**
