@@ -326,3 +326,19 @@ for (const nodes of [3, 5]) {
     assert.deepEqual(outcome.results, ['late']);
   });
 }
+
+scenario('an owner whose clock steps ahead starts no delayed job', {}, async (steps, { nodes }) => {
+  await steps.publish([{ body: 'later', headers: { 'grapevine-delay-ms': '2400000' } }, { body: 'now' }], 3);
+  await steps.settle(await steps.nextJobs());
+  const { owner } = await steps.call('inspectGroup', { limit: 1 });
+  const host = nodes.find(({ name }) => name === owner);
+  host.clockAheadMs = 3_000_000;
+  // As in a busy group, a request reaches the queues before the node next reviews its fitness.
+  const { deliveries = [] } = await host.running.queues.driver.request({
+    type: 'lease',
+    group,
+    count: 1,
+    timeoutMs: 0,
+  });
+  assert.equal(deliveries.length, 0);
+});

@@ -113,6 +113,8 @@ const reviewMs = 200;
  * moment, and the next voter should not be stopped before. Copying a long history must not delay the start.
  */
 const becomeFitMs = 3_000;
+/** A smaller change of the wall clock, in milliseconds, can wait for the next review. */
+const clockStepMs = 1_000;
 /** Time after which records that could not be read are tried again. Repairs take seconds. */
 const reloadMs = 5_000;
 /** Longest time for handing over all groups: claims, votes and releases take a few tenths of a second. */
@@ -166,6 +168,8 @@ export class QueueDriver {
   /** Whether a request has asked for the first owner of a slot. */
   #isWanted = false;
   #reviewAtMs = 0;
+  /** The wall clock minus the monotonic clock, when that last changed by a step. */
+  #clockOffsetMs = 0;
   #loadAtMs = 0;
   #timer: Timer | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
@@ -429,6 +433,14 @@ export class QueueDriver {
     this.#step({ type: 'fitness', mayDecide });
   }
 
+  /** A clock that has stepped can make this node unfit. The queues must learn that before they use its time. */
+  #reviewClock({ wallMs, monotonicMs }: Now): void {
+    const offsetMs = wallMs - monotonicMs;
+    if (Math.abs(offsetMs - this.#clockOffsetMs) <= clockStepMs) return;
+    this.#clockOffsetMs = offsetMs;
+    this.#reviewFitness();
+  }
+
   #newQueues(): Queues {
     const { options, node, reader, results, keys, usualMs, random } = this.#parts;
     // If others had entries of this node's own log that its disk lacked, it was restored from a backup.
@@ -452,8 +464,10 @@ export class QueueDriver {
   #step(event: QueueEvent, failure?: GrapevineError): void {
     const queues = this.#queues;
     if (queues === undefined || this.#stop.signal.aborted) return;
+    const now = this.now();
+    this.#reviewClock(now);
     const wasRecovering = queues.isRecovering;
-    for (const effect of queues.step(event, this.now())) this.#carryOut(effect, failure);
+    for (const effect of queues.step(event, now)) this.#carryOut(effect, failure);
     if (wasRecovering && !queues.isRecovering) this.#noteRecovery();
     this.#scheduleWake(queues.wakeAtMs);
   }
