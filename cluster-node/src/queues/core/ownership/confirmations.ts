@@ -27,12 +27,12 @@ interface Pending {
 
 /**
  * Endorsements usually come with the nudges that acknowledge the copies. Otherwise the voters are asked after this many
- * milliseconds, because a vote endorses too. Voters of release 0.6.0 always have to be asked.
+ * milliseconds, because a vote endorses too.
  */
 const askAfterMs = 5;
 /**
- * An owner that gives way waits this many milliseconds for endorsements of what a majority has copied. After that, they
- * will hardly come, and the next owner should not wait.
+ * An owner that gives way waits at least this many milliseconds for endorsements of what a majority has copied. After
+ * that, they will hardly come, and the next owner should not wait.
  */
 const giveUpAfterMs = 200;
 
@@ -98,7 +98,9 @@ export class Confirmations {
   endorsed(name: string, endorsement: Endorsement): void {
     if (!this.#held.has(name)) return;
     this.held(name, endorsement.size);
-    if (endorsement.size >= (this.#endorsements.get(name)?.size ?? 0)) this.#endorsements.set(name, endorsement);
+    const { size, slots } = this.#endorsements.get(name) ?? { size: 0, slots: 0n };
+    if (endorsement.size === size) this.#endorsements.set(name, { size, slots: slots | endorsement.slots });
+    else if (endorsement.size > size && endorsement.slots !== 0n) this.#endorsements.set(name, endorsement);
   }
 
   /**

@@ -319,3 +319,14 @@ test('a new owner waits out the extra time of a repeated plan without renewals, 
   assert.deepEqual(takeOver(-100_000, 80_000), { afterMs: 0, leadMs: 0 });
   assert.deepEqual(takeOver(20_000, 11_000), { afterMs: 6_000, leadMs: 25_000 });
 });
+
+test('an owner that has been replaced does not append its messages below the ceiling of its successor', () => {
+  const one = owner();
+  one.idle();
+  one.serve('a');
+  const [plan] = one.take();
+  const hlc = packHlc(now.wallMs + 20_000, 0);
+  one.plans.apply([{ slot: claim.slot, epoch: claim.epoch + 1, number: 1, validMs: 5_000, messages: [], hlc }]);
+  const [messages] = one.confirm(plan);
+  assert.deepEqual([messages.drafts[0].key, messages.window.ceiling], ['a', 0n]);
+});

@@ -9,7 +9,7 @@ import type { Confirmations } from '../ownership/confirmations.ts';
 import type { Claim } from '../records/records.ts';
 import { type ConditionalPublish, decide, type KeyReader, type Round, verdictOfWinner } from './conditions.ts';
 import type { LatestPlans } from './latest-plans.ts';
-import { ceilingOf, usualValidMs, validMsAfter } from './plan.ts';
+import { ceilingOf, type StoredPlan, usualValidMs, validMsAfter } from './plan.ts';
 import { maxPlannedBytes, planDraft } from './plan-bytes.ts';
 import { type Refusals, refusalDrafts } from './refusals.ts';
 
@@ -118,8 +118,7 @@ export class Rounds {
   wake(now: Now): void {
     this.#isBusy = false;
     // Repeating a large plan would only delay the renewals of all slots further.
-    if (this.#renewedAtMs !== undefined && this.#ports.plans.limitOf(this.#claim.slot)?.role === 'renewal')
-      this.#renew(now);
+    if (this.#renewedAtMs !== undefined && this.#ownLimit()?.role === 'renewal') this.#renew(now);
     else if (this.#isBinding || this.#waiting.length > 0 || this.#emptyPlans < 2) this.#plan(now);
   }
 
@@ -181,7 +180,7 @@ export class Rounds {
   /** Step 4. */
   #store(): void {
     const { winners, messages } = this.#round;
-    const plan = this.#ports.plans.limitOf(this.#claim.slot);
+    const plan = this.#ownLimit();
     this.#append(messages, 'upkeep', { floor: 0n, ceiling: plan === undefined ? 0n : ceilingOf(plan) }, (then) => {
       this.#published = winners;
       this.#isBinding = false;
@@ -189,6 +188,12 @@ export class Rounds {
       this.#renewalMs = usualValidMs;
       this.#plan(then);
     });
+  }
+
+  /** After a pause, the latest plan can be that of a later owner, which gives this one no time. */
+  #ownLimit(): StoredPlan | undefined {
+    const limit = this.#ports.plans.limitOf(this.#claim.slot);
+    return limit?.epoch === this.#claim.epoch ? limit : undefined;
   }
 
   #append(drafts: readonly EntryDraft[], kind: WriteKind, window: ClockWindow, held: (now: Now) => void): void {
